@@ -71,14 +71,15 @@ impl<'a> Composition<'a> {
         object: &Value,
         given: Option<&Value>,
     ) -> BTreeMap<Arc<str>, Value> {
-        let attribute = |(name, schema): (&Arc<str>, &Attribute)| {
+        let mut attributes = BTreeMap::new();
+        for (name, schema) in schemas {
             let value = object.attribute(name);
             let value = value.unwrap_or_else(|| Value::null(schema.implied_type()));
             let given = member(given, name);
             let value = self.within(name, |this| this.attribute(schema, value, given.as_ref()));
-            (name.clone(), value)
-        };
-        schemas.iter().map(attribute).collect()
+            attributes.insert(name.clone(), value);
+        }
+        attributes
     }
 
     fn attribute(&mut self, schema: &Attribute, value: Value, given: Option<&Value>) -> Value {
@@ -111,13 +112,12 @@ impl<'a> Composition<'a> {
         if value.is_null() || !value.is_known() {
             return value.clone();
         }
-        let each = |this: &mut Self, element: &Value| {
+        self.elements(schema.nesting, value, |this, element| {
             if element.is_null() || !element.is_known() {
                 return element.clone();
             }
             Value::object(this.attributes(&schema.attributes, element, given))
-        };
-        self.elements(schema.nesting, value, each)
+        })
     }
 
     fn nested_block(
@@ -140,22 +140,24 @@ impl<'a> Composition<'a> {
         &mut self,
         nesting: Nesting,
         value: &Value,
-        mut each: impl FnMut(&mut Self, &Value) -> Value,
+        mut compose: impl FnMut(&mut Self, &Value) -> Value,
     ) -> Value {
         if matches!(nesting, Nesting::Single | Nesting::Group) {
-            return each(self, value);
+            return compose(self, value);
         }
         let ty = value.ty();
         let elements: Vec<Value> = match (value.as_slice(), value.as_map()) {
             (Some(elements), _) => {
                 let numbered = elements.iter().enumerate();
                 numbered
-                    .map(|(at, element)| self.within(&at.to_string(), |this| each(this, element)))
+                    .map(|(at, element)| {
+                        self.within(&at.to_string(), |this| compose(this, element))
+                    })
                     .collect()
             }
             (None, Some(map)) => {
                 let named = map.iter().map(|(name, element)| {
-                    (name.clone(), self.within(name, |this| each(this, element)))
+                    (name.clone(), self.within(name, |this| compose(this, element)))
                 });
                 let named: Vec<(Arc<str>, Value)> = named.collect();
                 return match &ty {
@@ -189,19 +191,20 @@ impl<'a> Composition<'a> {
             _ => None,
         };
         if let Some(element) = element {
-            let one = |this: &mut Self, given: &Value| this.filled(given, &element);
             match (ty, given.as_slice(), given.as_map()) {
                 (Type::List(_), Some(items), _) => {
-                    let items = items.iter().map(|item| one(self, item)).collect();
+                    let items = items.iter().map(|item| self.filled(item, &element)).collect();
                     return Value::list((*element).clone(), items);
                 }
                 (Type::Set(_), Some(items), _) => {
-                    let items = items.iter().map(|item| one(self, item)).collect();
+                    let items = items.iter().map(|item| self.filled(item, &element)).collect();
                     return Value::set((*element).clone(), items);
                 }
                 (Type::Map(_), _, Some(map)) => {
-                    let items: Vec<(Arc<str>, Value)> =
-                        map.iter().map(|(name, item)| (name.clone(), one(self, item))).collect();
+                    let items: Vec<(Arc<str>, Value)> = map
+                        .iter()
+                        .map(|(name, item)| (name.clone(), self.filled(item, &element)))
+                        .collect();
                     return Value::map((*element).clone(), items);
                 }
                 _ => {}

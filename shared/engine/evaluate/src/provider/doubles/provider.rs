@@ -93,8 +93,7 @@ impl Provider for Double {
         Ok(Response::ok(config.clone()))
     }
 
-    async fn configure(&self, request: ConfigureRequest) -> Result<Response<()>, ProviderError> {
-        let _ = request;
+    async fn configure(&self, _: ConfigureRequest) -> Result<Response<()>, ProviderError> {
         Ok(Response::ok(()))
     }
 
@@ -203,9 +202,8 @@ impl Provider for Double {
 
     async fn open_ephemeral(
         &self,
-        request: OpenEphemeralRequest,
+        _: OpenEphemeralRequest,
     ) -> Result<Response<OpenEphemeralResponse>, ProviderError> {
-        let _ = request;
         Ok(Response::failed(ProviderDiagnostic::error(
             "No ephemeral resource types in mock providers",
             "The provider mocking mechanism does not yet support ephemeral resource types.",
@@ -219,28 +217,22 @@ impl Provider for Double {
         Ok(Response::ok(RenewEphemeralResponse { private: handle.private, renew_at: None }))
     }
 
-    async fn close_ephemeral(
-        &self,
-        handle: EphemeralHandle,
-    ) -> Result<Response<()>, ProviderError> {
-        let _ = handle;
+    async fn close_ephemeral(&self, _: EphemeralHandle) -> Result<Response<()>, ProviderError> {
         Ok(Response::ok(()))
     }
 
     async fn plan_action(
         &self,
-        request: PlanActionRequest,
+        _: PlanActionRequest,
     ) -> Result<Response<PlanActionResponse>, ProviderError> {
-        let _ = request;
         Ok(Response::ok(PlanActionResponse { deferred: None }))
     }
 
     async fn invoke_action(
         &self,
-        request: InvokeActionRequest,
-        progress: &ShowProgress<'_>,
+        _: InvokeActionRequest,
+        _: &ShowProgress<'_>,
     ) -> Result<Response<()>, ProviderError> {
-        let _ = (request, progress);
         Ok(Response::ok(()))
     }
 
