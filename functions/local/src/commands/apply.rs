@@ -356,8 +356,10 @@ fn conclude(session: &Session, outcome: &ApplyOutcome, kind: Kind, flags: &Flags
     }
     let halted = outcome.applied.as_ref().is_some_and(|a| a.ending == Ending::Interrupted);
     if halted && !diagnostics.has_errors() {
-        diagnostics.push(operation::interrupted(&format!("Completed changes are recorded, and the remaining changes were not started. Run \"{PLUMB} plan\" to see them."),
-        ));
+        let detail = format!(
+            "Completed changes are recorded, and the remaining changes were not started. Run \"{PLUMB} plan\" to see them."
+        );
+        diagnostics.push(operation::interrupted(&detail));
     }
     let applied = if diagnostics.has_errors() { None } else { outcome.applied.as_ref() };
     let Some(applied) = applied else {

@@ -32,10 +32,11 @@ fn show(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     } else {
         Vec::new()
     };
-    session.reporter.print(&if flags.switch("json", false) {
+    let text = if flags.switch("json", false) {
         modules_json(&modules).to_text(Escape::Html) + "\n"
     } else {
         module_tree(&modules)
-    });
+    };
+    session.reporter.print(&text);
     Ok(0)
 }

@@ -417,7 +417,12 @@ pub(super) fn harmless_drift(verdicts: &[Verdict]) -> Option<String> {
     let places = notes
         .filter_map(|note| Some(format!("  {}{}\n", note.address.as_ref()?, note.path.as_ref()?)));
     let places: String = places.collect();
-    (!places.is_empty()).then(|| format!("\nNote: these values changed since the plan was made, but no planned change differs:\n{places}"))
+    if places.is_empty() {
+        return None;
+    }
+    Some(format!(
+        "\nNote: these values changed since the plan was made, but no planned change differs:\n{places}"
+    ))
 }
 
 /// The value of `-parallelism`.

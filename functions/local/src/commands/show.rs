@@ -129,14 +129,15 @@ fn report(session: &Session, flags: &Flags, path: &str) -> Result<u8, Failure> {
     told.expires = Some(saved.expires);
     let mut out = Vec::new();
     let written = if flags.switch("html", false) {
+        let sentence = "Nothing changes until this plan is applied. The apply first checks that the plan is still valid; you can also check that now.";
+        let file = shell_word(path);
         let next = NextStep {
-                sentence: "Nothing changes until this plan is applied. The apply first checks that the plan is still valid; you can also check that now."
-                    .to_owned(),
-                commands: vec![
-                    ("Check the plan".to_owned(), format!("{PLUMB} validate -plan={}", shell_word(path))),
-                    ("Apply the plan".to_owned(), format!("{PLUMB} apply {}", shell_word(path))),
-                ],
-            };
+            sentence: sentence.to_owned(),
+            commands: vec![
+                ("Check the plan".to_owned(), format!("{PLUMB} validate -plan={file}")),
+                ("Apply the plan".to_owned(), format!("{PLUMB} apply {file}")),
+            ],
+        };
         let report = RunReport {
             estate: saved.estate.to_string(),
             status: "saved plan".to_owned(),

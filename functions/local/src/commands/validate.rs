@@ -52,11 +52,12 @@ async fn configuration(session: &Session, flags: &Flags) -> Result<u8, Failure> 
     }
     session.reporter.diagnostics(&diagnostics, &sources);
     if !failed {
-        session.reporter.print(if diagnostics.is_empty() {
+        let message = if diagnostics.is_empty() {
             "Success! The configuration is valid.\n\n"
         } else {
             "Success! The configuration is valid, but there were some validation warnings as shown above.\n\n"
-        });
+        };
+        session.reporter.print(message);
     }
     Ok(u8::from(failed))
 }

@@ -308,11 +308,10 @@ pub(crate) fn forget_backend(session: &Session) -> Result<(), Failure> {
 /// As [`forget_unused`].
 pub(crate) fn forget_records(session: &Session) -> Result<(), Failure> {
     edit(session, read(session)?, |entry| {
-        Some(if entry.answer.workspace == session.workspace.as_str() {
-            Entry { lineage: String::new(), terraform_state: true, ..entry }
-        } else {
-            entry
-        })
+        if entry.answer.workspace != session.workspace.as_str() {
+            return Some(entry);
+        }
+        Some(Entry { lineage: String::new(), terraform_state: true, ..entry })
     })
 }
 

@@ -136,7 +136,8 @@ impl Resources for LocalFunctions {
     /// sent in part. The other steps change nothing and can be abandoned.
     fn may_be_left(&self, request: &TaskRequest) -> bool {
         let stays = ["ApplyFunction", "ApplyLongRunner", "ReportFunction"];
-        !matches!(request, TaskRequest::Invoke { function, .. } if stays.contains(&function.as_str()))
+        let TaskRequest::Invoke { function, .. } = request else { return true };
+        !stays.contains(&function.as_str())
     }
 }
 
@@ -248,7 +249,10 @@ impl Steps {
     ) -> Result<Response, StepError> {
         let (estate, run) = named(&payload);
         let request = understood(payload)?;
-        let waits = matches!(&request, Request::Report(report) if report.invocation.outcome == Outcome::Waiting);
+        let waits = matches!(
+            &request,
+            Request::Report(report) if report.invocation.outcome == Outcome::Waiting
+        );
         let hosts = &self.hosts(environment).await?;
         let repositories = &clones(environment, hosts);
         let sdk = &self.sdk(hosts).await;

@@ -172,7 +172,9 @@ fn two_plans_of_parts_that_share_nothing_both_apply() {
         let scene = applied(PARTS);
         scene.succeed(&["plan", "-var=left=2", "-out=left.bin"]);
         scene.succeed(&["plan", "-var=right=2", "-out=right.bin"]);
-        order.iter().for_each(|plan| drop(scene.succeed(&["apply", plan])));
+        for plan in order {
+            scene.succeed(&["apply", plan]);
+        }
     }
 }
 

@@ -256,10 +256,9 @@ async fn replace(
         return Ok(written.map(drop)?);
     }
     written?;
-    Err(if now == before {
-        let problem = "the server accepted the state but did not store it".to_owned();
-        BackendError::Unwritable { place: backend.place(), problem }.into()
-    } else {
-        HandoverError::Raced(backend.place())
-    })
+    if now != before {
+        return Err(HandoverError::Raced(backend.place()));
+    }
+    let problem = "the server accepted the state but did not store it".to_owned();
+    Err(BackendError::Unwritable { place: backend.place(), problem }.into())
 }

@@ -63,11 +63,12 @@ async fn check(session: &Session, flags: &Flags) -> Result<u8, Failure> {
         ),
         (None, _) => {}
     }
-    session.reporter.print(&if flags.switch("json", false) {
+    let text = if flags.switch("json", false) {
         format!("{}\n", findings.json())
     } else {
         findings.text()
-    });
+    };
+    session.reporter.print(&text);
     Ok(u8::from(findings.count(Outcome::Failed) > 0))
 }
 

@@ -103,11 +103,14 @@ pub(super) async fn check(
                 format!("{shown} for {} is not in the mirror, and no source is allowed for it.", target.platform),
                 format!("Add this to deployment.toml:\n  [[provider_sources]]\n  include = [\"{provider}\"]\nor run: {upload}"),
             ),
-            Err(error) => findings.fail(
-                AREA,
-                format!("{shown} is not available. {}", backends::error::sentence(first_paragraph(&error.to_string()))),
-                format!("Correct [[provider_sources]] in deployment.toml, or run: {upload}"),
-            ),
+            Err(error) => {
+                let problem = backends::error::sentence(first_paragraph(&error.to_string()));
+                findings.fail(
+                    AREA,
+                    format!("{shown} is not available. {problem}"),
+                    format!("Correct [[provider_sources]] in deployment.toml, or run: {upload}"),
+                );
+            }
         }
     }
     Ok(())

@@ -18,7 +18,8 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 pub(super) async fn check(session: &Session, target: &Target, findings: &mut Findings) {
     let estates = target.deployment.estates.keys().filter_map(|name| EstateName::new(name).ok());
     let used = estates.flat_map(|estate| target.deployment.tools_of(&estate));
-    let tools: BTreeMap<_, _> = used.map(|located| (located.0.name.clone(), located)).collect();
+    let tools: BTreeMap<_, _> =
+        used.map(|(tool, location)| (tool.name.clone(), (tool, location))).collect();
     let network = ModuleNetwork::remote(session.https(TIMEOUT));
     for (name, (tool, location)) in tools {
         let result = match tool_installation::is_mirrored(&*target.mirror, &tool).await {

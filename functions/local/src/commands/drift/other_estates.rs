@@ -51,11 +51,10 @@ fn add_state_file(explanations: &mut Explanations, state: &Value) {
         }
         let ty = resource.attribute("type");
         let Some(ty) = ty.as_ref().and_then(Value::as_str) else { continue };
-        for record in list(&resource, "instances")
-            .iter()
-            .filter_map(|instance| instance.attribute("attributes"))
-        {
-            explanations.add(ty, &record);
+        for instance in list(&resource, "instances") {
+            if let Some(record) = instance.attribute("attributes") {
+                explanations.add(ty, &record);
+            }
         }
     }
 }

@@ -151,7 +151,9 @@ async fn approve(
         let (Some(run), Some(Approvable { digest, needs_override })) =
             (&estate.run, &estate.approvable)
         else {
-            estate.approval_refusal.iter().for_each(|why| skip(why));
+            if let Some(why) = &estate.approval_refusal {
+                skip(why);
+            }
             continue;
         };
         if *needs_override && !flags.switch("override", false) {

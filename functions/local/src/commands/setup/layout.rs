@@ -287,7 +287,11 @@ fn skipped_notes(found: &ConfigDirectories, listed: &[&str]) -> Vec<String> {
             paths.join(", ")
         )
     });
-    let stacks = stack_files(listed).map(|file| format!("{file:?} generates Terragrunt units, which have no estates. Runs can use only committed units."));
+    let stacks = stack_files(listed).map(|file| {
+        format!(
+            "{file:?} generates Terragrunt units, which have no estates. Runs can use only committed units."
+        )
+    });
     skipped.chain(stacks).collect()
 }
 

@@ -151,7 +151,10 @@ impl SessionRequest {
                     let remedy = "add it to the stack parameter PlanRoleArns or ApplyRoleArns (SharedRoleArns if it both plans and applies), and make it trust the roles in the stack output PlanPrincipals or ApplyPrincipal. For a protected estate, each of these names starts with Protected";
                     failed(remedy.to_owned(), false)
                 }
-                (Some(status), code) => failed(format!("STS returned {status} {code}"), request::is_retryable(status, code)),
+                (Some(status), code) => {
+                    let is_retryable = request::is_retryable(status, code);
+                    failed(format!("STS returned {status} {code}"), is_retryable)
+                }
             }
         })?;
         let credentials = credentials_of(answer)

@@ -85,13 +85,12 @@ impl Backend for Http {
             }
             _ => false,
         };
-        Ok(if is_absent {
-            Absence::Proven
-        } else {
-            Absence::Unproven(format!(
-                "{place} returned {status} with an error page, so the address may be wrong or the credentials may lack access"
-            ))
-        })
+        if is_absent {
+            return Ok(Absence::Proven);
+        }
+        Ok(Absence::Unproven(format!(
+            "{place} returned {status} with an error page, so the address may be wrong or the credentials may lack access"
+        )))
     }
 
     async fn workspaces(

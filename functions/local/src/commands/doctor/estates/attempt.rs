@@ -148,7 +148,9 @@ impl<'a> Attempts<'a> {
                         upload => upload,
                     };
                     let ran = self.run(unpacked, (estate, source), &mut causes, &mut tried).await;
-                    ran.err().iter().for_each(|error| causes.add_error(error));
+                    if let Err(error) = ran {
+                        causes.add_error(&error);
+                    }
                 }
                 Err(error) => causes.add_error(error),
             }
@@ -182,8 +184,12 @@ impl<'a> Attempts<'a> {
             }
             Err(error) => Err(error),
         };
-        interruptions.iter().for_each(|error| causes.add_error(error));
-        problems.iter().for_each(|problem| causes.add_problem(problem));
+        for error in &interruptions {
+            causes.add_error(error);
+        }
+        for problem in &problems {
+            causes.add_problem(problem);
+        }
         causes.redact_with(step.redactor);
         result
     }

@@ -186,7 +186,9 @@ impl<'a> Causes<'a> {
 
     pub(super) fn add_checked(&mut self, checked: &Checked) {
         self.add_missing_variables(&checked.missing_variables);
-        checked.inputs_error.iter().for_each(|error| self.add_error(error));
+        if let Some(error) = &checked.inputs_error {
+            self.add_error(error);
+        }
         match &checked.state {
             Err(error) => self.add_error(error),
             Ok(None) => self.add(
@@ -259,7 +261,9 @@ impl<'a> Causes<'a> {
         let detail = sentence(&error.to_string());
         match error {
             // A setting that is missing here may come from a run's environment.
-            BackendError::Setting { name, .. } if is_certain || backend.names().any(|setting| setting == name) => {
+            BackendError::Setting { name, .. }
+                if is_certain || backend.names().any(|setting| setting == name) =>
+            {
                 let effect = if is_refused || self.store == Store::Unavailable {
                     "so the state of these estates cannot be read"
                 } else {
@@ -304,7 +308,9 @@ impl<'a> Causes<'a> {
         let detail = sentence(&error.to_string());
         match error {
             StepError::Repository(RepositoryError::Secret(secret)) => self.add_secret(&secret.name),
-            StepError::Environment(cause) if let FunctionEnvironmentError::Secret(secret) = &**cause => {
+            StepError::Environment(cause)
+                if let FunctionEnvironmentError::Secret(secret) = &**cause =>
+            {
                 self.add_secret(&secret.name);
             }
             error if error.is_missing_estate() => self.add(
@@ -321,10 +327,12 @@ impl<'a> Causes<'a> {
             ),
             StepError::Run(cause) => self.add_run_error(cause),
             StepError::Repository(_) | StepError::Bundle(_) => {
-                self.add(Failed, "The source of these estates cannot be fetched.", AS_DESCRIBED, detail);
+                let message = "The source of these estates cannot be fetched.";
+                self.add(Failed, message, AS_DESCRIBED, detail);
             }
             error => {
-                let message = format!("The runs of these estates fail with the code {:?}.", error.code());
+                let code = error.code();
+                let message = format!("The runs of these estates fail with the code {code:?}.");
                 self.add(Failed, &message, AS_DESCRIBED, detail);
             }
         }
@@ -350,12 +358,10 @@ impl<'a> Causes<'a> {
                 "If an estate has infrastructure, correct its backend and run \"plumb migrate\". Otherwise run the command next to its name.",
                 Remedy::InitAsNew,
             ),
-            RunError::Estate(EstateError::Store(cause)) if self.is_stack() && is_denied(cause) => self.add(
-                NotChecked,
-                "The state of these estates was not checked, because you may not read their records.",
-                SUBMIT,
-                "",
-            ),
+            RunError::Estate(EstateError::Store(cause)) if self.is_stack() && is_denied(cause) => {
+                let message = "The state of these estates was not checked, because you may not read their records.";
+                self.add(NotChecked, message, SUBMIT, "");
+            }
             error => {
                 let diagnostic = error.to_diagnostic();
                 self.add(Failed, &sentence(&diagnostic.summary), AS_DESCRIBED, diagnostic.detail);

@@ -45,11 +45,8 @@ pub(super) fn group(target: &Target, heads: Heads) -> (Vec<Group<'_>>, Vec<(&str
     let skipped = |message: &str, fix: &str| AREA.cause(Outcome::NotChecked, message, fix);
     for (name, estate) in &target.deployment.estates {
         let name = name.as_str();
-        match estate
-            .repository
-            .as_ref()
-            .map(|repository| by_branch.get(&(repository, &estate.branch)))
-        {
+        let repository = estate.repository.as_ref();
+        match repository.map(|repository| by_branch.get(&(repository, &estate.branch))) {
             Some(Some(&head)) => {
                 let new = || (Source::Head(head.clone()), Vec::new());
                 by_commit.entry((&head.repository, &head.sha)).or_insert_with(new).1.push(name);

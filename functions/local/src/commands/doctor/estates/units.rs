@@ -84,7 +84,9 @@ pub(super) fn check(
         };
         let message = "These Terragrunt units have no lock file, and a run gets only the providers that it lists.";
         let fix = "Run \"terragrunt init\" in each unit, and commit .terraform.lock.hcl.";
-        outcome.into_iter().for_each(|outcome| causes.add(outcome, message, fix, ""));
+        if let Some(outcome) = outcome {
+            causes.add(outcome, message, fix, "");
+        }
     }
 }
 

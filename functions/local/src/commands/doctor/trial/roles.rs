@@ -52,8 +52,11 @@ fn report(role: &str, purpose: Purpose, verdict: &RoleVerdict, findings: &mut Fi
     };
     let subject = format!("The {kind} role {role} of {}", named(estates));
     if let Some(why) = failure {
-        findings.fail(Area::Roles, format!("{subject} cannot be assumed by {}: {why}.", places(refused)),
-"Check the role's ARN, and that STS is active in the region for both accounts. In a VPC, SubnetIds need a route to STS.");
+        findings.fail(
+            Area::Roles,
+            format!("{subject} cannot be assumed by {}: {why}.", places(refused)),
+            "Check the role's ARN, and that STS is active in the region for both accounts. In a VPC, SubnetIds need a route to STS.",
+        );
     } else if !refused.is_empty() {
         findings.fail(
             Area::Roles,
@@ -88,9 +91,10 @@ fn report(role: &str, purpose: Purpose, verdict: &RoleVerdict, findings: &mut Fi
         }
     }
     if let Some(why) = unchecked.values().next() {
+        let unchecked_places = places(&unchecked.keys().copied().collect());
         findings.skip(
             Area::Roles,
-            format!("{subject} was not checked in {}: {why}.", places(&unchecked.keys().copied().collect())),
+            format!("{subject} was not checked in {unchecked_places}: {why}."),
             "Fix any failure under Trial. STS must be active in the region; in a VPC, SubnetIds need a route to it.",
         );
     }
