@@ -49,21 +49,22 @@ impl Check<'_> {
         let (reading, records) = transaction.verify(saved, Some(&self.settler)).await?;
         // If the record checks reject the plan, providers are not called.
         let reread = self.reread && !records.iter().any(Verdict::is_reject);
-        let world = if reread {
+        let replanned = if reread {
             Some(replan(&context.unobserved().within_apply(), saved, self.ephemeral, waivers).await)
         } else {
             None
         };
         require_uninterrupted(context)?;
-        let read = world
-            .as_ref()
-            .map_or(RemoteObjects::NotRead, |(world, _)| RemoteObjects::Replanned(world));
+        let read = match &replanned {
+            Some((replanning, _)) => RemoteObjects::Replanned(replanning),
+            None => RemoteObjects::NotRead,
+        };
         let mut verdicts = check_lineage(saved, context.estate.name(), &reading);
         verdicts.extend(check_serial(saved, &reading));
         verdicts.extend(records);
         verdicts.extend(check_resources(saved, read, waivers));
         verdicts.extend(check_upstream(saved, read, waivers));
-        let (replanning, errors) = world.unzip();
+        let (replanning, errors) = replanned.unzip();
         if !verdicts.iter().any(Verdict::is_reject) {
             verdicts.extend(transaction.define_outputs(saved, &reading).await?);
         }

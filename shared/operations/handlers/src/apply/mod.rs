@@ -1,42 +1,34 @@
 //! Checks a plan and applies its changes in a transaction.
 
+mod admission;
+mod attempt;
 mod check;
 mod estate_turn;
 
 use crate::context::OperationContext;
-use crate::drift::EstateDriftLog;
+use crate::contract;
 use crate::early_starts::EarlyStarts;
-use crate::plan::in_doubt;
-use crate::validate::with_ephemeral;
-use crate::{contract, source};
+use crate::source::{self, Source};
+use admission::{Admitted, admit};
+use attempt::Attempt;
 use backends::RunError;
-use backends::resolver::{Occasion, Registration};
-use check::Check;
-use engine_apply::applying::{ApplyOptions, TimeBudget};
+use backends::resolver::Registration;
+use engine_apply::applying::TimeBudget;
 use engine_apply::context::Variables;
-use engine_apply::context::settler::ProviderSettler;
 use engine_model::applied::{Applied, Ending};
-use engine_model::durations::{CallSchedule, DurationSettings, Estimator, LongCall};
-use engine_model::environment::clock::moment;
+use engine_model::durations::{DurationSettings, Estimator, LongCall};
 use engine_model::environment::identifiers::{Principal, RunId};
-use engine_model::environment::in_flight::InFlightCalls;
-use engine_model::environment::stop::{Deadline, StopCause};
-use engine_model::plan::PlanMode;
-use engine_model::record_format::body::{Phase, UNSAVED};
-use engine_model::saved_plan::authenticity::{AuthenticityFacts, authenticate};
-use engine_model::saved_plan::{ENGINE_VERSION, PlanVerifier, SavedPlan, UnverifiedPlan};
+use engine_model::environment::stop::Deadline;
+use engine_model::saved_plan::{PlanVerifier, SavedPlan};
 use engine_model::target::Target;
-use engine_model::verdict::{RejectCode, Stage, Verdict};
+use engine_model::verdict::Verdict;
 use engine_model::waiver::Waiver;
-use engine_plan::planner::fresh_inputs::ProviderInputs;
 use engine_transaction::estate::EstateHeader;
-use engine_transaction::transaction::{
-    Begun, Committed, Progress, Spill, Transaction, TransactionRequest, members,
-};
-use estate_turn::EstateTurn;
+use engine_transaction::transaction::{Begun, Progress, Spill};
 use jiff::Timestamp;
-use language::diagnostics::{Diagnostic, Diagnostics};
+use language::diagnostics::Diagnostics;
 use language::module::Configuration;
+use std::ops::ControlFlow::{Break, Continue};
 use std::sync::Arc;
 use std::time::Duration;
 use values::address::ResourceInstance;
@@ -82,6 +74,37 @@ pub struct ApplyRequest<'a> {
     /// cannot, nothing is written, and [`ApplyOutcome::long_calls`] names it. Otherwise calls start
     /// however long they may take, and fail if the deadline interrupts them.
     pub timing: Option<CallTiming>,
+}
+
+/// An [`ApplyRequest`] without its plan.
+struct Parameters<'a> {
+    run: RunId,
+    principal: Principal,
+    approved_by: Option<Principal>,
+    deadline: Option<Deadline>,
+    ephemeral: Variables,
+    waivers: &'a [Waiver],
+    spill: Option<Arc<dyn Spill>>,
+    timing: Option<CallTiming>,
+}
+
+impl<'a> ApplyRequest<'a> {
+    fn split(self) -> (PlanToApply<'a>, Parameters<'a>) {
+        let ApplyRequest {
+            plan,
+            run,
+            principal,
+            approved_by,
+            deadline,
+            ephemeral,
+            waivers,
+            spill,
+            timing,
+        } = self;
+        let parameters =
+            Parameters { run, principal, approved_by, deadline, ephemeral, waivers, spill, timing };
+        (plan, parameters)
+    }
 }
 
 /// The inputs for deciding whether a provider call can finish before the deadline.
@@ -151,230 +174,68 @@ pub async fn register_and_apply(
     EarlyStarts::during(context, work).await
 }
 
+/// The steps of an apply. From the lease on, they are those of `docs/internals/protocol.md`.
 async fn check_and_apply(
     context: &OperationContext,
     request: ApplyRequest<'_>,
     registration: Option<Registration<'_>>,
     starts: EarlyStarts,
 ) -> Result<ApplyOutcome, RunError> {
-    let ApplyRequest {
-        plan,
-        run,
-        principal,
-        approved_by,
-        deadline,
-        ephemeral,
-        waivers,
-        spill,
-        timing,
-    } = request;
-    let estate = &context.estate;
-    let Admitted { mut saved, digest, mut verdicts, mut reread, is_decided } = match plan {
-        PlanToApply::InMemory { plan, paused } => {
-            let verdicts = plan.snapshot.clone();
-            // A plan that was never saved cannot be retried, so it needs no real digest.
-            Admitted {
-                saved: *plan,
-                digest: UNSAVED.into(),
-                verdicts,
-                reread: paused,
-                is_decided: false,
-            }
-        }
-        PlanToApply::Saved { bytes, verifier } => {
-            match admit(context, bytes, verifier, &run).await? {
-                Ok(admitted) => *admitted,
-                // Nothing is written for a plan that is not authentic or is already committed.
-                Err(outcome) => return Ok(*outcome),
-            }
-        }
+    let (plan, parameters) = request.split();
+    let admitted = match admit(context, plan, &parameters.run).await? {
+        Continue(admitted) => *admitted,
+        // Nothing is written for a plan that is not authentic or is already committed.
+        Break(outcome) => return Ok(*outcome),
     };
-    let (source, mut diagnostics) = source::from_bundle(&saved.bundle);
+    let (Source { configuration, .. }, diagnostics) = source::from_bundle(&admitted.saved.bundle);
     if diagnostics.has_errors() {
-        return Ok(ApplyOutcome { diagnostics, ..rejected(saved, verdicts) });
+        return Ok(ApplyOutcome { diagnostics, ..rejected(admitted.saved, admitted.verdicts) });
     }
-    if let (Some(timing), Some(deadline), false) = (&timing, deadline, is_decided) {
-        let budget = timing.budget(deadline, context.environment.parallelism);
-        let configuration = &source.configuration;
-        let settings = &timing.settings;
-        let long_calls = exceeding(context, configuration, &saved, settings, budget).await?;
-        if !long_calls.is_empty() {
-            let applied = Some(Applied { ending: Ending::Continue, ..Applied::default() });
-            return Ok(ApplyOutcome { applied, long_calls, ..rejected(saved, Vec::new()) });
-        }
+    let long_calls = calls_past_deadline(context, &configuration, &admitted, &parameters).await?;
+    if !long_calls.is_empty() {
+        let applied = Some(Applied { ending: Ending::Continue, ..Applied::default() });
+        return Ok(ApplyOutcome { applied, long_calls, ..rejected(admitted.saved, Vec::new()) });
     }
-    starts.start_for(&saved.plan);
+    starts.start_for(&admitted.saved.plan);
     contract::assert(context.contract.as_ref()).await?;
-    let is_saved = digest != UNSAVED;
-    let request = TransactionRequest {
-        plan: saved.id.clone(),
-        plan_digest: digest,
-        expires: saved.expires,
-        self_referring_modules: saved.self_referring_modules.clone(),
-        run,
-        principal,
-        approved_by,
-        deadline,
-        terms: context.terms,
-    };
-    let plan = Arc::new(with_ephemeral(&saved, ephemeral.clone()).into_owned());
-    let mut options =
-        ApplyOptions { deadline, waivers: waivers.to_vec(), ..ApplyOptions::default() };
-    let begun = Transaction::begin(estate, request).await?;
-    let (header, started) = match &begun {
-        Begun::Decided(resumed) => (resumed.header(), None),
-        Begun::Undecided(transaction) => (transaction.header(), timing.as_ref().map(|t| t.started)),
-    };
-    let handover = timing.as_ref().map(|timing| timing.handover).unwrap_or_default();
-    let scheduled = deadline.filter(|_| timing.is_some());
-    let estimator =
-        Estimator::new(timing.map(|t| t.settings).unwrap_or_default(), header.durations());
-    let schedule = Arc::new(CallSchedule::new(estimator.clone(), scheduled, started));
-    let drift = Arc::new(EstateDriftLog::new(estate, header, &saved, plan.clone()));
-    let settler = || {
-        ProviderSettler::new(
-            context.context().keeping_inputs_of(&saved, &[]).with_drift_log(drift.clone()),
-            source.configuration.clone(),
-            plan.clone(),
-            deadline,
-        )
-        .with_estimator(estimator.clone())
-    };
-    let mut replanning = None;
+
+    let (mut attempt, begun) =
+        Attempt::take_lease(context, admitted, configuration, diagnostics, parameters).await?;
     let mut executing = match begun {
-        Begun::Decided(resumed) => {
-            let executing = resumed.go_on(members(&saved), spill).await?;
-            options.settle_not_before = executing.settle_not_before().await;
-            options.resumed = Some(executing.progress());
-            let records = executing.reading().records.iter();
-            let doubted = records.filter(|(_, facts)| facts.doubt.is_some());
-            options.in_doubt = doubted.map(|(address, _)| address.clone()).collect();
-            executing
-        }
+        Begun::Decided(resumed) => attempt.resume(resumed).await?,
         Begun::Undecided(mut transaction) => {
-            match Box::pin(estate_turn::take(context, &transaction, &saved, deadline)).await {
-                Ok(EstateTurn::AtOnce) => {}
-                Ok(EstateTurn::AfterAnother) => reread = true,
-                Ok(EstateTurn::Refused(verdict)) => {
-                    transaction.put_off().await?;
-                    verdicts.push(*verdict);
-                    return Ok(rejected(saved, verdicts));
-                }
-                Err(error) => {
-                    let _ = transaction.put_off().await;
-                    return without_verdict(saved, error, context.stop.cause());
-                }
+            match attempt.claim_and_verify(&mut transaction, &starts, registration).await {
+                Ok(reading) => attempt.decide(transaction, reading).await?,
+                Err(refusal) => return attempt.give_up(transaction, refusal).await,
             }
-            transaction.waive(waivers.iter().map(ToString::to_string));
-            let settler = settler();
-            let check = Check {
-                context: &starts.restocking(context, &saved.plan),
-                saved: &saved,
-                ephemeral: &ephemeral,
-                reread,
-                waivers,
-                settler,
-            };
-            let checked = match check.run(&mut transaction).await {
-                Ok(checked) => checked,
-                Err(error) => {
-                    // Release the claims, but report the original error even if that fails too.
-                    let _ = transaction.put_off().await;
-                    return without_verdict(saved, error, context.stop.cause());
-                }
-            };
-            verdicts.extend(checked.verdicts);
-            replanning = checked.replanning;
-            let passes = !verdicts.iter().any(Verdict::is_reject);
-            let Some(reading) = checked.reading.filter(|_| passes) else {
-                if is_retryable(&verdicts) {
-                    transaction.put_off().await?;
-                } else {
-                    transaction.reject().await?;
-                }
-                let diagnostics = checked.diagnostics;
-                return Ok(ApplyOutcome { diagnostics, ..rejected(saved, verdicts) });
-            };
-            let is_first = reading.state.instances.is_empty() && reading.state.outputs.is_empty();
-            // Destroying nothing, perhaps in the wrong store, must not claim the state.
-            if let Some(registration) =
-                registration.filter(|_| !is_first || plan.mode == PlanMode::Normal)
-            {
-                let occasion = if is_first { Occasion::FirstApply } else { Occasion::Change };
-                match registration.run(estate, occasion).await {
-                    Ok(missing) => diagnostics.extend(missing.map(|missing| missing.warning())),
-                    Err(error) => {
-                        let _ = transaction.put_off().await;
-                        return Err(error);
-                    }
-                }
-            }
-            drift.begin(&reading).await?;
-            transaction.execute(reading, spill).await?
         }
     };
-    options.waivers.extend(executing.volatile_inputs().await);
-    let inputs = if reread { ProviderInputs::Fresh } else { ProviderInputs::Planned };
-    let engine = context.context().with_provider_inputs(inputs).with_drift_log(drift.clone());
-    let engine = engine.with_targets(targets_of(&saved));
-    let mut engine = engine.keeping_inputs_of(&saved, &executing.changed_files().await);
-    if reread {
-        engine = engine.with_validation(&saved, replanning.take().as_ref());
-    }
-    let (mut applied, found) =
-        engine.execute(&source.configuration, plan.clone(), &executing, options, &schedule).await;
-    executing.record_durations(schedule.observed());
-    diagnostics.extend(found);
-    let mut is_left = applied.ending == Ending::Continue;
-    if !is_left && let Err(unanswered) = engine.outlast(&executing, deadline).await {
-        is_left = true;
-        match context.stop.cause() {
-            Some(StopCause::Interrupt) => {
-                applied.ending = Ending::Interrupted;
-                diagnostics.push(left_open(context, &unanswered, is_saved));
-            }
-            Some(StopCause::Deadline) | None => applied.ending = Ending::Continue,
-        }
-    }
-    let progress = executing.progress();
-    let cut_off = executing.cut_off_invocations();
-    let mut long_calls = Vec::new();
-    let mut doubted = Vec::new();
-    let reserved = if schedule.long_calls().is_empty() { Duration::ZERO } else { handover };
-    let ended = if is_left {
-        // A later invocation resumes from the recorded progress.
-        executing.pause_for(reserved).await.map(|without_progress| {
-            let is_stalled = without_progress >= context.terms.attempts_without_progress;
-            long_calls = if is_stalled { schedule.declined_calls() } else { schedule.long_calls() };
-            None
-        })
+    let executed = attempt.execute(&mut executing).await;
+    let ended = if executed.must_pause {
+        attempt.pause(executing).await
     } else {
-        // Commit even if changes failed: finished ones are recorded, and the rest never started.
-        executing.settle_others(&settler()).await;
-        doubted = executing.in_doubt();
-        executing.record_result(&applied, &diagnostics);
-        executing.commit().await.map(Some)
+        attempt.commit(executing, &executed.applied).await
     };
-    let (header, unended) = match ended {
-        Ok(header) => (header, None),
-        Err(error) => (None, Some(error.into())),
-    };
-    diagnostics.extend(cut_off.found().iter().map(in_doubt));
-    // They share the plan, which would have to be copied.
-    drop((engine, drift));
-    saved.plan = Arc::unwrap_or_clone(plan);
-    let applied = Some(applied);
-    Ok(ApplyOutcome {
-        plan: saved,
-        applied,
-        progress,
-        diagnostics,
-        verdicts,
-        header,
-        unended,
-        long_calls,
-        in_doubt: doubted,
-    })
+    Ok(attempt.into_outcome(executed, ended))
+}
+
+/// The calls that keep this invocation from beginning the plan. There are none if an earlier
+/// invocation has begun it.
+async fn calls_past_deadline(
+    context: &OperationContext,
+    configuration: &Configuration,
+    admitted: &Admitted,
+    parameters: &Parameters<'_>,
+) -> Result<Vec<LongCall>, RunError> {
+    if !admitted.is_decided
+        && let Some(timing) = &parameters.timing
+        && let Some(deadline) = parameters.deadline
+    {
+        let budget = timing.budget(deadline, context.environment.parallelism);
+        exceeding(context, configuration, &admitted.saved, &timing.settings, budget).await
+    } else {
+        Ok(Vec::new())
+    }
 }
 
 /// The calls of a plan that cannot finish in an invocation of this length, longest first.
@@ -415,115 +276,6 @@ impl CallTiming {
         let budget = TimeBudget::until(deadline, self.started, parallelism);
         if self.handover.is_zero() { budget } else { budget.without_pause() }
     }
-}
-
-/// The outcome of an apply whose checks did not finish.
-fn without_verdict(
-    plan: SavedPlan,
-    error: RunError,
-    stop: Option<StopCause>,
-) -> Result<ApplyOutcome, RunError> {
-    let unchanged = rejected(plan, Vec::new());
-    match (stop, error) {
-        (Some(StopCause::Interrupt), _) => {
-            let diagnostics = RunError::Interrupted.to_diagnostic().into();
-            Ok(ApplyOutcome { diagnostics, ..unchanged })
-        }
-        (_, RunError::Interrupted) => {
-            Ok(ApplyOutcome { applied: Some(Applied::continued()), ..unchanged })
-        }
-        (_, error) => Err(error),
-    }
-}
-
-/// Whether a rejected plan stays usable: drift can be accepted or undone, and another run's claim
-/// eventually ends.
-fn is_retryable(verdicts: &[Verdict]) -> bool {
-    let mut rejects = verdicts.iter().filter(|verdict| verdict.is_reject()).peekable();
-    rejects.peek().is_some()
-        && rejects.all(|verdict| {
-            verdict.code == Some(RejectCode::Busy)
-                || matches!(verdict.stage, Stage::Resources | Stage::Upstream)
-        })
-}
-
-/// The error for an apply that was interrupted while unanswered provider calls may still take
-/// effect.
-fn left_open(context: &OperationContext, unanswered: &InFlightCalls, is_saved: bool) -> Diagnostic {
-    let addresses = unanswered.addresses.iter().map(|address| format!("\n  - {address}"));
-    let config = &context.terms;
-    // Until this time, other plans do not take over this plan's claims.
-    let others = moment(context.now() + config.margin + config.skew + 1);
-    let remedy = if is_saved {
-        format!(
-            "Apply the same plan file again to resume. From {others}, any other plan that changes them can also be applied"
-        )
-    } else {
-        "Run the apply again; it first checks the outcome of these changes".to_owned()
-    };
-    Diagnostic::error(
-        "Some changes may still take effect",
-        format!(
-            "The changes of these resource instances were cancelled or got no response, so they may still take effect:{}\n\nThe apply stopped before the outcome was known, and still holds its claims on them. {remedy}.",
-            addresses.collect::<String>()
-        ),
-    )
-}
-
-/// A plan that is authentic or was made by this process. The other stages may still reject it.
-struct Admitted {
-    saved: SavedPlan,
-    digest: String,
-    verdicts: Vec<Verdict>,
-    /// Whether to read remote objects again, because they may have changed since planning.
-    reread: bool,
-    /// Whether an earlier invocation has begun to make its changes.
-    is_decided: bool,
-}
-
-/// Checks that the plan is authentic. `Err` holds the apply's outcome if it is not, or if this run
-/// has already committed the plan.
-async fn admit(
-    context: &OperationContext,
-    bytes: &[u8],
-    verifier: &dyn PlanVerifier,
-    run: &RunId,
-) -> Result<Result<Box<Admitted>, Box<ApplyOutcome>>, RunError> {
-    let plan = UnverifiedPlan::parse(bytes)?;
-    let contents = plan.contents_for_showing().clone();
-    let transaction = Transaction::find(&context.estate, &contents.id).await?;
-    if let Some(transaction) = &transaction
-        && let digest = plan.digest().to_string()
-        && let Some(committed) = Committed::read(&context.estate, transaction, run, &digest).await?
-    {
-        let Committed { applied, diagnostics, progress, header, in_doubt } = committed;
-        let applied = Some(applied);
-        let unchanged = rejected(contents, Vec::new());
-        let outcome =
-            ApplyOutcome { applied, diagnostics, progress, header, in_doubt, ..unchanged };
-        return Ok(Err(Box::new(outcome)));
-    }
-    let facts = AuthenticityFacts {
-        now: context.now(),
-        engine: ENGINE_VERSION,
-        bundle_digest: None,
-        providers: Some(&context.locked),
-        transaction: transaction.as_ref(),
-        run: Some(run),
-    };
-    let mut verdicts = contents.snapshot.clone();
-    let (found, plan) = authenticate(plan, verifier, &facts).await?;
-    verdicts.extend(found);
-    Ok(match plan {
-        None => Err(Box::new(rejected(contents, verdicts))),
-        Some(plan) => {
-            let digest = plan.digest().to_string();
-            let saved = plan.into_contents();
-            let is_decided =
-                transaction.is_some_and(|transaction| transaction.phase == Phase::Executing);
-            Ok(Box::new(Admitted { saved, digest, verdicts, reread: true, is_decided }))
-        }
-    })
 }
 
 impl ApplyOutcome {
