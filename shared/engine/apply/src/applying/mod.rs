@@ -30,6 +30,7 @@ mod pausing;
 mod placement;
 mod planned_calls;
 mod planned_files;
+mod preparation;
 mod provisioning;
 mod rebase;
 mod relocation;
@@ -70,7 +71,7 @@ use engine_evaluate::evaluation::EvalContext;
 use engine_evaluate::evaluation::cycles::has_cycles;
 use engine_evaluate::graph::lifetimes::end_after_use;
 use engine_evaluate::graph::vertex::Vertex;
-use engine_evaluate::graph::walk;
+use engine_evaluate::graph::{Graph, walk as walk_graph};
 use engine_model::checks::CheckResults;
 use engine_model::durations::{CallSchedule, PlanFacts};
 use engine_model::environment::in_flight::InFlightCalls;
@@ -94,9 +95,8 @@ use lookup::{Facts, SharedKeys};
 use lost_inputs::LostInputs;
 use members::{Members, Part, StepProgress};
 use pausing::Pausing;
-use planned_calls::PlannedCalls;
+use preparation::{Preparation, Prepared};
 use providers::TypedSchema;
-use relocation::Relocation;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -199,10 +199,12 @@ impl ApplyWalk {
     pub(crate) fn place(&self, change: &ResourceInstanceChange, part: Part<'_>) -> StepProgress {
         self.members.place(change, part, || self.records.at_first(&change.address))
     }
+
     /// The time after which no request of a claim's attempt can arrive, in seconds since the epoch.
     fn quiet_from(&self, claim: &Claim) -> i64 {
         self.settle_not_before.get(&claim.attempt).copied().unwrap_or_default()
     }
+
     /// Waits until the time `quiet`, after which an unanswered call can no longer take effect.
     /// Returns `false` if the deadline comes first.
     async fn outlast(&self, address: &ResourceInstance, quiet: i64) -> bool {
@@ -215,6 +217,7 @@ impl ApplyWalk {
         }
         outlasted && self.may_begin()
     }
+
     /// Notes a change that had failed before this walk. A recovery walk skips this, because the
     /// normal walk has reported the error.
     fn note_earlier_failure(&self, address: &ResourceInstance) {
@@ -222,6 +225,7 @@ impl ApplyWalk {
             self.members.note_earlier_failure(address);
         }
     }
+
     /// Records the new value of a change's current or deposed object.
     pub(crate) async fn record(
         &self,
@@ -239,6 +243,7 @@ impl ApplyWalk {
         }
         Ok(())
     }
+
     /// Stores what impure functions have used since the last call. Returns `false` after an error.
     async fn store_impure_inputs(&self) -> bool {
         let Some(impure) = &self.impure else { return true };
@@ -255,15 +260,37 @@ impl ApplyWalk {
         }
         false
     }
+
     /// Notes that work is left for another invocation.
     pub(crate) fn leave(&self) {
         self.left.store(true, Ordering::SeqCst);
         self.schedule.postpone();
     }
+
+    /// How the apply ends, once the graph has been walked.
+    fn ending(&self) -> Ending {
+        if !self.left.load(Ordering::SeqCst) {
+            Ending::Done
+        } else if self.context.stop.cause() == Some(StopCause::Interrupt) {
+            Ending::Interrupted
+        } else {
+            Ending::Continue
+        }
+    }
+
+    /// Whether a [recovery](Pass::Recovery) must follow this walk.
+    fn is_followed_by_recovery(&self, ending: Ending) -> bool {
+        self.pass == Pass::Main
+            && self.needs_recovery.load(Ordering::SeqCst)
+            && ending == Ending::Done
+            && !self.context.stop.is_stopping()
+    }
+
     /// The planned change of an instance's current object.
     pub(crate) fn change(&self, address: &ResourceInstance) -> Option<&ResourceInstanceChange> {
         self.change_of(address, None)
     }
+
     /// The planned change of the current or a deposed object.
     pub(crate) fn change_of(
         &self,
@@ -273,29 +300,36 @@ impl ApplyWalk {
         let index = self.changes.get(&(address.clone(), deposed.cloned()))?;
         self.plan.changes.resources.get(*index)
     }
+
     /// The deposed key of the object that a create-first replacement will delete.
     pub(crate) fn deposed_key(&self, address: &ResourceInstance) -> Option<&DeposedKey> {
         self.deposed.get(address)
     }
+
     /// The resource's unchanged instances whose conditions were unknown in the plan.
     fn unchecked(&self, resource: &ConfigResource) -> &[ResourceInstance] {
         self.unchecked.get(resource).map_or(&[], Vec::as_slice)
     }
+
     /// Whether this apply evaluates the resource's block.
     pub(crate) fn is_changed(&self, resource: &ConfigResource) -> bool {
         self.changed.contains(resource)
     }
+
     /// The planned instances of a resource, in the order of their module instances.
     pub(crate) fn instances(&self, resource: &ConfigResource) -> &[ResourceInstance] {
         self.instances.get(resource).map_or(&[], Vec::as_slice)
     }
+
     pub(crate) fn is_unmoved(&self, address: &ResourceInstance) -> bool {
         self.unmoved.contains(address)
     }
+
     /// The changes that this invocation has finished.
     fn summary(&self) -> Summary {
         *self.summary.lock().unwrap_or_else(PoisonError::into_inner)
     }
+
     pub(crate) fn count(&self, count: impl FnOnce(&mut Summary)) {
         count(&mut self.summary.lock().unwrap_or_else(PoisonError::into_inner));
     }
@@ -304,183 +338,78 @@ impl ApplyWalk {
 /// Applies a plan. Each result is recorded at once, so a later failure cannot lose it. Returns no
 /// `Applied` if a [recovery](Pass::Recovery) must follow.
 pub(crate) async fn apply(
-    mut context: EvalContext,
+    context: EvalContext,
     plan: Arc<Plan>,
     recorder: Arc<dyn Recorder>,
     options: ApplyOptions,
-    Invocation {
-        schedule,
-        impure,
-        attempts_without_progress,
-        validated,
-        with_files,
-        targets,
-        parents,
-        turns,
-    }: Invocation,
+    invocation: Invocation,
     pass: Pass,
     inputs: ProviderInputs,
 ) -> (Option<Applied>, Diagnostics) {
-    context.impure = Some(impure.as_ref().map(|impure| impure.values.clone()).unwrap_or_default());
-    let graph::ApplyGraph { mut graph, deposed, skipped } =
-        graph::build(&context, &plan, &targets, options.resumed.as_ref());
-    let fresh_inputs = (inputs == ProviderInputs::Fresh).then(|| {
-        let inputs = FreshInputs::new(&context.configuration, &plan, options.waivers.clone());
-        inputs.attach_to_apply(&mut graph);
-        Arc::new(inputs)
-    });
-    let mut changes = HashMap::default();
-    let mut changed = BTreeSet::new();
-    let mut instances = HashMap::<ConfigResource, Vec<ResourceInstance>>::default();
-    for (index, change) in plan.changes.resources.iter().enumerate() {
-        changes.insert((change.address.clone(), change.deposed.clone()), index);
-        if change.deposed.is_some() {
-            continue;
-        }
-        let resource = change.address.config();
-        if !matches!(change.action, Action::NoOp | Action::Delete | Action::Forget) {
-            changed.insert(resource.clone());
-        }
-        instances.entry(resource).or_default().push(change.address.clone());
+    let mut preparation =
+        Preparation::new(context, plan, recorder, options, invocation, pass, inputs);
+    preparation.review_remaining_work().await;
+    preparation.keep_planned_module_outputs().await;
+    preparation.record_moves_and_imports().await;
+    let Prepared { walk, graph, skipped } = preparation.finish();
+
+    make_changes(&walk, graph).await;
+    let ending = walk.ending();
+    if walk.is_followed_by_recovery(ending) {
+        return (None, walk.context.take_diagnostics());
     }
-    let unchecked = check_results::unchecked(&plan);
-    changed.extend(unchecked.keys().cloned());
-    for address in plan.refreshed.keys() {
-        if !changes.contains_key(&(address.clone(), None)) {
-            instances.entry(address.config()).or_default().push(address.clone());
-        }
-    }
-    for addresses in instances.values_mut() {
-        addresses.sort_by(|a, b| a.module.cmp(&b.module));
-    }
-    let parts = graph.ids().filter_map(|id| match graph.vertex(id) {
-        Vertex::Change(address) | Vertex::Destroy(address, _) => Some(address.clone()),
-        _ => None,
-    });
-    let members = Members::new(options.resumed, parts);
-    let records = InstanceRecords::new(plan.clone(), members.resumed());
-    let mut pausing = None;
-    let mut lost = LostInputs::default();
-    let mut next_to_deletes = NextToDeletes::default();
-    if schedule.has_deadline() || members.resumed().is_some() {
-        let planned = PlannedCalls::new(&context.configuration, &plan);
-        let remaining =
-            remaining::remaining(&graph, &planned, &members, &records, &*recorder).await;
-        if members.resumed().is_some() {
-            lost = LostInputs::new(&context.configuration, &graph, &remaining);
-            if let Some(saved) = with_files.as_ref().filter(|_| pass != Pass::Recovery) {
-                let restored =
-                    planned_files::restore(&context, saved, &options.waivers, &graph, &remaining);
-                lost.without_file = Box::pin(restored).await;
-            }
-            next_to_deletes = NextToDeletes::from_plan(&plan);
-        }
-        if schedule.has_deadline() {
-            let new = Pausing::new(&context, &plan, &graph, &remaining, schedule.clone());
-            split_groups::finish_first(
-                &mut graph,
-                new.groups(),
-                &remaining,
-                attempts_without_progress,
-            );
-            pausing = Some(if attempts_without_progress > 0 { new.without_waiting() } else { new });
-        }
-    }
-    context.kept_outputs = Box::pin(module_outputs::planned(&context, &plan, &graph)).await;
-    let relocation = Relocation {
-        context: &context,
-        plan: &plan,
-        recorder: &*recorder,
-        records: &records,
-        members: &members,
-    };
-    let removed = RemovedProvisioners::find(&context.configuration);
-    let mut unmoved = relocation.record_moves().await;
-    let unimported = relocation.record_imports().await;
-    let import = plan.imports.len() - unimported.len();
-    unmoved.extend(unimported);
-    let walk_state = Arc::new(ApplyWalk {
-        context: Arc::new(context),
-        plan_facts: PlanFacts::from_plan(&plan),
-        plan,
-        recorder,
-        records,
-        changes,
-        changed,
-        unchecked,
-        instances,
-        removed,
-        deposed,
-        unmoved,
-        summary: Mutex::new(Summary { import, ..Summary::default() }),
-        left: AtomicBool::new(false),
-        invoked: Invoked::default(),
-        members,
-        waivers: options.waivers,
-        fresh_inputs,
-        validated,
-        parents,
-        turns: VisitTurns::new(turns),
-        schedule,
-        pausing,
-        lost,
-        next_to_deletes,
-        impure,
-        pass,
-        facts: Facts::default(),
-        keys: SharedKeys::default(),
-        late_keys: LateKeys::default(),
-        destinations: Destinations::default(),
-        creates: Creates::default(),
-        needs_recovery: AtomicBool::new(false),
-        settle_not_before: options.settle_not_before,
-        in_doubt: options.in_doubt,
-    });
-    if !has_cycles(&walk_state.context, &graph) {
-        end_after_use(&mut graph, walk_state.context.environment.parallelism);
-        let width = walk_state.context.width().and_waiting(most_waiting(&walk_state.plan));
-        walk(graph, &walk_state, width, visiting::visit, Vertex::role).await;
-    }
-    walk_state.context.report(walk_state.lost.errors());
-    walk_state.report_failures_and_doubts();
-    let left = walk_state.left.load(Ordering::SeqCst);
-    let ending = match (left, walk_state.context.stop.cause()) {
-        (false, _) => Ending::Done,
-        (true, Some(StopCause::Interrupt)) => Ending::Interrupted,
-        (true, _) => Ending::Continue,
-    };
-    let recovers = pass == Pass::Main && walk_state.needs_recovery.load(Ordering::SeqCst);
-    if recovers && ending == Ending::Done && !walk_state.context.stop.is_stopping() {
-        return (None, walk_state.context.take_diagnostics());
-    }
+
     let outputs = match ending {
         Ending::Continue => {
-            if let Some(parents) = &walk_state.parents {
-                Box::pin(parents.pause(&walk_state)).await;
+            if let Some(parents) = &walk.parents {
+                Box::pin(parents.pause(&walk)).await;
             }
             None
         }
-        Ending::Done | Ending::Interrupted => commit::commit(&walk_state, ending).await,
+        Ending::Done | Ending::Interrupted => commit::commit(&walk, ending).await,
     };
-    let mut diagnostics = walk_state.context.take_diagnostics();
-    if walk_state.plan.targeted {
-        diagnostics.push(targeting::incomplete(&skipped));
+    let mut diagnostics = walk.context.take_diagnostics();
+    warn_if_incomplete(&walk.plan, &skipped, &mut diagnostics);
+    let summary = walk.summary();
+    let checks = check_results::results(&walk);
+    if ending != Ending::Continue {
+        record_checks(&walk, &checks, &mut diagnostics).await;
     }
-    if !walk_state.plan.changes.deferred.is_empty() {
+    (Some(Applied { summary, outputs, checks, ending }), diagnostics)
+}
+
+/// Walks the graph unless it has a cycle, and reports the changes that could not be made.
+async fn make_changes(walk: &Arc<ApplyWalk>, mut graph: Graph<Vertex>) {
+    if !has_cycles(&walk.context, &graph) {
+        end_after_use(&mut graph, walk.context.environment.parallelism);
+        let width = walk.context.width().and_waiting(most_waiting(&walk.plan));
+        walk_graph(graph, walk, width, visiting::visit, Vertex::role).await;
+    }
+    walk.context.report(walk.lost.errors());
+    walk.report_failures_and_doubts();
+}
+
+/// Warns if targets or deferrals have left changes out. `skipped` names the planned changes that no
+/// target waits for.
+fn warn_if_incomplete(plan: &Plan, skipped: &BTreeSet<String>, diagnostics: &mut Diagnostics) {
+    if plan.targeted {
+        diagnostics.push(targeting::incomplete(skipped));
+    }
+    if !plan.changes.deferred.is_empty() {
         let detail = "The plan deferred changes that could not be planned yet, and outputs that depend on them were \
             not updated. Plan and apply again until nothing is deferred.";
         diagnostics.push(Diagnostic::warning("Some changes were deferred", detail));
     }
-    let summary = walk_state.summary();
-    let checks = check_results::results(&walk_state);
-    if ending != Ending::Continue {
-        // A successful destroy clears the stored check results.
-        let gone = walk_state.plan.mode == PlanMode::Destroy && !diagnostics.has_errors();
-        let none = CheckResults::new();
-        let written = walk_state.recorder.write_checks(if gone { &none } else { &checks }).await;
-        diagnostics.extend(written.err().map(|e| Diagnostic::warning(e.summary, e.detail)));
+}
+
+/// Stores the check results, or clears them after a successful destroy. A failure is only a
+/// warning.
+async fn record_checks(walk: &ApplyWalk, checks: &CheckResults, diagnostics: &mut Diagnostics) {
+    let is_destroyed = walk.plan.mode == PlanMode::Destroy && !diagnostics.has_errors();
+    let checks = if is_destroyed { &CheckResults::new() } else { checks };
+    if let Err(error) = walk.recorder.write_checks(checks).await {
+        diagnostics.push(Diagnostic::warning(error.summary, error.detail));
     }
-    (Some(Applied { summary, outputs, checks, ending }), diagnostics)
 }
 
 /// Reports cycles between deletions and changes, which would keep the plan from being applied.
