@@ -58,8 +58,8 @@ pub(crate) async fn plan(
 /// An approved adoption or dismissal.
 pub(crate) struct Resolution<'a> {
     pub(crate) context: &'a OperationContext,
-    pub(crate) source: Source,
-    pub(crate) variables: Variables,
+    pub(crate) source: &'a Source,
+    pub(crate) variables: &'a Variables,
     pub(crate) approved_by: Option<Principal>,
     /// Whether an earlier invocation may already have made the adoption or dismissal.
     pub(crate) has_begun: bool,
