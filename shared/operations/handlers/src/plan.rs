@@ -264,9 +264,10 @@ async fn cut_off_actions(
 ) -> Result<Vec<Diagnostic>, RunError> {
     // Skip the requests if the configuration has no actions.
     let has_actions = configuration.modules().any(|node| !node.module.actions.is_empty());
-    let Some(header) = reading.header.as_ref().filter(|_| has_actions) else {
+    if !has_actions {
         return Ok(Vec::new());
-    };
+    }
+    let Some(header) = &reading.header else { return Ok(Vec::new()) };
     let found = context.estate.cut_off_invocations(header, &context.terms).await?;
     Ok(found.iter().map(in_doubt).collect())
 }

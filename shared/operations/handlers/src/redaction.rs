@@ -215,8 +215,9 @@ impl Redactor {
     pub fn add_marked(&mut self, value: &Value) {
         // A number counts only on its own. In an object, it is a port or a count that other values
         // equal by chance.
-        let number = value.as_number().filter(|_| value.marks().is_secret());
-        self.whole.extend(number.map(ToString::to_string));
+        if value.marks().is_secret() {
+            self.whole.extend(value.as_number().map(ToString::to_string));
+        }
         let mut open = vec![value.clone()];
         while let Some(part) = open.pop() {
             let text = part.as_str().filter(|text| part.marks().is_secret() && !text.is_empty());

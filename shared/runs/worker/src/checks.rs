@@ -47,11 +47,10 @@ pub(crate) async fn run(
             }
         };
         let text = finished.describe(&format!("The check {name}"));
-        output = match (finished.output.is_empty(), verdict.is_reject()) {
-            (true, _) => output,
-            (false, true) => output.and_error(text),
-            (false, false) => output.message(text),
-        };
+        if !finished.output.is_empty() {
+            output =
+                if verdict.is_reject() { output.and_error(text) } else { output.message(text) };
+        }
         verdicts.push(verdict);
     }
     Ok((verdicts, output))

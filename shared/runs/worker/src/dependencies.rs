@@ -68,7 +68,10 @@ fn deployed_estates_read(
         let estate = EstateReference::try_from(name.clone()).ok()?;
         let workspace = workspace_of(deployment, &project, &estate)?;
         let is_awaited = || {
-            let table = project.estates.get(name).filter(|_| !absent.is_empty());
+            if absent.is_empty() {
+                return false;
+            }
+            let table = project.estates.get(name);
             let state = table.and_then(|table| declared_state(bundle, table, settings, &workspace));
             state.is_some_and(|state| absent.contains(&state))
         };

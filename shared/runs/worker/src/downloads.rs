@@ -67,7 +67,10 @@ impl Downloads {
         source: &str,
         bundle: &OpenBundle,
     ) -> Result<Option<String>, StepError> {
-        let remote = RemoteModule::parse(source).ok().filter(|_| self.0.git.is_none());
+        if self.0.git.is_some() {
+            return Ok(None);
+        }
+        let remote = RemoteModule::parse(source).ok();
         let Some(remote) = remote.filter(|remote| remote.package.starts_with("git::")) else {
             return Ok(None);
         };

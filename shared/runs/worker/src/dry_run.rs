@@ -129,7 +129,9 @@ async fn check_state(
     } else {
         None
     };
-    diagnostics.extend(caveat.filter(|_| backend_error.is_none()));
+    if backend_error.is_none() {
+        diagnostics.extend(caveat);
+    }
     step.redact(inputs);
     problems.extend(Problem::all(&diagnostics, &source.configuration.sources, &step.redactor));
     Ok(Some(CheckedState { backend, backend_error, result }))

@@ -84,7 +84,7 @@ async fn only_workspace(default: &Estate) -> Result<Option<String>, RunError> {
         return Ok(None);
     }
     let mut listed = default.workspaces().await?;
-    Ok(listed.pop_first().filter(|_| listed.is_empty()))
+    Ok(if listed.len() == 1 { listed.pop_first() } else { None })
 }
 
 async fn open(step: &Step<'_>, name: EstateName) -> Result<Estate, StepError> {

@@ -57,8 +57,12 @@ impl WrittenLinks {
             let is_confined = is_storable(link)
                 && is_storable(target)
                 && !link.ancestors().skip(1).any(|ancestor| self.contains(ancestor));
-            let Some(folder) = link.parent().filter(|_| is_confined) else {
-                return Err(io::Error::other(format!("{} may leave the checkout", link.display())));
+            let folder = match link.parent() {
+                Some(folder) if is_confined => folder,
+                _ => {
+                    let message = format!("{} may leave the checkout", link.display());
+                    return Err(io::Error::other(message));
+                }
             };
             remove_link_above(root, link)?;
             let location = root.join(link);

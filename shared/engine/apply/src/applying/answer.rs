@@ -303,7 +303,7 @@ impl Target {
     /// current again.
     pub(super) async fn restore(&self, creates: bool) {
         let step = self.walk.members.step(&self.address, false);
-        let aside = self.walk.deposed_key(&self.address).filter(|_| creates);
+        let aside = if creates { self.walk.deposed_key(&self.address) } else { None };
         let records = &self.walk.records;
         let written = records.write(&*self.walk.recorder, &self.address, step, |state| {
             let aside: Option<StoredObject> = aside.and_then(|key| state.deposed.remove(key));

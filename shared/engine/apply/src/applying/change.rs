@@ -388,7 +388,9 @@ impl Target {
         if !self.begin(&call).await {
             return false;
         }
-        if let Some(claim) = self.walk.recorder.claim(&self.address).filter(|_| plan.creates()) {
+        if let Some(claim) = self.walk.recorder.claim(&self.address)
+            && plan.creates()
+        {
             self.walk.keys.begin(&self.address.resource.ty, &claim);
         }
         if let Some(key) = &call.put_aside {

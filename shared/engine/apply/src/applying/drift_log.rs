@@ -61,7 +61,10 @@ pub(crate) fn found_by_takeover(
     InFlight { address, claim, recorded, .. }: &InFlight,
     found: &InstanceState,
 ) -> Option<ObjectChange> {
-    let found = found.current.as_ref().filter(|_| claim.action != ClaimedAction::Create)?;
+    if claim.action == ClaimedAction::Create {
+        return None;
+    }
+    let found = found.current.as_ref()?;
     let resource = &address.resource;
     let schema = plan.schemas.get(&found.provider.provider, resource.mode, &resource.ty)?;
     let schema = TypedSchema::from((**schema).clone());

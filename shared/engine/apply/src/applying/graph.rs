@@ -181,7 +181,7 @@ fn work_graph<'a>(
     add_resources(&mut edges, evaluated);
     let mut parts = Vec::new();
     for change in plan.changes.resources.iter().filter(|change| change.action != Action::NoOp) {
-        let key = deposed.get(&change.address).filter(|_| change.deposed.is_none());
+        let key = if change.deposed.is_none() { deposed.get(&change.address) } else { None };
         add_change(&mut edges, plan, change, key.cloned(), &mut parts);
     }
     add_invocations(&mut edges, plan);

@@ -131,7 +131,7 @@ impl Creates {
             new.retain(|identity, _| !is_returned(identity));
         }
         // A complete listing proves that an object is new, whatever the clocks say.
-        let not_before = claim.started.filter(|_| !before.is_complete);
+        let not_before = if before.is_complete { None } else { claim.started };
         let mut objects = Vec::new();
         let mut has_all = true;
         let read_all = async {
@@ -170,5 +170,8 @@ async fn identities(settling: &Settling<'_>, config: &Value) -> Identities {
 }
 
 fn identity_text(identity: &Value) -> Option<String> {
-    values::json::to_json(identity, &identity.ty()).ok().filter(|_| !identity.is_null())
+    if identity.is_null() {
+        return None;
+    }
+    values::json::to_json(identity, &identity.ty()).ok()
 }

@@ -118,10 +118,12 @@ impl Members {
         let mut all = self.remaining();
         let Some(remaining) = all.get_mut(address) else { return Step::Done };
         remaining.failed |= !ok;
-        match (remaining.failed, remaining.parts) {
-            (true, _) => Step::Failed,
-            (false, 0 | 1) => Step::Done,
-            (false, _) => Step::Between,
+        if remaining.failed {
+            Step::Failed
+        } else if remaining.parts <= 1 {
+            Step::Done
+        } else {
+            Step::Between
         }
     }
 

@@ -201,8 +201,11 @@ fn merge(
             _ => value.clone(),
         });
         merged.outputs.extend(result.map(|value| (name.clone(), value)));
-        let unwritten = record.filter(|_| !writes || value.is_none());
-        merged.unwritten.extend(unwritten.map(|record| (name.clone(), record.clone())));
+        if let Some(record) = record
+            && (!writes || value.is_none())
+        {
+            merged.unwritten.insert(name.clone(), record.clone());
+        }
     }
     merged
 }

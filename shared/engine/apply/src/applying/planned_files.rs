@@ -53,7 +53,8 @@ pub(super) async fn restore(
     context.report(rebuilt.errors);
     let mut reported = BTreeSet::new();
     for (address, file) in recorded.written_files() {
-        if let Some(users) = needing(&address, file).filter(|_| !reported.contains(&address))
+        if !reported.contains(&address)
+            && let Some(users) = needing(&address, file)
             && let Some(problem) =
                 file.problem(&*context.environment.files, rebuilt.sources.contains(&address))
         {

@@ -190,7 +190,7 @@ impl Target {
     ) -> Result<(), Option<String>> {
         if !self.is_provisioned(change) {
             let step = self.walk.members.step(&self.address, true);
-            return self.record(&object, step).await.then_some(()).ok_or(None);
+            return if self.record(&object, step).await { Ok(()) } else { Err(None) };
         }
         let tainted = Object { status: ObjectStatus::Tainted, ..object.clone() };
         if !self.walk.may_begin() {
@@ -228,9 +228,9 @@ impl Target {
         let step = self.walk.members.step(&self.address, done.is_ok());
         let recorded = self.record(&Object { status, ..object }, step).await;
         match done {
-            Ok(()) => recorded.then_some(()).ok_or(None),
+            Ok(()) if recorded => Ok(()),
+            Ok(()) | Err(Unprovisioned::NothingMore) => Err(None),
             Err(Unprovisioned::Failed(error)) => Err(Some(error)),
-            Err(Unprovisioned::NothingMore) => Err(None),
         }
     }
 

@@ -69,12 +69,14 @@ impl ApplyWalk {
     /// Leaves a failed lookup to the next invocation, and says what to do if it keeps failing.
     fn look_again_later(&self, address: &ResourceInstance) {
         self.leave();
-        let claim = self.recorder.claim(address).filter(|_| !self.context.stop.is_stopping());
-        self.context.report(claim.map(|claim| {
+        if let Some(claim) = self.recorder.claim(address)
+            && !self.context.stop.is_stopping()
+        {
             let advice = if_lookups_keep_failing(&claim.transaction);
+            let summary = "The outcome of an interrupted call is not known yet";
             let detail = format!("The next attempt looks for {address} again. {advice}.");
-            Diagnostic::warning("The outcome of an interrupted call is not known yet", detail)
-        }));
+            self.context.report([Diagnostic::warning(summary, detail)]);
+        }
     }
 
     /// The error for a call that was stopped by the deadline, or by the end of the server that ran
@@ -141,13 +143,17 @@ impl Target {
             }
         }
         if may_repeat && creates && settling.is_repeatable(claim) {
-            walk.outlast(&self.address, walk.quiet_from(claim)).await.then_some(())?;
+            if !walk.outlast(&self.address, walk.quiet_from(claim)).await {
+                return None;
+            }
             return self.repeat(change, config, claim, call).await;
         }
         if creates {
             return self.resume_create(change, config, claim, call).await;
         }
-        walk.outlast(&self.address, walk.quiet_from(claim)).await.then_some(())?;
+        if !walk.outlast(&self.address, walk.quiet_from(claim)).await {
+            return None;
+        }
         if self.doubt_found_object(claim).await {
             return None;
         }
@@ -193,7 +199,9 @@ impl Target {
         } else {
             walk.quiet_from(claim)
         };
-        walk.outlast(&self.address, from).await.then_some(())?;
+        if !walk.outlast(&self.address, from).await {
+            return None;
+        }
         // The stored plan is the one that was sent. Only the current configuration has the
         // write-only values.
         let stored = intent.values.and_then(|values| PlannedObject::load(&self.schema, &values));
@@ -239,7 +247,9 @@ impl Target {
         claim: &Claim,
         call: &PlannedCall,
     ) -> Option<Work> {
-        self.admit(call).then_some(())?;
+        if !self.admit(call) {
+            return None;
+        }
         self.as_planned(change, config, claim.token.clone()).await
     }
 
@@ -269,7 +279,9 @@ impl Target {
     ) -> Option<Object> {
         let walk = &self.walk;
         let claim = create.claim;
-        self.admit(call).then_some(())?;
+        if !self.admit(call) {
+            return None;
+        }
         let intent = CreateIntent { started: create.started(), ..claim.intent() };
         let details = CallDetails { create: Some(intent), ..claim.details() };
         let sensitive = claim.sensitive_paths.iter().filter_map(|path| path.to_path().ok());
@@ -280,7 +292,9 @@ impl Target {
             import_identity: details.to_stored(),
             ..Call::new(ClaimedObject::Current, ClaimedAction::Create)
         };
-        self.begin(&announced).await.then_some(())?;
+        if !self.begin(&announced).await {
+            return None;
+        }
         match walk.answer(self.settling(change).finish(finishing)).await {
             Some(Ok(object)) => return Some(object),
             None => walk.leave(),

@@ -57,11 +57,10 @@ impl Stopwatch<'_> {
     /// nothing about how long a successful one takes.
     pub(super) fn stop(self, succeeded: bool) {
         let is_late = self.walk.has_cut_short() && !self.walk.context.stop.is_handing_over();
-        let end = match (succeeded, is_late) {
-            (true, _) => CallEnd::Finished,
-            (false, true) => CallEnd::Interrupted,
-            (false, false) => return,
-        };
+        if !succeeded && !is_late {
+            return;
+        }
+        let end = if succeeded { CallEnd::Finished } else { CallEnd::Interrupted };
         let took = self.walk.context.environment.clock.elapsed().saturating_sub(self.started);
         self.walk.schedule.observe(self.call, took, end);
     }

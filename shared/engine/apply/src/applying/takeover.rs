@@ -72,8 +72,9 @@ impl Takeover<'_> {
         // belong to another owner.
         let was_free = claim.token.is_some() || !settling.is_repeatable(claim);
         let may_update = was_free && mode != PlanMode::RefreshOnly;
-        let Some(reservation) = self.reservation.filter(|_| may_update) else {
-            return Settlement::doubt(vec![candidate(Objection::NeedsUpdate)]);
+        let reservation = match self.reservation {
+            Some(reservation) if may_update => reservation,
+            _ => return Settlement::doubt(vec![candidate(Objection::NeedsUpdate)]),
         };
         let turns = reservation.turns();
         let held = match take_turns(settling, turns, &finishing).await {
@@ -205,11 +206,13 @@ pub(crate) fn settle_without_provider(
     in_flight: &InFlight,
 ) -> Option<Settled> {
     let InFlight { claim, recorded, .. } = in_flight;
-    match (claim.action, !has_remote_effects(&provider.provider)) {
-        (ClaimedAction::Create, true) => Some(Settled::Known(Box::new(not_made(recorded, claim)))),
-        (ClaimedAction::Create, false) if !claim.can_be_looked_up() => Some(Settled::InDoubt),
-        _ => None,
+    if claim.action != ClaimedAction::Create {
+        return None;
     }
+    if !has_remote_effects(&provider.provider) {
+        return Some(Settled::Known(Box::new(not_made(recorded, claim))));
+    }
+    if claim.can_be_looked_up() { None } else { Some(Settled::InDoubt) }
 }
 
 /// Finds the outcome of a call whose request cannot arrive any more.
@@ -224,8 +227,9 @@ pub(crate) async fn settle(
     let context = &reading.walk.context;
     let errors = context.take_diagnostics();
     let pool = &context.pool;
-    let provider = running_for(context, provider_address, &address.module.path())
-        .filter(|_| !errors.has_errors() && matches_block(context, provider_address));
+    let provider = running_for(context, provider_address, &address.module.path());
+    let is_usable = !errors.has_errors() && matches_block(context, provider_address);
+    let provider = if is_usable { provider } else { None };
     let schemas = pool.schema(&provider_address.provider);
     let schema = schemas
         .as_ref()

@@ -144,7 +144,7 @@ impl ApplyWalk {
     }
 
     fn report_wait(&self, turns: &Turns, address: &ResourceInstance, taken: &TakenTurn) {
-        let own_call_ends = taken.free_from.filter(|_| turns.is_of_own_plan(taken));
+        let own_call_ends = if turns.is_of_own_plan(taken) { taken.free_from } else { None };
         for hook in &self.context.environment.hooks {
             match own_call_ends.and_then(|time| Timestamp::from_second(time).ok()) {
                 Some(until) => hook.unanswered(std::slice::from_ref(address), until),

@@ -26,7 +26,9 @@ impl VisitPermit {
     fn replace(&self, next: Option<Permit>) {
         let mut permit = self.permit.lock().unwrap_or_else(PoisonError::into_inner);
         let returned = std::mem::replace(&mut *permit, next);
-        if let Some(returned) = returned.filter(|_| !self.is_used.load(Ordering::SeqCst)) {
+        if let Some(returned) = returned
+            && !self.is_used.load(Ordering::SeqCst)
+        {
             returned.return_unused();
         }
     }

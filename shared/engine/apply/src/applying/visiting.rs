@@ -54,7 +54,9 @@ async fn visit_vertex(walk: Arc<ApplyWalk>, vertex: Vertex) -> Walked {
                     .await
                 }
             };
-            if let Some(parents) = walk.parents.as_ref().filter(|_| walked == Walked::Done) {
+            if walked == Walked::Done
+                && let Some(parents) = &walk.parents
+            {
                 parents.provider_started(&address);
             }
             // Keep the apply resumable: a provider failure here must not abandon work that an

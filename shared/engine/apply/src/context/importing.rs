@@ -162,7 +162,8 @@ impl Context {
         address: &ResourceInstance,
     ) -> Result<StoredObject, Diagnostic> {
         let failed = |why: String| Diagnostic::error("The object cannot be recorded", why);
-        let read = plan.refreshed.get(address).filter(|_| plan.imports.contains_key(address));
+        let read =
+            if plan.imports.contains_key(address) { plan.refreshed.get(address) } else { None };
         let Some((read, current)) = read.and_then(|read| Some((read, read.current.as_ref()?)))
         else {
             return Err(Diagnostic::error(

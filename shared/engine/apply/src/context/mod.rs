@@ -160,7 +160,8 @@ impl Context {
             pool.clone(),
             self.stop.clone(),
         );
-        context.deferrals.upstream = self.upstream.clone().filter(|_| operation == Operation::Plan);
+        context.deferrals.upstream =
+            if operation == Operation::Plan { self.upstream.clone() } else { None };
         context.inputs.clone_from(&self.inputs);
         context
     }

@@ -87,10 +87,8 @@ impl Expectations {
             );
             // As in Terraform, the warning has no location if the expectation names a whole
             // resource.
-            explanations.push(match expected.object == condition.object {
-                true if !is_whole(&expected.object) => warning.at(expected.span),
-                _ => warning,
-            });
+            let has_location = expected.object == condition.object && !is_whole(&expected.object);
+            explanations.push(if has_location { warning.at(expected.span) } else { warning });
         }
         diagnostics.extend(explanations);
         diagnostics

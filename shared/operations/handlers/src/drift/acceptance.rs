@@ -19,8 +19,10 @@ pub(super) struct Accepted(Vec<Target>);
 
 impl Accepted {
     pub(super) fn by(saved: &SavedPlan) -> Accepted {
+        if saved.plan.mode != PlanMode::RefreshOnly {
+            return Accepted(Vec::new());
+        }
         let targets = saved.options.targets.iter();
-        let targets = targets.filter(|_| saved.plan.mode == PlanMode::RefreshOnly);
         Accepted(targets.filter_map(|target| target.parse().ok()).collect())
     }
 

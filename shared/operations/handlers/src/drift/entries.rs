@@ -175,7 +175,8 @@ fn rule_key(rule: &Value, source: &str) -> String {
     };
     // EC2 ignores the ports of other protocols, and the resource types fill them in differently.
     let has_ports = matches!(protocol, "tcp" | "udp" | "icmp");
-    let port = |name| member(rule, &[name]).filter(|_| has_ports).unwrap_or_default();
+    let port =
+        |name| if has_ports { member(rule, &[name]).unwrap_or_default() } else { String::new() };
     format!("{protocol} {} {} {source}", port("from_port"), port("to_port"))
 }
 

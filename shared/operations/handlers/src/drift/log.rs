@@ -83,10 +83,12 @@ impl EstateDriftLog {
         let state = moved_state(&reading.state, &plan.moves);
         let stored = header.unaccepted_drift();
         let listed = by_instance(stored, &state, &plan.moves);
-        // A destroy plan reports no drift, but records the objects that it leaves.
-        let read = plan.refreshed.keys().filter(|_| plan.mode == PlanMode::Destroy);
         let drifted = plan.drift.iter().map(|change| &change.address);
-        let addresses: BTreeSet<_> = listed.keys().chain(drifted).chain(read).collect();
+        let mut addresses: BTreeSet<_> = listed.keys().chain(drifted).collect();
+        if plan.mode == PlanMode::Destroy {
+            // A destroy plan reports no drift, but records the objects that it leaves.
+            addresses.extend(plan.refreshed.keys());
+        }
         let drift: BTreeMap<_, _> =
             plan.drift.iter().map(|change| (&change.address, &change.before)).collect();
         // This includes the objects that the plan deletes, because a delete may fail or never
@@ -126,16 +128,20 @@ impl EstateDriftLog {
     ) -> Option<ObjectChange> {
         let plan = &self.plan;
         let resource = &address.resource;
-        let read =
-            plan.refreshed.get(address).filter(|_| resource.mode == ResourceMode::Managed)?;
+        if resource.mode != ResourceMode::Managed {
+            return None;
+        }
+        let read = plan.refreshed.get(address)?;
         let stored = now.instances.get(address)?.current.as_ref()?;
         let planned = plan.prior.instances.get(address)?.current.as_ref()?;
         let schema = plan.schemas.get(&read.provider.provider, resource.mode, &resource.ty)?;
         let schema = TypedSchema::from((**schema).clone());
         let after = read.current.as_ref()?.value.clone();
         // The drift of an accepting plan also shows values that are already recorded.
-        let before = upgraded.filter(|_| !self.accepted.names(address)).cloned();
-        let before = before.or_else(|| Some(decode_record(stored, &schema)?.value));
+        let before = match upgraded {
+            Some(upgraded) if !self.accepted.names(address) => Some(upgraded.clone()),
+            _ => decode_record(stored, &schema).map(|object| object.value),
+        };
         (stored.attributes == planned.attributes).then(|| ObjectChange {
             address: address.clone(),
             provider: read.provider.clone(),

@@ -106,9 +106,11 @@ fn ambiguous(plan: &Plan) -> BTreeSet<(String, String)> {
     let mut owners = BTreeMap::<_, BTreeSet<_>>::new();
     for (address, read) in &plan.refreshed {
         let ty = &address.resource.ty;
-        let parent = read.current.as_ref().filter(|_| managed_parts_of(ty).next().is_some());
-        let parent = parent.filter(|_| address.resource.mode == ResourceMode::Managed);
-        if let Some(name) = parent.and_then(|parent| name(ty, &parent.value)) {
+        if address.resource.mode == ResourceMode::Managed
+            && let Some(parent) = &read.current
+            && managed_parts_of(ty).next().is_some()
+            && let Some(name) = name(ty, &parent.value)
+        {
             owners.entry(name).or_default().insert(&read.provider);
         }
     }

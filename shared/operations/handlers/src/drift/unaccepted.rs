@@ -66,7 +66,10 @@ fn add_released(
     digests: &BTreeSet<String>,
     state: &State,
 ) {
-    for address in state.instances.keys().filter(|_| !digests.is_empty()) {
+    if digests.is_empty() {
+        return;
+    }
+    for address in state.instances.keys() {
         for part in parts_of(&address.resource.ty) {
             let Some(record) = record(state, address) else { continue };
             let entries = part.entries(&record).into_iter().map(|entry| entry.digest);
@@ -82,8 +85,10 @@ fn add_released(
 }
 
 fn record(state: &State, address: &ResourceInstance) -> Option<Value> {
-    let object = state.instances.get(address)?.current.as_ref();
-    let object = object.filter(|_| address.resource.mode == ResourceMode::Managed)?;
+    if address.resource.mode != ResourceMode::Managed {
+        return None;
+    }
+    let object = state.instances.get(address)?.current.as_ref()?;
     values::json::decode(object.attributes.as_bytes()).ok()
 }
 
@@ -126,7 +131,7 @@ pub(super) fn add_unaccepted(object: &mut ObjectDrift, old: &Snapshot<'_>, addit
         let may_keep = old.part(path).is_none()
             && secret_result(old.ty, old.marked).is_none()
             && !top.is_some_and(|top| top.deep_marks().is_secret());
-        let before = old.holder(path).get(&old.value).filter(|_| may_keep);
+        let before = if may_keep { old.holder(path).get(&old.value) } else { None };
         let json = before.and_then(|before| values::json::to_json(&before, &before.ty()).ok());
         value.before = json.filter(|json| json.len() <= LARGEST_VALUE);
     }

@@ -61,10 +61,10 @@ impl Redactor {
             if at < start {
                 continue;
             }
-            match (at < hidden_until, is_hiding) {
-                (false, _) => shown.push(character),
-                (true, false) => shown.push_str(HIDDEN),
-                (true, true) => {}
+            if at >= hidden_until {
+                shown.push(character);
+            } else if !is_hiding {
+                shown.push_str(HIDDEN);
             }
             is_hiding = at < hidden_until;
         }
@@ -75,7 +75,10 @@ impl Redactor {
 /// The whitespace that a secret in `words` has between its prefix `begun` and the start of `piece`,
 /// if any. It is missing from the text, because the end of each piece has been trimmed.
 fn trimmed_spaces<'w>(words: &'w BTreeSet<String>, begun: &str, piece: &str) -> Option<&'w str> {
-    let next = piece.chars().next().filter(|_| !begun.is_empty())?;
+    if begun.is_empty() {
+        return None;
+    }
+    let next = piece.chars().next()?;
     let words = words.range::<str, _>((Included(begun), Unbounded));
     words.map_while(|word| word.strip_prefix(begun)).find_map(|rest| {
         let after = rest.trim_start();

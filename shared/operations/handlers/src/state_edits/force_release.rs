@@ -30,20 +30,19 @@ pub async fn find(editor: &Editor<'_>, name: &str) -> Result<UnderWay, RunError>
             all.push(UnderWay { plan, run: body.run, principal: body.principal });
         }
     }
-    let plans = |found: &[UnderWay]| found.iter().map(|one| one.plan.to_string()).collect();
+    let plans =
+        |found: &[UnderWay]| found.iter().map(|transaction| transaction.plan.to_string()).collect();
     let others = plans(&all);
     // An empty name probably comes from an unset shell variable, so it matches nothing.
-    all.retain(|one| {
+    all.retain(|transaction| {
         !name.is_empty()
-            && (one.plan.as_str().starts_with(name) || one.run.as_str().starts_with(name))
+            && (transaction.plan.as_str().starts_with(name)
+                || transaction.run.as_str().starts_with(name))
     });
-    let several = plans(&all);
-    match (all.pop(), all.is_empty()) {
-        (Some(only), true) => Ok(only),
-        (None, _) => Err(NoSuchTransaction::None { name: name.to_owned(), others }.into()),
-        (Some(_), false) => {
-            Err(NoSuchTransaction::Several { name: name.to_owned(), found: several }.into())
-        }
+    match all.len() {
+        0 => Err(NoSuchTransaction::None { name: name.to_owned(), others }.into()),
+        1 => Ok(all.remove(0)),
+        _ => Err(NoSuchTransaction::Several { name: name.to_owned(), found: plans(&all) }.into()),
     }
 }
 

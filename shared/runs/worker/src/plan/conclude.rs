@@ -73,7 +73,7 @@ pub(super) async fn conclude(
         let (found, checked) = Box::pin(checked).await?;
         verdicts.extend(found);
         output = checked;
-        if let Some(runner) = runner.filter(|_| !is_read_only) {
+        if !is_read_only && let Some(runner) = runner {
             let durations = deployment.durations(&step.run.estate.0);
             let time = runner.longest_invocation();
             let calls =

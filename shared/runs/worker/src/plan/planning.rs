@@ -50,7 +50,7 @@ pub(super) async fn plan(
     let options = step.options();
     let request = request(step, deployment, purpose, prepared).await?;
     // Advice against `-target` does not apply to targets that the deployment has chosen.
-    let advice = request.options.targeting_warning().filter(|_| kind.has_chosen_targets());
+    let advice = if kind.has_chosen_targets() { request.options.targeting_warning() } else { None };
     let targets = request.options.targets.clone();
     let Prepared { context, source, is_scratch, warnings, inputs, checkout, .. } = prepared;
     // A check can print any value of the state, also of a data source that no change shows.
@@ -79,7 +79,9 @@ pub(super) async fn plan(
 
     let language = variables::language_settings(&checkout.bundle);
     outcome.saved.set_reads(&language.read_once, &language.read_again);
-    outcome.saved.lineage.take_if(|_| *is_scratch);
+    if *is_scratch {
+        outcome.saved.lineage = None;
+    }
     outcome.saved.options.archive_digest =
         step.run.bundle.as_ref().map(|bundle| bundle.digest.clone());
     outcome.diagnostics = outcome

@@ -58,8 +58,10 @@ fn options(arguments: &[String]) -> impl Iterator<Item = (&str, &str)> {
     let mut rest = arguments.iter().map(String::as_str);
     std::iter::from_fn(move || {
         let option = rest.next()?.trim_start_matches('-');
-        Some(option.split_once('=').unwrap_or_else(|| {
-            (option, WITH_VALUE.contains(&option).then(|| rest.next()).flatten().unwrap_or(""))
-        }))
+        if let Some(name_and_value) = option.split_once('=') {
+            return Some(name_and_value);
+        }
+        let value = if WITH_VALUE.contains(&option) { rest.next() } else { None };
+        Some((option, value.unwrap_or("")))
     })
 }

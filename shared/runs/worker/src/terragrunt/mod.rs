@@ -153,11 +153,11 @@ fn differing_variables(DeployedEstate { plan, apply, .. }: &DeployedEstate) -> B
     let names = plan.environment.keys().chain(apply.environment.keys());
     let differing =
         names.filter(|name| plan.environment.get(*name) != apply.environment.get(*name));
-    let of_roles = [ACCESS_KEY, "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN"];
+    let mut differing: BTreeSet<&str> = differing.map(String::as_str).collect();
+    if plan.role.is_some() {
+        differing.extend([ACCESS_KEY, "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN"]);
+    }
     differing
-        .map(String::as_str)
-        .chain(of_roles.into_iter().filter(|_| plan.role.is_some()))
-        .collect()
 }
 
 /// Leaves the unit's copy as Terraform would have seen it, without what only Terragrunt needs.
@@ -194,20 +194,21 @@ fn mock_warning(
     bundle: &OpenBundle,
     is_preview: bool,
 ) -> Result<Option<Diagnostic>, String> {
+    if mocked.is_empty() {
+        return Ok(None);
+    }
     let shown =
         |unit: &PathBuf| unit.strip_prefix(&bundle.root).unwrap_or(unit).display().to_string();
     let units = mocked.iter().map(shown).collect::<Vec<_>>().join(", ");
-    match (mocked.is_empty(), is_preview) {
-        (true, _) => Ok(None),
-        (false, true) => {
-            let detail = format!(
-                "Terragrunt may have used mock_outputs for {units}. The plan that is applied will use real outputs, and may differ."
-            );
-            Ok(Some(Diagnostic::warning("This plan uses mock outputs", detail)))
-        }
-        (false, false) => Err(format!(
+    if is_preview {
+        let detail = format!(
+            "Terragrunt may have used mock_outputs for {units}. The plan that is applied will use real outputs, and may differ."
+        );
+        Ok(Some(Diagnostic::warning("This plan uses mock outputs", detail)))
+    } else {
+        Err(format!(
             "it may use mock_outputs for {units}, and mock outputs are never applied. Apply the dependency first. If it is applied already, disabled, or in a file of read_terragrunt_config, remove its mock_outputs"
-        )),
+        ))
     }
 }
 

@@ -55,7 +55,7 @@ impl PinnedSources {
                 mapped.remove(&source.address);
             }
         }
-        let own = fetched.last().filter(|_| fetched.len() == dependencies.len() + 1);
+        let own = if fetched.len() == dependencies.len() + 1 { fetched.last() } else { None };
         let replacement =
             own.filter(|source| !allows_map || source.subdirectory.is_none()).map(|source| {
                 format!("./{PINNED_ARCHIVE}//{}", source.subdirectory.as_deref().unwrap_or("."))

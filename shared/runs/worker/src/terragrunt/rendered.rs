@@ -248,7 +248,7 @@ impl TerraformBlock {
             let mut names = block.env_vars.iter().flat_map(BTreeMap::keys);
             let is_refused =
                 |name: &&String| name.starts_with("TF_CLI_ARGS") || *name == "TF_WORKSPACE";
-            if let Some(variable) = names.find(is_refused).filter(|_| plans) {
+            if plans && let Some(variable) = names.find(is_refused) {
                 found.push(format!(
                     "its extra_arguments {name:?} set {variable}, which is not supported. Use `arguments`, or `workspace` in plumb.toml"
                 ));
@@ -287,7 +287,10 @@ impl DependencyBlock {
         if !allowed.is_empty() && !has(allowed, PLAN) {
             return false;
         }
-        let Some(read) = read.filter(|_| self.skip_outputs != Some(true)) else { return true };
+        if self.skip_outputs == Some(true) {
+            return true;
+        }
+        let Some(read) = read else { return true };
         let default =
             if self.mock_outputs_merge_with_state == Some(true) { "shallow" } else { "no_merge" };
         let real = |name: &String| read.outputs.get(name.as_str());

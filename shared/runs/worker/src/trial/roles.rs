@@ -41,9 +41,11 @@ pub(super) async fn try_all(
     let work = iter(&mut attempts).for_each_concurrent(AT_ONCE, |attempt| {
         let settings = deployment.estates.get(&attempt.estate);
         // Providers run with the plan role, so they can do whatever it can.
-        let plan_role = settings
-            .and_then(|settings| settings.plan.role.as_deref())
-            .filter(|_| attempt.purpose == Purpose::Apply && step != TrialStep::Apply);
+        let plan_role = if attempt.purpose == Purpose::Apply && step != TrialStep::Apply {
+            settings.and_then(|settings| settings.plan.role.as_deref())
+        } else {
+            None
+        };
         let sts = &sts;
         async move {
             let session = Session { estate: &attempt.estate, run };

@@ -35,7 +35,7 @@ impl Settling<'_> {
         if block.attributes.values().any(|attribute| attribute.required) {
             return None;
         }
-        let region = region.filter(|_| block.attributes.contains_key(aws::REGION));
+        let region = if block.attributes.contains_key(aws::REGION) { region } else { None };
         Some(with_attributes(&block.empty_value(), region.map(|r| (aws::REGION, Value::string(r)))))
     }
 
@@ -72,8 +72,10 @@ impl Settling<'_> {
 
     /// The candidates of an unanswered create, closest first. A listing that fails shows fewer.
     pub(crate) async fn list_candidates(&self, create: &UnansweredCreate<'_>) -> Vec<Candidate> {
-        let planned = create.planned.filter(|_| create.claim.can_be_looked_up());
-        let Some(planned) = planned else { return Vec::new() };
+        let Some(planned) = create.planned else { return Vec::new() };
+        if !create.claim.can_be_looked_up() {
+            return Vec::new();
+        }
         let mut similar = Vec::new();
         let started = create.started();
         let take = |listed: ListedObject| {

@@ -46,23 +46,33 @@ pub(in crate::applying) fn shared_values(
         sources.sort();
         let consumers: Vec<&Vertex> = vertices().filter(|vertex| is_consumer(vertex)).collect();
         let is_stored = consumers.iter().any(|vertex| !matches!(vertex, Vertex::Provider(_)));
-        let consumers = consumers.into_iter().filter(|_| is_stored);
-        let mut pending: Vec<VertexId> = consumers.filter_map(|vertex| apply.id(vertex)).collect();
-        let mut users = Vec::new();
-        while let Some(consumer) = pending.pop() {
-            for id in dependents[consumer.index()].iter().copied() {
-                match apply.vertex(id) {
-                    Vertex::Expansion(_) | Vertex::Action(_) => pending.push(id),
-                    vertex if vertex.makes_calls() => users.push(id),
-                    _ => {}
-                }
-            }
-        }
-        users.sort();
-        users.dedup();
+        let users = if is_stored { users_of(apply, &dependents, &consumers) } else { Vec::new() };
         SharedValue { sources, users }
     });
     shared.filter(|value| value.users.len() > 1).collect()
+}
+
+/// The vertices of the apply graph that make the calls of these consumers.
+fn users_of(
+    apply: &Graph<Vertex>,
+    dependents: &[Vec<VertexId>],
+    consumers: &[&Vertex],
+) -> Vec<VertexId> {
+    let mut pending: Vec<VertexId> =
+        consumers.iter().filter_map(|vertex| apply.id(vertex)).collect();
+    let mut users = Vec::new();
+    while let Some(consumer) = pending.pop() {
+        for id in dependents[consumer.index()].iter().copied() {
+            match apply.vertex(id) {
+                Vertex::Expansion(_) | Vertex::Action(_) => pending.push(id),
+                vertex if vertex.makes_calls() => users.push(id),
+                _ => {}
+            }
+        }
+    }
+    users.sort();
+    users.dedup();
+    users
 }
 
 fn is_consumer(vertex: &Vertex) -> bool {

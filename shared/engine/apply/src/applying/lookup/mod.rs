@@ -198,7 +198,7 @@ impl Settling<'_> {
         }
         let listed = &ProviderFacts::for_provider(&self.configured.provider).placeholders;
         let (name, fact) = listed.get_key_value(name)?;
-        let region = new.region().filter(|_| fact.flag.is_some());
+        let region = if fact.flag.is_some() { new.region() } else { None };
         let key = (self.configured.clone(), name.as_str(), region.clone());
         if let Some(known) = new.facts.known().get(&key) {
             return Some(known.clone());

@@ -98,7 +98,9 @@ impl Index {
             holder.take_if(|holder| holder != address);
         }
         for (child, parent, shared) in IMPLICIT {
-            if let Some(value) = string(shared).filter(|_| parent == &*address.resource.ty) {
+            if parent == &*address.resource.ty
+                && let Some(value) = string(shared)
+            {
                 self.implicit.insert((child, value.into()), address.clone());
             }
         }

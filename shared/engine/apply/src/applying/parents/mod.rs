@@ -317,7 +317,7 @@ impl Parents {
         };
         let is_behind =
             walk.records.is_touched(address) || self.state().of_earlier_calls.contains(address);
-        let before = self.value_before(address).filter(|_| !is_behind);
+        let before = if is_behind { None } else { self.value_before(address) };
         let recorded = object.value.unmark_deep();
         let now = after.unmark_deep();
         let before = before.map_or_else(|| recorded.clone(), |value| value.unmark_deep());
@@ -356,7 +356,10 @@ impl Parents {
         let context = &walk.context;
         let Recorded { provider, schema, object } = self.recorded_or_planned(walk, address)?;
         let is_configured = self.state().providers.contains(&provider.without_key());
-        let provider = running_at(context, &provider, address).filter(|_| is_configured)?;
+        let provider = running_at(context, &provider, address)?;
+        if !is_configured {
+            return None;
+        }
         let read = tokio::select! {
             biased;
             () = context.stop.reached(StopLevel::Graceful) => return None,
