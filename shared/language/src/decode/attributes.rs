@@ -16,33 +16,33 @@ pub(super) fn value(
     body: &Body,
     name: &str,
     schema: &Attribute,
-    place: DynamicContext<'_>,
+    context: DynamicContext<'_>,
 ) -> Value {
     let Some(attribute) = body.attribute(name) else {
         return Value::null(schema.implied_type());
     };
     let expression = &attribute.expression;
-    if place.is_generated()
-        && (!place.unknown || evaluator.scope.is_some_and(|scope| scope.checks_unknown_blocks()))
+    if context.is_generated()
+        && (!context.unknown || evaluator.scope.is_some_and(|scope| scope.checks_unknown_blocks()))
     {
-        evaluator.check_generated(expression, place.locals);
+        evaluator.check_generated(expression, context.locals);
     }
     let start = evaluator.checkpoint();
-    if place.unknown {
-        evaluator.log_postponed([expression], place.locals);
+    if context.unknown {
+        evaluator.log_postponed([expression], context.locals);
     }
-    let value = if place.unknown || !evaluator.refused.is_empty() {
+    let value = if context.unknown || !evaluator.refused.is_empty() {
         Value::dynamic()
     } else {
-        evaluator.evaluate(expression, place.locals)
+        evaluator.evaluate(expression, context.locals)
     };
     if holds_secrets(schema) {
         evaluator.sensitive_since(start);
     }
-    if evaluator.refuse_withheld_part(&value, expression, place.locals) {
+    if evaluator.refuse_withheld_part(&value, expression, context.locals) {
         return Value::unknown(schema.implied_type());
     }
-    let value = value.with_marks(place.marks);
+    let value = value.with_marks(context.marks);
     let converted = match &schema.ty {
         AttributeType::Plain(ty) => convert(&value, ty),
         AttributeType::Nested(nested) => convert(&value, &constraint(nested)),
@@ -56,7 +56,7 @@ pub(super) fn value(
             .at(expression.span)
             .within(attribute.name_span.to(expression.span)),
             expression,
-            place.locals,
+            context.locals,
         );
         Value::unknown(schema.implied_type())
     })
@@ -106,7 +106,7 @@ pub(super) fn from_blocks(
     body: &Body,
     name: &str,
     schema: &Attribute,
-    place: DynamicContext<'_>,
+    context: DynamicContext<'_>,
 ) -> Value {
     let AttributeType::Plain(ty) = &schema.ty else {
         return Value::null(schema.implied_type());
@@ -114,15 +114,15 @@ pub(super) fn from_blocks(
     let element = ty.element().cloned().unwrap_or(Type::Dynamic);
     let mut items = Vec::new();
     let mut nested = None;
-    dynamic::each(evaluator, body, name, 0, place, &mut |evaluator, instance| {
+    dynamic::each(evaluator, body, name, 0, context, &mut |evaluator, instance| {
         let nested = nested.get_or_insert_with(|| element_schema(&element));
-        items.push(super::block(evaluator, instance.body, nested, instance.place));
+        items.push(super::block(evaluator, instance.body, nested, instance.context));
         true
     });
     if items.is_empty() {
         return Value::null(ty.without_optional());
     }
-    let list = Value::list(element.without_optional(), items).with_marks(place.marks);
+    let list = Value::list(element.without_optional(), items).with_marks(context.marks);
     convert(&list, ty).unwrap_or_else(|_| Value::unknown(ty.without_optional()))
 }
 

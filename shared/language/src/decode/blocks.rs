@@ -19,12 +19,12 @@ pub(super) fn value(
     body: &Body,
     name: &str,
     schema: &NestedBlock,
-    place: DynamicContext<'_>,
+    context: DynamicContext<'_>,
 ) -> Value {
     match schema.nesting {
-        Nesting::Single | Nesting::Group => single(evaluator, body, name, schema, place),
-        Nesting::List | Nesting::Set => sequence(evaluator, body, name, schema, place),
-        Nesting::Map => keyed(evaluator, body, name, schema, place),
+        Nesting::Single | Nesting::Group => single(evaluator, body, name, schema, context),
+        Nesting::List | Nesting::Set => sequence(evaluator, body, name, schema, context),
+        Nesting::Map => keyed(evaluator, body, name, schema, context),
     }
 }
 
@@ -35,12 +35,12 @@ fn postponed(
     body: &Body,
     name: &str,
     schema: &NestedBlock,
-    place: DynamicContext<'_>,
+    context: DynamicContext<'_>,
 ) -> Value {
     let labels = usize::from(schema.nesting == Nesting::Map);
     evaluator.log_postponed_with(|trial| {
-        dynamic::each(trial, body, name, labels, place, &mut |trial, instance| {
-            super::block(trial, instance.body, &schema.block, instance.place);
+        dynamic::each(trial, body, name, labels, context, &mut |trial, instance| {
+            super::block(trial, instance.body, &schema.block, instance.context);
             true
         });
     });
@@ -52,12 +52,12 @@ fn single(
     body: &Body,
     name: &str,
     schema: &NestedBlock,
-    place: DynamicContext<'_>,
+    context: DynamicContext<'_>,
 ) -> Value {
     let mut found: Option<(Value, Span)> = None;
-    dynamic::each(evaluator, body, name, 0, place, &mut |evaluator, instance| {
+    dynamic::each(evaluator, body, name, 0, context, &mut |evaluator, instance| {
         let Some((_, first)) = &found else {
-            let value = super::block(evaluator, instance.body, &schema.block, instance.place);
+            let value = super::block(evaluator, instance.body, &schema.block, instance.context);
             found = Some((value, instance.header));
             return true;
         };
@@ -95,20 +95,20 @@ fn sequence(
     body: &Body,
     name: &str,
     schema: &NestedBlock,
-    place: DynamicContext<'_>,
+    context: DynamicContext<'_>,
 ) -> Value {
     let mut items = Vec::new();
     let mut starts = Vec::new();
     let mut unknown = false;
-    dynamic::each(evaluator, body, name, 0, place, &mut |evaluator, instance| {
-        let value = super::block(evaluator, instance.body, &schema.block, instance.place);
-        unknown |= instance.place.unknown;
-        items.push(value.with_marks(instance.place.block_marks()));
+    dynamic::each(evaluator, body, name, 0, context, &mut |evaluator, instance| {
+        let value = super::block(evaluator, instance.body, &schema.block, instance.context);
+        unknown |= instance.context.unknown;
+        items.push(value.with_marks(instance.context.block_marks()));
         starts.push(instance.body.missing_item_span());
         !unknown
     });
     if unknown {
-        return postponed(evaluator, body, name, schema, place);
+        return postponed(evaluator, body, name, schema, context);
     }
     let count = u64::try_from(items.len()).unwrap_or(u64::MAX);
     let too_many = usize::try_from(schema.max_items)
@@ -173,18 +173,18 @@ fn keyed(
     body: &Body,
     name: &str,
     schema: &NestedBlock,
-    place: DynamicContext<'_>,
+    context: DynamicContext<'_>,
 ) -> Value {
     let mut items: BTreeMap<Arc<str>, Value> = BTreeMap::new();
     let mut unknown = false;
-    dynamic::each(evaluator, body, name, 1, place, &mut |evaluator, instance| {
-        if instance.place.unknown {
+    dynamic::each(evaluator, body, name, 1, context, &mut |evaluator, instance| {
+        if instance.context.unknown {
             unknown = true;
             return false;
         }
         let Some(key) = instance.labels.first() else { return true };
-        let value = super::block(evaluator, instance.body, &schema.block, instance.place)
-            .with_marks(instance.place.block_marks());
+        let value = super::block(evaluator, instance.body, &schema.block, instance.context)
+            .with_marks(instance.context.block_marks());
         if items.contains_key(key) {
             let label = quote(key);
             evaluator.diagnostics.push(
@@ -202,7 +202,7 @@ fn keyed(
         true
     });
     if unknown {
-        return postponed(evaluator, body, name, schema, place);
+        return postponed(evaluator, body, name, schema, context);
     }
     if items.is_empty() {
         return schema.empty_value();

@@ -15,7 +15,7 @@ use crate::syntax::ast::{Block, Body, Expression, ExpressionKind};
 /// A literal or generated block.
 pub(super) struct Instance<'i> {
     pub(super) body: &'i Body,
-    pub(super) place: DynamicContext<'i>,
+    pub(super) context: DynamicContext<'i>,
     pub(super) labels: Vec<Arc<str>>,
     /// The span of the block's header, or of the `dynamic` block that generated it.
     pub(super) header: Span,
@@ -27,7 +27,7 @@ pub(super) fn each<'a>(
     body: &Body,
     name: &str,
     labels: usize,
-    place: DynamicContext<'_>,
+    context: DynamicContext<'_>,
     visit: &mut dyn FnMut(&mut Evaluator<'a>, Instance<'_>) -> bool,
 ) {
     for block in &body.blocks {
@@ -37,7 +37,7 @@ pub(super) fn each<'a>(
             }
             let instance = Instance {
                 body: &block.body,
-                place: DynamicContext { marks: place.inner_marks(), ..place },
+                context: DynamicContext { marks: context.inner_marks(), ..context },
                 labels: block.labels.iter().map(|label| label.text.clone()).collect(),
                 header: block.header_span(),
             };
@@ -45,7 +45,7 @@ pub(super) fn each<'a>(
                 return;
             }
         } else if generates(block, name)
-            && !each_generated(evaluator, block, name, labels, place, visit)
+            && !each_generated(evaluator, block, name, labels, context, visit)
         {
             return;
         }
@@ -64,34 +64,34 @@ fn each_generated<'a>(
     block: &Block,
     name: &str,
     labels: usize,
-    place: DynamicContext<'_>,
+    context: DynamicContext<'_>,
     visit: &mut dyn FnMut(&mut Evaluator<'a>, Instance<'_>) -> bool,
 ) -> bool {
     let start = evaluator.checkpoint();
-    let Some(generator) = Generator::read(evaluator, block, name, labels, place) else {
+    let Some(generator) = Generator::read(evaluator, block, name, labels, context) else {
         return true;
     };
     let bound = evaluator.checkpoint();
     let marks = generator.collection.marks();
     let (elements, unknown) = match elements(&generator.collection) {
-        Some(elements) => (elements, place.unknown),
+        Some(elements) => (elements, context.unknown),
         None => (vec![(Value::dynamic(), Value::dynamic())], true),
     };
     for (key, value) in elements {
         let value = Value::object([("key", key), ("value", value)])
             .with_marks(marks.intersection(values::Marks::CONCEALED));
         let binding = Binding::Iterator { name: generator.iterator, value };
-        let frame = Frame::new(binding, place.locals);
+        let frame = Frame::new(binding, context.locals);
         let locals = Locals::Within(&frame);
         let Some(labels) = generator.labels(evaluator, locals) else { continue };
-        let place = DynamicContext {
+        let context = DynamicContext {
             locals,
             unknown,
-            marks: marks | place.inner_marks(),
-            root: place.root,
+            marks: marks | context.inner_marks(),
+            root: context.root,
         };
         let instance =
-            Instance { body: generator.content, place, labels, header: block.header_span() };
+            Instance { body: generator.content, context, labels, header: block.header_span() };
         if !visit(evaluator, instance) {
             return false;
         }
@@ -123,7 +123,7 @@ impl<'b> Generator<'b> {
         block: &'b Block,
         name: &'b str,
         labels: usize,
-        place: DynamicContext<'_>,
+        context: DynamicContext<'_>,
     ) -> Option<Generator<'b>> {
         let for_each = Self::check(evaluator, block, labels)?;
         let Some(iterator) = iterator(block, name) else {
@@ -147,7 +147,7 @@ impl<'b> Generator<'b> {
             evaluator.diagnostics.push(error);
             return None;
         };
-        let collection = Self::collection(evaluator, for_each, place.locals)?;
+        let collection = Self::collection(evaluator, for_each, context.locals)?;
         let labels = Self::label_expressions(evaluator, block, name, labels)?;
         let mut contents = block.body.blocks.iter().filter(|block| &*block.type_name == "content");
         let Some(content) = contents.next() else {

@@ -78,13 +78,13 @@ pub(crate) fn body(evaluator: &mut Evaluator<'_>, body: &Body, schema: &Block) -
     let mut schema_errors = interpret::SchemaErrors::default();
     let body = interpret::interpret(body, schema, sources, &mut schema_errors);
     evaluator.diagnostics.extend(schema_errors.malformed);
-    let place = DynamicContext {
+    let context = DynamicContext {
         locals: Locals::Outermost,
         unknown: false,
         marks: Marks::NONE,
         root: schema,
     };
-    let value = block(evaluator, &body, schema, place);
+    let value = block(evaluator, &body, schema, context);
     // As in the native syntax, missing arguments are reported before unexpected ones.
     evaluator.diagnostics.extend(schema_errors.extraneous);
     if evaluator.refused.is_empty() { value } else { Value::unknown(schema.implied_type()) }
@@ -94,22 +94,22 @@ fn block(
     evaluator: &mut Evaluator<'_>,
     body: &Body,
     schema: &Block,
-    place: DynamicContext<'_>,
+    context: DynamicContext<'_>,
 ) -> Value {
     with_stack(|| {
         let forms = content::Forms::from_body(body, schema);
         content::check(evaluator, body, schema, &forms);
         let attributes = schema.attributes.iter().map(|(name, attribute)| {
             let value = if forms.as_blocks(name) {
-                attributes::from_blocks(evaluator, body, name, attribute, place)
+                attributes::from_blocks(evaluator, body, name, attribute, context)
             } else {
-                attributes::value(evaluator, body, name, attribute, place)
+                attributes::value(evaluator, body, name, attribute, context)
             };
             (name.clone(), value)
         });
         let attributes: Vec<_> = attributes.collect();
         let blocks = schema.blocks.iter().map(|(name, nested)| {
-            (name.clone(), blocks::value(evaluator, body, name, nested, place))
+            (name.clone(), blocks::value(evaluator, body, name, nested, context))
         });
         Value::object(attributes.into_iter().chain(blocks.collect::<Vec<_>>()))
     })

@@ -164,8 +164,8 @@ pub(super) fn read_entries_with(
             }
             MARKER if layout == ArchiveLayout::Stored => {
                 let is_directory = entry.header().mode().is_ok_and(|mode| mode & 0o100 != 0);
-                markers
-                    .insert(path, if is_directory { FileKind::Directory } else { FileKind::File });
+                let kind = if is_directory { FileKind::Directory } else { FileKind::File };
+                markers.insert(path, kind);
             }
             EntryType::Symlink | EntryType::Link => {
                 let target = target(&entry, layout, kind, bounds)?;

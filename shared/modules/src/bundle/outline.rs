@@ -70,11 +70,11 @@ impl CommitFiles {
         let tar = &mut MultiGzDecoder::new(archive);
         let mut room = MAX_CONTENT_SIZE;
         let mut content = |path: &str, content: &mut dyn Read, size: u64| {
-            Ok(Some(if size <= room && is_needed(path) {
-                read_within(&mut room, content, size)?
+            if size <= room && is_needed(path) {
+                read_within(&mut room, content, size).map(Some)
             } else {
-                Stub { commit, size, path }.to_bytes()
-            }))
+                Ok(Some(Stub { commit, size, path }.to_bytes()))
+            }
         };
         let entries =
             read_entries_with(tar, ArchiveLayout::OneFolder, OUTLINE_BOUNDS, &mut content)?;

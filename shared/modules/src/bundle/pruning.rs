@@ -40,11 +40,13 @@ impl BundleFiles {
                 let path = entry.file_name().to_str().map(|name| format!("{prefix}{name}"));
                 if found.is_dir() {
                     let prefix = path.map(|path| path + "/");
-                    match prefix
-                        .filter(|prefix| found.mode() == directory_mode && self.has_below(prefix))
-                    {
-                        Some(prefix) => unread.push(prefix),
-                        None => fs::remove_dir_all(&location)?,
+                    match prefix {
+                        Some(prefix)
+                            if found.mode() == directory_mode && self.has_below(&prefix) =>
+                        {
+                            unread.push(prefix)
+                        }
+                        _ => fs::remove_dir_all(&location)?,
                     }
                     continue;
                 }

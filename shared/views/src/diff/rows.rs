@@ -40,7 +40,7 @@ struct RowLayout {
 }
 
 impl RowLayout {
-    /// The place of a nested value.
+    /// The layout of a nested value.
     fn part(&self, name: String) -> RowLayout {
         RowLayout { depth: self.depth + 1, name, unchanged: self.unchanged, ..RowLayout::default() }
     }
@@ -50,12 +50,12 @@ impl Diff {
     /// The rows of a resource's or output's difference. The outermost block has no row of its own.
     pub(crate) fn rows(&self, name: &str, unchanged: bool) -> Vec<DiffRow> {
         let mut rows = Rows { rows: Vec::new() };
-        let place = RowLayout { unchanged, name: name.to_owned(), ..RowLayout::default() };
+        let layout = RowLayout { unchanged, name: name.to_owned(), ..RowLayout::default() };
         match &self.kind {
             DiffKind::Block { attributes, blocks } => {
-                rows.block_parts(attributes, blocks, None, &place)
+                rows.block_parts(attributes, blocks, None, &layout)
             }
-            _ => rows.value(self, place),
+            _ => rows.value(self, layout),
         }
         fold_long_lines(&mut rows.rows, MAX_VALUE_CHARS);
         for row in &mut rows.rows {
@@ -80,14 +80,14 @@ struct Rows {
 }
 
 impl Rows {
-    fn push(&mut self, place: &RowLayout, mark: Mark, value: RowValue, forces: bool) {
+    fn push(&mut self, layout: &RowLayout, mark: Mark, value: RowValue, forces: bool) {
         self.rows.push(DiffRow {
-            depth: place.depth,
+            depth: layout.depth,
             mark,
-            name: place.name.clone(),
-            block: place.block,
+            name: layout.name.clone(),
+            block: layout.block,
             value,
-            forces_replacement: forces || place.forces,
+            forces_replacement: forces || layout.forces,
         });
     }
 
@@ -101,99 +101,99 @@ impl Rows {
         }
     }
 
-    fn value(&mut self, diff: &Diff, place: RowLayout) {
+    fn value(&mut self, diff: &Diff, layout: RowLayout) {
         if let Some(warning) = diff.warning(0, Style::new(Colour::Plain)) {
             let words = warning.split_whitespace().filter(|word| *word != "#");
             let words = words.collect::<Vec<_>>().join(" ");
-            self.nameless(place.depth, Mark::Same, RowValue::Note(words));
+            self.nameless(layout.depth, Mark::Same, RowValue::Note(words));
         }
-        if place.depth > MAX_DEPTH {
+        if layout.depth > MAX_DEPTH {
             let text = "(nested too deeply to be shown)".to_owned();
             return self.push(
-                &place,
+                &layout,
                 Mark::for_action(diff.action),
                 RowValue::Text(text),
                 diff.replace,
             );
         }
-        deep(|| self.of_kind(diff, place));
+        deep(|| self.of_kind(diff, layout));
     }
 
-    fn of_kind(&mut self, diff: &Diff, place: RowLayout) {
+    fn of_kind(&mut self, diff: &Diff, layout: RowLayout) {
         let mark = Mark::for_action(diff.action);
         let text = |text: &str| RowValue::Text(text.to_owned());
         match &diff.kind {
             DiffKind::Scalar { before, after } => {
-                self.simple(diff, &place, scalar(before), scalar(after))
+                self.simple(diff, &layout, scalar(before), scalar(after))
             }
-            DiffKind::Text { before, after } => self.text(diff, before, after, place),
+            DiffKind::Text { before, after } => self.text(diff, before, after, layout),
             DiffKind::Object { attributes, .. } => {
-                self.group(diff, &place, ("{", "}"), attributes.is_empty(), |rows| {
-                    rows.attributes(attributes, &place)
+                self.group(diff, &layout, ("{", "}"), attributes.is_empty(), |rows| {
+                    rows.attributes(attributes, &layout)
                 });
             }
             DiffKind::Map { elements, schema } => {
                 let forces = diff.replace && *schema;
-                self.group(diff, &place, ("{", "}"), elements.is_empty(), |rows| {
-                    rows.elements(elements, forces, &place)
+                self.group(diff, &layout, ("{", "}"), elements.is_empty(), |rows| {
+                    rows.elements(elements, forces, &layout)
                 });
             }
             DiffKind::List { elements, context } => {
-                self.group(diff, &place, ("[", "]"), elements.is_empty(), |rows| {
-                    rows.list(elements, *context, &place)
+                self.group(diff, &layout, ("[", "]"), elements.is_empty(), |rows| {
+                    rows.list(elements, *context, &layout)
                 });
             }
             DiffKind::Set { elements, schema } => {
                 let forces = diff.replace && *schema;
-                self.group(diff, &place, ("[", "]"), elements.is_empty(), |rows| {
-                    rows.set(elements, forces, &place)
+                self.group(diff, &layout, ("[", "]"), elements.is_empty(), |rows| {
+                    rows.set(elements, forces, &layout)
                 });
             }
             DiffKind::Block { attributes, blocks } => {
                 let empty = attributes.is_empty() && blocks.is_empty();
-                self.group(diff, &place, ("{", "}"), empty, |rows| {
-                    rows.block_parts(attributes, blocks, Some(place.depth), &place);
+                self.group(diff, &layout, ("{", "}"), empty, |rows| {
+                    rows.block_parts(attributes, blocks, Some(layout.depth), &layout);
                 });
             }
             DiffKind::Unknown { before } => {
                 let before = if diff.action == Action::Create { None } else { before.as_deref() };
                 match before.map(|before| (before, one_line(before))) {
-                    None => self.push(&place, mark, text(KNOWN_AFTER_APPLY), diff.replace),
+                    None => self.push(&layout, mark, text(KNOWN_AFTER_APPLY), diff.replace),
                     Some((_, Some(before))) => {
                         let change = RowValue::Change(before, KNOWN_AFTER_APPLY.to_owned());
-                        self.push(&place, mark, change, diff.replace);
+                        self.push(&layout, mark, change, diff.replace);
                     }
                     Some((before, None)) => {
-                        self.value(before, place.clone());
-                        self.push(&place, Mark::Add, text(KNOWN_AFTER_APPLY), diff.replace);
+                        self.value(before, layout.clone());
+                        self.push(&layout, Mark::Add, text(KNOWN_AFTER_APPLY), diff.replace);
                     }
                 }
             }
-            DiffKind::Sensitive { .. } => self.push(&place, mark, text(SENSITIVE), diff.replace),
+            DiffKind::Sensitive { .. } => self.push(&layout, mark, text(SENSITIVE), diff.replace),
             DiffKind::SensitiveBlock { .. } => {
                 let hidden = "(sensitive block: its contents are not displayed)";
-                self.push(&place, mark, text(hidden), diff.replace);
+                self.push(&layout, mark, text(hidden), diff.replace);
             }
             DiffKind::TypeChange { before, after } => {
-                self.value(before, place.clone());
-                self.value(after, place);
+                self.value(before, layout.clone());
+                self.value(after, layout);
             }
             DiffKind::WriteOnly => {
-                self.push(&place, mark, text("(write-only attribute)"), diff.replace);
+                self.push(&layout, mark, text("(write-only attribute)"), diff.replace);
             }
         }
     }
 
-    fn simple(&mut self, diff: &Diff, place: &RowLayout, before: String, after: String) {
+    fn simple(&mut self, diff: &Diff, layout: &RowLayout, before: String, after: String) {
         let value = match diff.action {
             Action::Create => RowValue::Text(after),
             Action::Delete | Action::NoOp => RowValue::Text(before),
             _ => RowValue::Change(before, after),
         };
-        self.push(place, Mark::for_action(diff.action), value, diff.replace);
+        self.push(layout, Mark::for_action(diff.action), value, diff.replace);
     }
 
-    fn text(&mut self, diff: &Diff, before: &Json, after: &Json, place: RowLayout) {
+    fn text(&mut self, diff: &Diff, before: &Json, after: &Json, layout: RowLayout) {
         let old = Text::from_json(before);
         let new = Text::from_json(after);
         let only = match diff.action {
@@ -203,25 +203,25 @@ impl Rows {
         };
         if let Some(only) = only {
             return match (only, diff.action) {
-                (Text::Json(json), Action::NoOp) => self.json(diff, json, json, place),
-                (Text::Json(json), Action::Create) => self.json(diff, &Json::Null, json, place),
-                (Text::Json(json), _) => self.json(diff, json, &Json::Null, place),
+                (Text::Json(json), Action::NoOp) => self.json(diff, json, json, layout),
+                (Text::Json(json), Action::Create) => self.json(diff, &Json::Null, json, layout),
+                (Text::Json(json), _) => self.json(diff, json, &Json::Null, layout),
                 (Text::Lines(text), _) => {
                     let mark = Mark::for_action(diff.action);
                     let lines = text.split('\n').map(|line| (mark, line)).collect();
-                    self.lines(diff, lines, &place);
+                    self.lines(diff, lines, &layout);
                 }
-                _ => self.simple(diff, &place, text_line(&old), text_line(&new)),
+                _ => self.simple(diff, &layout, text_line(&old), text_line(&new)),
             };
         }
         match (&old, &new) {
-            (Text::Json(old), Text::Json(new)) => self.json(diff, old, new, place),
+            (Text::Json(old), Text::Json(new)) => self.json(diff, old, new, layout),
             (Text::Json(_), _) | (_, Text::Json(_)) => {
                 // The two sides need different renderings, so show a delete and a create.
                 let gone = DiffKind::Text { before: before.clone(), after: Json::Null };
                 let come = DiffKind::Text { before: Json::Null, after: after.clone() };
-                self.value(&Diff::new(gone, Action::Delete, false), place.clone());
-                self.value(&Diff::new(come, Action::Create, diff.replace), place);
+                self.value(&Diff::new(gone, Action::Delete, false), layout.clone());
+                self.value(&Diff::new(come, Action::Create, diff.replace), layout);
             }
             (Text::Lines(_), _) | (_, Text::Lines(_)) => {
                 let old = text_lines(&old);
@@ -238,17 +238,17 @@ impl Rows {
                         (None, None) => {}
                     },
                 );
-                self.lines(diff, lines, &place);
+                self.lines(diff, lines, &layout);
             }
-            _ => self.simple(diff, &place, text_line(&old), text_line(&new)),
+            _ => self.simple(diff, &layout, text_line(&old), text_line(&new)),
         }
     }
 
     /// A multi-line string. Unchanged lines far from any change are hidden.
-    fn lines(&mut self, diff: &Diff, lines: Vec<(Mark, &str)>, place: &RowLayout) {
+    fn lines(&mut self, diff: &Diff, lines: Vec<(Mark, &str)>, layout: &RowLayout) {
         let mark = Mark::for_action(diff.action);
-        self.push(place, mark, RowValue::Open("<<EOT".to_owned()), diff.replace);
-        let depth = place.depth + 1;
+        self.push(layout, mark, RowValue::Open("<<EOT".to_owned()), diff.replace);
+        let depth = layout.depth + 1;
         let mut rest = lines.as_slice();
         let mut first = true;
         while let Some((line_mark, line)) = rest.first() {
@@ -278,95 +278,95 @@ impl Rows {
             }
             first = false;
         }
-        self.nameless(place.depth, mark, RowValue::Close("EOT".to_owned()));
+        self.nameless(layout.depth, mark, RowValue::Close("EOT".to_owned()));
     }
 
     /// A string that contains JSON, such as a policy. The parsed values are compared.
-    fn json(&mut self, diff: &Diff, before: &Json, after: &Json, place: RowLayout) {
+    fn json(&mut self, diff: &Diff, before: &Json, after: &Json, layout: RowLayout) {
         let inner = json_difference(diff.action, before, after);
-        let mut place = RowLayout { json: true, forces: place.forces || diff.replace, ..place };
+        let mut layout = RowLayout { json: true, forces: layout.forces || diff.replace, ..layout };
         if inner.action == Action::NoOp && diff.action == Action::Update {
             let note = "Only the formatting of this JSON changes.".to_owned();
-            self.nameless(place.depth, Mark::Change, RowValue::Note(note));
-            place.unchanged = true;
+            self.nameless(layout.depth, Mark::Change, RowValue::Note(note));
+            layout.unchanged = true;
         }
-        self.value(&inner, place);
+        self.value(&inner, layout);
     }
 
     fn group(
         &mut self,
         diff: &Diff,
-        place: &RowLayout,
+        layout: &RowLayout,
         (open, close): (&str, &str),
         empty: bool,
         inside: impl FnOnce(&mut Rows),
     ) {
         let mark = Mark::for_action(diff.action);
-        let (before, after) = if place.json { ("jsonencode(", ")") } else { ("", "") };
+        let (before, after) = if layout.json { ("jsonencode(", ")") } else { ("", "") };
         if empty {
             let value = RowValue::Text(format!("{before}{open}{close}{after}"));
-            return self.push(place, mark, value, diff.replace);
+            return self.push(layout, mark, value, diff.replace);
         }
-        self.push(place, mark, RowValue::Open(format!("{before}{open}")), diff.replace);
+        self.push(layout, mark, RowValue::Open(format!("{before}{open}")), diff.replace);
         inside(self);
-        self.nameless(place.depth, mark, RowValue::Close(format!("{close}{after}")));
+        self.nameless(layout.depth, mark, RowValue::Close(format!("{close}{after}")));
     }
 
-    fn attributes(&mut self, attributes: &BTreeMap<Arc<str>, Diff>, place: &RowLayout) {
+    fn attributes(&mut self, attributes: &BTreeMap<Arc<str>, Diff>, layout: &RowLayout) {
         let mut hidden = 0;
         for (key, diff) in attributes {
             let important = is_important(key);
-            if diff.action == Action::NoOp && !place.unchanged && !important {
+            if diff.action == Action::NoOp && !layout.unchanged && !important {
                 hidden += 1;
                 continue;
             }
-            let part = place.part(attribute_name(key));
+            let part = layout.part(attribute_name(key));
             self.value(diff, RowLayout { unchanged: part.unchanged || important, ..part });
         }
-        self.hidden(place.depth + 1, hidden, Part::Attribute);
+        self.hidden(layout.depth + 1, hidden, Part::Attribute);
     }
 
-    fn elements(&mut self, elements: &BTreeMap<Arc<str>, Diff>, forces: bool, place: &RowLayout) {
+    fn elements(&mut self, elements: &BTreeMap<Arc<str>, Diff>, forces: bool, layout: &RowLayout) {
         let mut hidden = 0;
         for (key, diff) in elements {
-            if diff.action == Action::NoOp && !place.unchanged {
+            if diff.action == Action::NoOp && !layout.unchanged {
                 hidden += 1;
                 continue;
             }
-            self.value(diff, RowLayout { forces, ..place.part(quoted(key)) });
+            self.value(diff, RowLayout { forces, ..layout.part(quoted(key)) });
         }
-        self.hidden(place.depth + 1, hidden, Part::Element);
+        self.hidden(layout.depth + 1, hidden, Part::Element);
     }
 
-    fn set(&mut self, elements: &[Diff], forces: bool, place: &RowLayout) {
+    fn set(&mut self, elements: &[Diff], forces: bool, layout: &RowLayout) {
         let mut hidden = 0;
         for diff in elements {
-            if diff.action == Action::NoOp && !place.unchanged {
+            if diff.action == Action::NoOp && !layout.unchanged {
                 hidden += 1;
                 continue;
             }
-            self.value(diff, RowLayout { forces, ..place.part(String::new()) });
+            self.value(diff, RowLayout { forces, ..layout.part(String::new()) });
         }
-        self.hidden(place.depth + 1, hidden, Part::Element);
+        self.hidden(layout.depth + 1, hidden, Part::Element);
     }
 
     /// With `context`, also shows the unchanged element before and after each run of changed ones,
     /// because order matters in a list.
-    fn list(&mut self, elements: &[Diff], context: bool, place: &RowLayout) {
-        let whole = RowLayout { unchanged: true, ..place.part(String::new()) };
+    fn list(&mut self, elements: &[Diff], context: bool, layout: &RowLayout) {
+        let whole = RowLayout { unchanged: true, ..layout.part(String::new()) };
         let mut skipped: Vec<&Diff> = Vec::new();
         let mut show_next = false;
         for diff in elements {
             let same = diff.action == Action::NoOp;
-            if same && !show_next && !place.unchanged {
+            if same && !show_next && !layout.unchanged {
                 skipped.push(diff);
                 continue;
             }
             show_next = false;
-            let mut part = place.part(String::new());
+            let mut part = layout.part(String::new());
             if context {
                 if let Some((last, rest)) = skipped.split_last() {
-                    self.hidden(place.depth + 1, rest.len(), Part::Element);
+                    self.hidden(layout.depth + 1, rest.len(), Part::Element);
                     self.value(last, whole.clone());
                 }
                 skipped.clear();
@@ -378,7 +378,7 @@ impl Rows {
             }
             self.value(diff, part);
         }
-        self.hidden(place.depth + 1, skipped.len(), Part::Element);
+        self.hidden(layout.depth + 1, skipped.len(), Part::Element);
     }
 
     /// The contents of a block. `within` is the depth of the block's own row, or `None` for a
@@ -388,17 +388,17 @@ impl Rows {
         attributes: &BTreeMap<Arc<str>, Diff>,
         blocks: &BTreeMap<Arc<str>, Blocks>,
         within: Option<usize>,
-        place: &RowLayout,
+        layout: &RowLayout,
     ) {
         let depth = within.map_or(0, |depth| depth + 1);
         let mut hidden = 0;
         for (key, diff) in attributes {
             let important = is_important(key);
-            if diff.action == Action::NoOp && !place.unchanged && !important {
+            if diff.action == Action::NoOp && !layout.unchanged && !important {
                 hidden += 1;
                 continue;
             }
-            let unchanged = place.unchanged || important;
+            let unchanged = layout.unchanged || important;
             let name = attribute_name(key);
             self.value(diff, RowLayout { depth, name, unchanged, ..RowLayout::default() });
         }
@@ -407,27 +407,27 @@ impl Rows {
         for (name, group) in blocks {
             for (label, diff) in group.labelled_items() {
                 let covered = group.covered(diff);
-                if covered.unwrap_or(diff.action) == Action::NoOp && !place.unchanged {
+                if covered.unwrap_or(diff.action) == Action::NoOp && !layout.unchanged {
                     hidden += 1;
                     continue;
                 }
-                let place = RowLayout {
+                let layout = RowLayout {
                     depth,
                     name: format!("{}{label}", attribute_name(name)),
                     block: true,
                     forces: group.replace,
-                    unchanged: place.unchanged,
+                    unchanged: layout.unchanged,
                     json: false,
                 };
                 match covered {
-                    None => self.value(diff, place),
+                    None => self.value(diff, layout),
                     Some(action) => {
                         let kind = DiffKind::SensitiveBlock {
                             inner: diff.action,
                             before: group.before_sensitive,
                             after: group.after_sensitive,
                         };
-                        self.value(&Diff::new(kind, action, diff.replace), place);
+                        self.value(&Diff::new(kind, action, diff.replace), layout);
                     }
                 }
             }

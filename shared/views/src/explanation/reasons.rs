@@ -222,7 +222,8 @@ fn replaced(
         Some(ActionReason::ReplaceByRequest) => sentences.push("the -replace option requests it".to_owned()),
         Some(ActionReason::ReplaceByTriggers) => {
             let scope = Scope::for_resource(&address.module, &address.resource);
-            let triggers = index.block(&address.config()).map(|b| &b.lifecycle.replace_triggered_by);
+            let block = index.block(&address.config());
+let triggers = block.map(|block| &block.lifecycle.replace_triggered_by);
             let references = triggers
                 .into_iter()
                 .flatten()

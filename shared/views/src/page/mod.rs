@@ -176,11 +176,10 @@ impl Site {
 }
 
 fn run_title(report: &RunReport, activity: &RunActivity) -> String {
-    let what = activity
-        .headline
-        .as_ref()
-        .map(|headline| format!("{} · ", headline.what))
-        .unwrap_or_default();
+    let what = match &activity.headline {
+        Some(headline) => format!("{} · ", headline.what),
+        None => String::new(),
+    };
     if report.status.is_empty() {
         format!("{} · Plumbline", report.estate)
     } else {

@@ -44,10 +44,10 @@ impl Site {
     #[doc(hidden)]
     pub fn rollout_page(&self, page: &RolloutPage) -> ServedPage {
         let hash: String = page.commit.chars().take(SHORT_HASH).collect();
-        let name = page
-            .headline
-            .as_ref()
-            .map_or_else(|| format!("Commit {hash}"), |headline| headline.what.clone());
+        let name = match &page.headline {
+            Some(headline) => headline.what.clone(),
+            None => format!("Commit {hash}"),
+        };
         let mut budget = Budget(self.options.room);
         let overview = budget.spend(self.estate_table(page, &mut Budget(self.options.room / 4)));
         let failures = budget.spend(self.failures(page, &mut Budget(self.options.room / 8)));

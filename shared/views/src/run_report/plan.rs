@@ -36,13 +36,8 @@ impl PlanReport {
             }
             report
         };
-        let requested = view
-            .plan
-            .changes
-            .actions
-            .all
-            .iter()
-            .filter(|invocation| invocation.lifecycle().is_none());
+        let invocations = &view.plan.changes.actions.all;
+        let requested = invocations.iter().filter(|invocation| invocation.lifecycle().is_none());
         let requested = requested.map(|invocation| invocation_report(view, invocation));
         let mut plan = PlanReport {
             id: None,

@@ -48,9 +48,8 @@ pub(super) fn range(low: u32, high: u32) -> ClassUnicode {
 
 pub(super) fn contains(class: &ClassUnicode, c: char) -> bool {
     let ranges = class.ranges();
-    ranges
-        .get(ranges.partition_point(|range| range.end() < c))
-        .is_some_and(|range| range.start() <= c)
+    let candidate = ranges.partition_point(|range| range.end() < c);
+    ranges.get(candidate).is_some_and(|range| range.start() <= c)
 }
 
 /// Adds the other cases of the class's letters.

@@ -217,10 +217,10 @@ impl<'t> Parser<'t> {
             }),
             Some('{') => self
                 .collection(properties, Collection::Mapping, |parser| parser.flow_mapping(indent)),
-            Some('*') if properties.is_empty() => self
-                .builder
-                .alias(anchor_name(&mut self.cursor)?)
-                .map_err(|failure| start.locate(failure)),
+            Some('*') if properties.is_empty() => {
+                let name = anchor_name(&mut self.cursor)?;
+                self.builder.alias(name).map_err(|failure| start.locate(failure))
+            }
             Some(',' | ']' | '}' | ':') if context == Context::Flow || start.at_word(":") => {
                 self.scalar(properties, |_| Ok(Scalar::default()))
             }

@@ -49,8 +49,13 @@ impl Writer {
 
     /// Writes a node. `indent` is the indentation of its parent. After `- `, the node's first line
     /// has already been started.
-    fn node(&mut self, value: &Value, indent: usize, place: NodePosition) -> Result<(), Failure> {
-        let space = if place == NodePosition::Value { " " } else { "" };
+    fn node(
+        &mut self,
+        value: &Value,
+        indent: usize,
+        position: NodePosition,
+    ) -> Result<(), Failure> {
+        let space = if position == NodePosition::Value { " " } else { "" };
         match value.kind() {
             Kind::Null(_) => self.out.extend([space, "null"]),
             Kind::Bool(b) => self.out.extend([space, if *b { "true" } else { "false" }]),
@@ -60,7 +65,7 @@ impl Writer {
             }
             Kind::String(s) => {
                 self.out.push_str(space);
-                let indent = if place == NodePosition::Root { 2 } else { indent + 2 };
+                let indent = if position == NodePosition::Root { 2 } else { indent + 2 };
                 self.string(s, indent);
             }
             Kind::Unknown(..) => return Err(Failure::other("cannot encode an unknown value")),
@@ -69,7 +74,7 @@ impl Writer {
                     self.out.extend([space, "[]"]);
                     return Ok(());
                 }
-                stacker::maybe_grow(64 << 10, 1 << 20, || self.items(e, indent, place))?;
+                stacker::maybe_grow(64 << 10, 1 << 20, || self.items(e, indent, position))?;
             }
             Kind::Map(_, e) | Kind::Object(e) => {
                 if e.is_empty() {
@@ -77,7 +82,7 @@ impl Writer {
                     return Ok(());
                 }
                 let pairs = e.iter().map(|(k, v)| (&**k, v));
-                stacker::maybe_grow(64 << 10, 1 << 20, || self.pairs(pairs, indent, place))?;
+                stacker::maybe_grow(64 << 10, 1 << 20, || self.pairs(pairs, indent, position))?;
             }
         }
         Ok(())
@@ -87,12 +92,12 @@ impl Writer {
         &mut self,
         items: &[Value],
         indent: usize,
-        place: NodePosition,
+        position: NodePosition,
     ) -> Result<(), Failure> {
         // A sequence in a mapping is not indented further.
-        let indent = if place == NodePosition::Item { indent + 2 } else { indent };
+        let indent = if position == NodePosition::Item { indent + 2 } else { indent };
         for (i, item) in items.iter().enumerate() {
-            if i > 0 || place != NodePosition::Item {
+            if i > 0 || position != NodePosition::Item {
                 self.line(indent);
             }
             self.out.push_str("- ");
@@ -105,11 +110,11 @@ impl Writer {
         &mut self,
         pairs: impl Iterator<Item = (&'v str, &'v Value)>,
         indent: usize,
-        place: NodePosition,
+        position: NodePosition,
     ) -> Result<(), Failure> {
-        let indent = if place == NodePosition::Root { 0 } else { indent + 2 };
+        let indent = if position == NodePosition::Root { 0 } else { indent + 2 };
         for (i, (key, value)) in pairs.enumerate() {
-            if i > 0 || place != NodePosition::Item {
+            if i > 0 || position != NodePosition::Item {
                 self.line(indent);
             }
             if !key.contains(is_break) && key.len() <= MAX_SIMPLE_KEY_BYTES {
