@@ -118,7 +118,8 @@ pub(crate) fn without_repeated_crashes(diagnostics: Diagnostics) -> Diagnostics 
         if diagnostic.summary != NO_RESPONSE {
             return true;
         }
-        // Processes that crash for one reason have different addresses in the stack trace that follows it.
+        // Processes that crash for one reason have different addresses in the stack trace that
+        // follows it.
         let reason: String = diagnostic.detail.lines().take(LINES_BEFORE_TRACE).collect();
         seen.insert(reason)
     });

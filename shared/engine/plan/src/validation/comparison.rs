@@ -261,7 +261,8 @@ impl<'a> Subject<'a> {
             } else if let Some(consequence) = effects.consequence(self.address, path) {
                 self.waivable_finding(format!("{changed}, so {consequence}"), path)
             } else {
-                // Without values: an unused attribute may repeat a secret that is marked only in another one.
+                // Without values: an unused attribute may repeat a secret that is marked only in
+                // another one.
                 let message = format!("{changed}, but no planned change differs");
                 return self.remark(Outcome::Pass, message, path);
             }

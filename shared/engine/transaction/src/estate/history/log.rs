@@ -204,8 +204,8 @@ impl HistoryLog {
         Ok(self.entries.len() - 1)
     }
 
-    /// The position of the state that a run started from. `prefix` selects the run, and `name` is shown
-    /// in errors.
+    /// The position of the state that a run started from. `prefix` selects the run, and `name` is
+    /// shown in errors.
     fn position_before(&self, prefix: &str, name: &str) -> Result<usize, HistoryError> {
         let unknown = || HistoryError::NoSuchPoint(name.to_owned());
         let run = self.run(prefix)?.ok_or_else(unknown)?;
