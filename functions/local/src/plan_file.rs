@@ -9,7 +9,7 @@ use std::path::Path;
 use values::remedy::PLUMB;
 
 /// The size limit of a plan file. No plan is this large, so a larger file was named by mistake.
-const LARGEST: u64 = 1 << 30;
+const MAX_PLAN_BYTES: u64 = 1 << 30;
 
 /// This many bytes at the start of a file show whether it is a plan.
 const RECOGNIZABLE: u64 = 64;
@@ -30,14 +30,14 @@ pub(crate) fn read(path: &str) -> Result<Vec<u8>, Failure> {
     };
     let file = File::open(path).map_err(failed)?;
     let mut content = Vec::new();
-    file.take(LARGEST + 1).read_to_end(&mut content).map_err(failed)?;
+    file.take(MAX_PLAN_BYTES + 1).read_to_end(&mut content).map_err(failed)?;
     if content == INVALIDATED {
         let detail = format!(
             "The latest plan for {path} failed, was rejected or is still running, and it has invalidated the earlier plan in that file. Create a new one with \"{PLUMB} plan -out=FILE\"."
         );
         return Err(Failure::error("The plan is incomplete", detail));
     }
-    if content.len() as u64 > LARGEST {
+    if content.len() as u64 > MAX_PLAN_BYTES {
         Err(failed(io::Error::other("it exceeds the size limit for plans")))
     } else {
         Ok(content)

@@ -18,7 +18,7 @@ pub(crate) struct StoredToken {
     host: HostName,
     /// The host name as the user typed it, in lower case.
     name: String,
-    place: TokenLocation,
+    location: TokenLocation,
     /// Whether a token is stored. Always true for a credentials helper, which is not asked.
     pub(crate) exists: bool,
 }
@@ -30,7 +30,7 @@ enum TokenLocation {
 
 impl fmt::Display for StoredToken {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match &self.place {
+        match &self.location {
             TokenLocation::File(path) => write!(f, "the file {}", path.display()),
             TokenLocation::Helper(helper) => {
                 write!(f, "the credentials helper {:?}", helper.name())
@@ -83,9 +83,11 @@ impl StoredToken {
         let name = name.to_lowercase();
         Ok(match helper {
             Some(helper) => {
-                StoredToken { host, name, place: TokenLocation::Helper(helper), exists: true }
+                StoredToken { host, name, location: TokenLocation::Helper(helper), exists: true }
             }
-            None => StoredToken { host, name, place: TokenLocation::File(file), exists: in_file },
+            None => {
+                StoredToken { host, name, location: TokenLocation::File(file), exists: in_file }
+            }
         })
     }
 
@@ -106,7 +108,7 @@ impl StoredToken {
             objections.push(Diagnostic::warning("The stored token is not used", detail));
         }
         if let (TokenLocation::File(file), Some(named)) =
-            (&self.place, environment.get("TF_CLI_CONFIG_FILE"))
+            (&self.location, environment.get("TF_CLI_CONFIG_FILE"))
             && Path::new(named) != file
         {
             let detail = format!(
@@ -123,7 +125,7 @@ impl StoredToken {
     /// # Errors
     /// If the file or the helper fails.
     pub(crate) async fn store(&self, token: &Token) -> Result<(), Failure> {
-        match &self.place {
+        match &self.location {
             TokenLocation::File(path) => self.write(path, Some(token)),
             TokenLocation::Helper(helper) => {
                 let stored = helper.store(&self.host, token).await;
@@ -137,7 +139,7 @@ impl StoredToken {
     /// # Errors
     /// If the file or the helper fails, so that the token may still be stored.
     pub(crate) async fn forget(&self) -> Result<(), Failure> {
-        match &self.place {
+        match &self.location {
             TokenLocation::File(path) => self.write(path, None),
             TokenLocation::Helper(helper) => {
                 let forgotten = helper.forget(&self.host).await;

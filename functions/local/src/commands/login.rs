@@ -23,7 +23,7 @@ const OTHERS: [&str; 3] = ["login.v1", "providers.v1", "modules.v1"];
 /// The time limit for verifying a token.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
 /// The size limit of the response, in bytes.
-const LIMIT: u64 = 1 << 20;
+const MAX_RESPONSE_BYTES: u64 = 1 << 20;
 
 pub(super) async fn log_in(invocation: &Invocation, environment: ProcessEnvironment) -> u8 {
     super::run_in_session(invocation, environment, login).await
@@ -152,7 +152,7 @@ async fn owner(
     let mut credentials = Credentials::default();
     credentials.insert(host.clone(), token.clone());
     let services = Services::new(Arc::new(session.https(REQUEST_TIMEOUT)), credentials);
-    let answer = services.get(&url, Some(host), LIMIT).await;
+    let answer = services.get(&url, Some(host), MAX_RESPONSE_BYTES).await;
     let answer = answer.map_err(|error| failed(error.to_string()))?;
     if !answer.status.is_success() {
         return Err(failed(format!("it responded with {}", answer.status)));

@@ -78,24 +78,24 @@ pub(super) async fn migrate(
     if flags.switch("transfer", false) {
         return Box::pin(transfer(session, mode)).await;
     }
-    let place = match flags.value("state") {
+    let location = match flags.value("state") {
         Some(file) => {
             Box::pin(session.refuse_second_copy(Intent::Restore)).await?;
             StateLocation::File(file.to_owned())
         }
         None => {
-            let place = configured(session)?;
+            let location = configured(session)?;
             if Box::pin(without_state(session, mode)).await? {
                 return Ok(Outcome::NoState);
             }
-            place
+            location
         }
     };
-    let settings = match &place {
+    let settings = match &location {
         StateLocation::Backend(settings) => settings.clone(),
         StateLocation::File(_) => session.estate_backend()?,
     };
-    let is_file = matches!(place, StateLocation::File(_));
+    let is_file = matches!(location, StateLocation::File(_));
     // If the state cannot be read either, that error has the better advice.
     let must_lock = matches!(mode, Mode::OneOfAll { .. })
         && handover::content(session, &settings).await.is_some();
@@ -113,12 +113,12 @@ pub(super) async fn migrate(
     let (locked, state) = if settings.kind == BackendSettings::LOCAL {
         // Read first: closing a file releases this process's lock on it. The pointer is written
         // only if the file has no other changes.
-        let (name, file) = read(session, place).await?;
+        let (name, file) = read(session, location).await?;
         let configured = handover::content(session, &settings).await;
         let is_configured = configured.is_some_and(|content| have_same_lineage(&content, &file));
         (if is_configured { lock().await? } else { None }, Ok((name, file)))
     } else {
-        (lock().await?, read(session, place).await)
+        (lock().await?, read(session, location).await)
     };
     let outcome = match state {
         Ok((name, file)) => {
@@ -392,9 +392,9 @@ enum StateLocation {
 }
 
 /// Reads the state, and returns its name for messages and its content.
-async fn read(session: &Session, place: StateLocation) -> Result<(String, Vec<u8>), Failure> {
+async fn read(session: &Session, location: StateLocation) -> Result<(String, Vec<u8>), Failure> {
     let cannot = |detail: String| Failure::error(FAILED, detail);
-    match place {
+    match location {
         StateLocation::File(name) => match std::fs::read(session.directory.path.join(&name)) {
             Ok(file) => Ok((name, file)),
             Err(error) if error.kind() == std::io::ErrorKind::NotFound => Err(cannot(format!(

@@ -124,9 +124,9 @@ fn report(session: &Session, flags: &Flags, path: &str) -> Result<u8, Failure> {
     let plan = saved_plan(path)?;
     let saved = plan.contents_for_showing();
     let view = shown_plan::view(&saved.plan, &saved.bundle);
-    let mut told = PlanReport::new(&view);
-    told.id = Some(saved.id.to_string());
-    told.expires = Some(saved.expires);
+    let mut plan_report = PlanReport::new(&view);
+    plan_report.id = Some(saved.id.to_string());
+    plan_report.expires = Some(saved.expires);
     let mut out = Vec::new();
     let written = if flags.switch("html", false) {
         let sentence = "Nothing changes until this plan is applied. The apply first checks that the plan is still valid; you can also check that now.";
@@ -142,14 +142,14 @@ fn report(session: &Session, flags: &Flags, path: &str) -> Result<u8, Failure> {
             estate: saved.estate.to_string(),
             status: "saved plan".to_owned(),
             facts: vec![Fact::code("Plan digest", plan.digest().to_string())],
-            next: told.has_changes().then_some(next),
+            next: plan_report.has_changes().then_some(next),
             verdicts: saved.snapshot.clone(),
-            plan: Some(told),
+            plan: Some(plan_report),
             ..RunReport::default()
         };
         write_run_page(&report, PageOptions::default(), &mut out)
     } else {
-        write_summary(&told, session.reporter.text.colour, &mut out)
+        write_summary(&plan_report, session.reporter.text.colour, &mut out)
     };
     written.map_err(|error| Failure::error("Failed to write the plan", error.to_string()))?;
     super::remote::write_out(session, flags, &out)?;

@@ -28,7 +28,7 @@ use tokio::task::JoinSet;
 /// The maximum number of open connections. Further ones wait to be accepted.
 const CONNECTIONS: usize = 128;
 /// The size limit of a request body, in bytes. GitHub's webhooks are never larger.
-const LARGEST_BODY: usize = 25 << 20;
+const MAX_BODY_BYTES: usize = 25 << 20;
 /// The time limits for reading a request's headers and its body.
 const HEAD: Duration = Duration::from_secs(10);
 const BODY: Duration = Duration::from_secs(30);
@@ -120,7 +120,7 @@ async fn respond(
     // Use a separate task, so that a disconnect cannot cancel the handler halfway. An approval that
     // has been stored must also wake its run.
     let answer = tokio::spawn(async move {
-        let mut request = asked(&head, &responder.api);
+        let mut request = api_request(&head, &responder.api);
         let answer = responder.answer(&mut request, &head, body).await;
         answer.unwrap_or_else(|error| {
             if error.status() == 503 {
@@ -138,7 +138,7 @@ async fn respond(
 }
 
 /// Converts a request's head to an API request, so far without a principal or a body.
-fn asked(head: &Parts, api: &str) -> ApiRequest {
+fn api_request(head: &Parts, api: &str) -> ApiRequest {
     let query = head.uri.query().unwrap_or_default();
     ApiRequest {
         method: head.method.as_str().to_owned(),
@@ -173,7 +173,7 @@ impl Responder {
         {
             return Err(ApiError::Nobody);
         }
-        let body = Limited::new(body, LARGEST_BODY).collect();
+        let body = Limited::new(body, MAX_BODY_BYTES).collect();
         let body = tokio::time::timeout(BODY, body).await;
         let body =
             body.map_err(|_| ApiError::Body("timed out reading the request body".to_owned()))?;
@@ -202,11 +202,11 @@ fn headers(head: &Parts) -> BTreeMap<String, String> {
 
 fn encoded(answer: ApiResponse) -> Response<Full<Bytes>> {
     let status = StatusCode::from_u16(answer.status);
-    let said = answer.headers();
+    let answer_headers = answer.headers();
     let mut response = Response::new(Full::new(Bytes::from(answer.body)));
     *response.status_mut() = status.unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);
     let headers = response.headers_mut();
-    for (name, value) in said {
+    for (name, value) in answer_headers {
         // The API produces these values itself, so they are always valid.
         if let Ok(value) = HeaderValue::from_str(&value) {
             headers.append(name, value);

@@ -13,7 +13,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// The longest sleep before the clock is read again. Timers stop while a laptop is suspended.
-const LONGEST_SLEEP: Duration = Duration::from_secs(10);
+const MAX_SLEEP: Duration = Duration::from_secs(10);
 
 /// The time between two comparisons of the branches with their estates, as in a stack. The server
 /// makes the first when it starts.
@@ -56,7 +56,7 @@ impl Scheduler {
                 if left.is_zero() {
                     break;
                 }
-                clock.sleep(left.min(LONGEST_SLEEP)).await;
+                clock.sleep(left.min(MAX_SLEEP)).await;
             }
             let Err(error) = self.start(&job, next).await else { continue };
             self.log.line(&match &job {

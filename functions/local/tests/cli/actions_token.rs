@@ -1,6 +1,6 @@
 //! The token of a GitHub Actions job is renewed when it expires.
 
-use crate::scene::{Ran, Scene};
+use crate::scene::{CommandOutput, Scene};
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use serde_json::json;
@@ -20,7 +20,7 @@ fn issued() -> Page {
 }
 
 /// Follows a run. Returns the tokens that the deployment saw, and the number of requests to GitHub.
-fn follow(given: &str, github_responds: Page) -> (Ran, Vec<String>, usize) {
+fn follow(given: &str, github_responds: Page) -> (CommandOutput, Vec<String>, usize) {
     let api = Site::start_plain();
     let github = Site::start_plain();
     let run = json!({

@@ -1,6 +1,6 @@
 //! `plumb adopt` and `plumb dismiss`: resolving in-doubt creates and conflicting results.
 
-use crate::scene::{Ran, Scene};
+use crate::scene::{CommandOutput, Scene};
 use serde_json::{Value, json};
 use std::path::PathBuf;
 use std::time::{SystemTime, UNIX_EPOCH};
@@ -66,7 +66,7 @@ fn applied() -> Scene {
     scene
 }
 
-fn changes(ran: &Ran) -> Vec<String> {
+fn changes(ran: &CommandOutput) -> Vec<String> {
     let runs = ran.json()["runs"].as_array().unwrap().clone();
     let decided = runs.iter().filter(|run| run["state"] == "decided");
     decided.map(|run| run["decision"].to_string()).collect()

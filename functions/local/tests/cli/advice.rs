@@ -1,6 +1,6 @@
 //! The commands that messages recommend work as printed.
 
-use crate::scene::{Ran, Scene};
+use crate::scene::{CommandOutput, Scene};
 use serde_json::json;
 use std::path::Path;
 use std::process::Command;
@@ -31,7 +31,7 @@ fn set_upstream(scene: &Scene, size: u32) {
     scene.write("my stack/up.json", state.to_string().as_bytes());
 }
 
-fn run(scene: &Scene, arguments: &[&str]) -> Ran {
+fn run(scene: &Scene, arguments: &[&str]) -> CommandOutput {
     scene.run(&[&GLOBAL, arguments].concat())
 }
 
@@ -46,13 +46,13 @@ pub(crate) fn printed_command(output: &str, words: &str) -> String {
 }
 
 /// Pastes a command into a shell in the scene's top directory.
-pub(crate) fn paste(scene: &Scene, command: &str, environment: &[(&str, &str)]) -> Ran {
+pub(crate) fn paste(scene: &Scene, command: &str, environment: &[(&str, &str)]) -> CommandOutput {
     let programs = Path::new(env!("CARGO_BIN_EXE_plumb")).parent().unwrap();
     let mut shell = Command::new("/bin/sh");
     shell.args(["-c", command]).current_dir(scene.path()).env_clear();
     shell.env("PATH", programs).env("HOME", scene.path()).envs(environment.iter().copied());
     let output = shell.output().unwrap();
-    Ran {
+    CommandOutput {
         code: output.status.code().unwrap_or(-1),
         stdout: String::from_utf8_lossy(&output.stdout).into_owned(),
         stderr: String::from_utf8_lossy(&output.stderr).into_owned(),
@@ -60,7 +60,7 @@ pub(crate) fn paste(scene: &Scene, command: &str, environment: &[(&str, &str)]) 
 }
 
 #[track_caller]
-fn follow(scene: &Scene, ran: &Ran, words: &str) -> Ran {
+fn follow(scene: &Scene, ran: &CommandOutput, words: &str) -> CommandOutput {
     let command = printed_command(&format!("{}{}", ran.stdout, ran.stderr), words);
     let ran = paste(scene, &command, &[]);
     assert_eq!(ran.code, 0, "{command}\n{}\n{}", ran.stdout, ran.stderr);

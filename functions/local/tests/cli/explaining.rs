@@ -1,6 +1,6 @@
 //! `plumb explain`: the reasons for the planned action of one instance.
 
-use crate::scene::{Ran, Scene};
+use crate::scene::{CommandOutput, Scene};
 
 const MAIN: &str = r#"variable "size" {
   default = "a"
@@ -195,7 +195,7 @@ fn what_is_not_looked_at_and_what_is_sensitive_is_not_told() {
 fn an_unknown_address_is_refused_with_what_may_be_meant() {
     let scene = applied();
     let refused = |address: &str, says: &str| {
-        let ran: Ran = scene.run(&["explain", address]);
+        let ran: CommandOutput = scene.run(&["explain", address]);
         ran.assert_refused(says);
     };
     refused("terraform_data.bsae", "Did you mean terraform_data.base?");

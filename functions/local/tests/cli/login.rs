@@ -1,6 +1,6 @@
 //! `plumb login` and `plumb logout`: storing and removing tokens.
 
-use crate::scene::{Ran, Scene};
+use crate::scene::{CommandOutput, Scene};
 use rustix::process::{Pid, Signal, kill_process};
 use std::io::{Read, Write};
 use std::os::unix::fs::PermissionsExt;
@@ -31,7 +31,7 @@ impl Host {
         host
     }
 
-    fn run(&self, command: &str, environment: &[(&str, &str)], stdin: &str) -> Ran {
+    fn run(&self, command: &str, environment: &[(&str, &str)], stdin: &str) -> CommandOutput {
         let roots = self.scene.path().join("site.pem");
         let roots = [("SSL_CERT_FILE", roots.to_str().unwrap())];
         let environment = [&roots[..], environment].concat();

@@ -4,10 +4,10 @@ mod loading;
 mod reports;
 mod runs;
 
-use crate::scene::Ran;
+use crate::scene::CommandOutput;
 
 #[track_caller]
-fn assert_printed(ran: &Ran, code: i32, stdout: &str) {
+fn assert_printed(ran: &CommandOutput, code: i32, stdout: &str) {
     assert_eq!(ran.stdout, stdout, "{}", ran.stderr);
     assert_eq!(ran.code, code, "{}", ran.stderr);
 }

@@ -1,6 +1,6 @@
 //! How the `s3` backend finds its server, and what `plumb` does if a server fails.
 
-use crate::scene::{Ran, Scene, flat};
+use crate::scene::{CommandOutput, Scene, flat};
 use std::sync::atomic::{AtomicBool, Ordering};
 use test_servers::{Answer, BucketServer, Page, ProxyServer, Site};
 
@@ -33,13 +33,13 @@ fn bucket() -> BucketServer {
 }
 
 /// Any request that misses its endpoint goes to a proxy without routes.
-fn plan(scene: &Scene, variables: &[(&str, &str)]) -> Ran {
+fn plan(scene: &Scene, variables: &[(&str, &str)]) -> CommandOutput {
     let proxy = ProxyServer::start().url("");
     scene.run_with(&["plan"], &[&[("HTTPS_PROXY", &*proxy)][..], variables].concat(), "")
 }
 
 #[track_caller]
-fn assert_read(ran: &Ran) {
+fn assert_read(ran: &CommandOutput) {
     assert!(ran.code == 0 && ran.stdout.contains("shop"), "{}\n{}", ran.stdout, ran.stderr);
 }
 

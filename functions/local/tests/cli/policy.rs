@@ -1,6 +1,6 @@
 //! An estate's policy in `plumb.toml`.
 
-use crate::scene::{Ran, Scene};
+use crate::scene::{CommandOutput, Scene};
 use serde_json::Value;
 
 const CONFIGURATION: &str = "resource \"terraform_data\" \"a\" {\n  input = \"x\"\n}\n";
@@ -21,7 +21,7 @@ fn scene(more: &str) -> Scene {
     Scene::new(&files)
 }
 
-fn run(scene: &Scene, arguments: &[&str]) -> Ran {
+fn run(scene: &Scene, arguments: &[&str]) -> CommandOutput {
     let arguments = [&["-chdir=network"][..], arguments].concat();
     scene.run_with(&arguments, &[("PATH", "/usr/bin:/bin")], "")
 }

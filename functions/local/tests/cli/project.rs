@@ -1,6 +1,6 @@
 //! A team's `plumb.toml`, above the directories of its estates.
 
-use crate::scene::{Ran, Scene};
+use crate::scene::{CommandOutput, Scene};
 
 const SERVICE: &str = r#"
 variable "size" {
@@ -41,7 +41,7 @@ var_files = ["staging.tfvars"]
     ])
 }
 
-fn on(scene: &Scene, estate: &str, arguments: &[&str]) -> Ran {
+fn on(scene: &Scene, estate: &str, arguments: &[&str]) -> CommandOutput {
     let chosen = format!("-estate={estate}");
     scene.run(&[&["-chdir=service", &chosen], arguments].concat())
 }

@@ -1,6 +1,6 @@
 //! Providers, from a registry on this machine.
 
-use crate::scene::{Ran, Scene};
+use crate::scene::{CommandOutput, Scene};
 use test_servers::{BucketServer, Page, ProviderRegistry, ProxyServer, Release, Site};
 
 const PLATFORMS: [&str; 2] = ["linux_amd64", "darwin_arm64"];
@@ -31,18 +31,18 @@ impl Estate {
         Estate { registry, scene }
     }
 
-    fn run_with(&self, arguments: &[&str], environment: &[(&str, &str)]) -> Ran {
+    fn run_with(&self, arguments: &[&str], environment: &[(&str, &str)]) -> CommandOutput {
         let roots = self.scene.path().join("site.pem");
         let roots = [("SSL_CERT_FILE", roots.to_str().unwrap())];
         self.scene.run_with(arguments, &[&roots[..], environment].concat(), "")
     }
 
-    fn run(&self, arguments: &[&str]) -> Ran {
+    fn run(&self, arguments: &[&str]) -> CommandOutput {
         self.run_with(arguments, &[])
     }
 
     #[track_caller]
-    fn succeed(&self, arguments: &[&str]) -> Ran {
+    fn succeed(&self, arguments: &[&str]) -> CommandOutput {
         let ran = self.run(arguments);
         assert_eq!(ran.code, 0, "{arguments:?}\n{}\n{}", ran.stdout, ran.stderr);
         ran

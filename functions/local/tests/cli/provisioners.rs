@@ -1,6 +1,6 @@
 //! Provisioners, with `local-exec` commands that really run.
 
-use crate::scene::{Ran, Scene, flat};
+use crate::scene::{CommandOutput, Scene, flat};
 use rustix::process::{Pid, Signal, kill_process, test_kill_process};
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
@@ -27,7 +27,7 @@ fn lines(scene: &Scene, name: &str) -> Vec<String> {
 }
 
 #[track_caller]
-fn assert_said(ran: &Ran, expected: &str) {
+fn assert_said(ran: &CommandOutput, expected: &str) {
     let said = flat(&format!("{}\n{}", ran.stdout, ran.stderr));
     assert!(said.contains(expected), "{expected}\n{}\n{}", ran.stdout, ran.stderr);
 }

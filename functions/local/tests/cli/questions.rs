@@ -1,6 +1,6 @@
 //! Read-only commands: `console`, `graph` and `metadata functions`.
 
-use crate::scene::{Ran, Scene};
+use crate::scene::{CommandOutput, Scene};
 
 const CONFIGURATION: &str = r#"
 variable "given" { default = "g" }
@@ -36,7 +36,7 @@ fn scene() -> Scene {
     scene
 }
 
-fn ask(scene: &Scene, lines: &str) -> Ran {
+fn ask(scene: &Scene, lines: &str) -> CommandOutput {
     scene.run_with(&["console"], &[], lines)
 }
 

@@ -1,6 +1,6 @@
 //! Commands that edit records: `state mv`, `state rm`, `taint`, `import` and others.
 
-use crate::scene::{Ran, Scene};
+use crate::scene::{CommandOutput, Scene};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 
@@ -75,7 +75,7 @@ fn plans_nothing(scene: &Scene) {
 
 /// Asserts that a plan was refused as stale, with an error that names the address.
 #[track_caller]
-fn assert_stale(ran: &Ran, address: &str) {
+fn assert_stale(ran: &CommandOutput, address: &str) {
     assert_eq!(ran.code, 3, "{}\n{}", ran.stdout, ran.stderr);
     assert!(ran.stderr.contains(address), "{}", ran.stderr);
 }

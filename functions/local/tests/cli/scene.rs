@@ -10,7 +10,7 @@ pub(crate) struct Scene {
 }
 
 /// The exit code and output of one run of `plumb`.
-pub(crate) struct Ran {
+pub(crate) struct CommandOutput {
     pub(crate) code: i32,
     pub(crate) stdout: String,
     pub(crate) stderr: String,
@@ -37,7 +37,7 @@ impl Scene {
         std::fs::read(self.path().join(name)).unwrap()
     }
 
-    pub(crate) fn run(&self, arguments: &[&str]) -> Ran {
+    pub(crate) fn run(&self, arguments: &[&str]) -> CommandOutput {
         self.run_with(arguments, &[], "")
     }
 
@@ -46,12 +46,12 @@ impl Scene {
         arguments: &[&str],
         environment: &[(&str, &str)],
         stdin: &str,
-    ) -> Ran {
+    ) -> CommandOutput {
         let mut child = self.command(arguments).envs(environment.iter().copied()).spawn().unwrap();
         // A command that reads no input may already have closed the pipe.
         let _ = child.stdin.take().unwrap().write_all(stdin.as_bytes());
         let Output { status, stdout, stderr } = child.wait_with_output().unwrap();
-        Ran {
+        CommandOutput {
             code: status.code().unwrap_or(-1),
             stdout: String::from_utf8_lossy(&stdout).into_owned(),
             stderr: String::from_utf8_lossy(&stderr).into_owned(),
@@ -80,7 +80,7 @@ impl Scene {
 
     /// Runs `plumb` and asserts that it succeeds.
     #[track_caller]
-    pub(crate) fn succeed(&self, arguments: &[&str]) -> Ran {
+    pub(crate) fn succeed(&self, arguments: &[&str]) -> CommandOutput {
         let ran = self.run(arguments);
         assert_eq!(ran.code, 0, "{arguments:?}\n{}\n{}", ran.stdout, ran.stderr);
         ran
@@ -92,7 +92,7 @@ pub(crate) fn flat(text: &str) -> String {
     text.split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
-impl Ran {
+impl CommandOutput {
     /// The messages of a JSON stream.
     pub(crate) fn messages(&self) -> Vec<serde_json::Value> {
         self.stdout.lines().map(|line| serde_json::from_str(line).unwrap()).collect()

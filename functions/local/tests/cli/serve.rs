@@ -166,7 +166,12 @@ git_logins = ["ada"]
     }
 
     /// Runs `plumb` as a client of the server, with the token of `who`.
-    fn client(&self, serving: &Serving, who: &str, arguments: &[&str]) -> crate::scene::Ran {
+    fn client(
+        &self,
+        serving: &Serving,
+        who: &str,
+        arguments: &[&str],
+    ) -> crate::scene::CommandOutput {
         let remote = format!("http://{}", serving.address);
         let token = self.token(who);
         let environment = [("PLUMB_TOKEN", token.as_str()), ("PLUMB_REMOTE", remote.as_str())];

@@ -8,7 +8,7 @@ mod migrate_all;
 pub(crate) mod next_steps;
 mod programs;
 
-use crate::scene::{Ran, Scene, flat};
+use crate::scene::{CommandOutput, Scene, flat};
 use language::files::Disk;
 use project_settings::Project;
 use std::process::Command;
@@ -72,7 +72,7 @@ pub(crate) fn repository(files: &[(&str, &str)]) -> Scene {
 }
 
 #[track_caller]
-pub(crate) fn as_ada(scene: &Scene, arguments: &[&str]) -> Ran {
+pub(crate) fn as_ada(scene: &Scene, arguments: &[&str]) -> CommandOutput {
     let ran = scene.run_with(arguments, &ada(), "yes\n");
     assert_eq!(ran.code, 0, "{arguments:?}\n{}\n{}", ran.stdout, ran.stderr);
     ran

@@ -1,6 +1,6 @@
 //! The snapshot check, which warns if the records change during planning.
 
-use crate::scene::{Ran, Scene, flat};
+use crate::scene::{CommandOutput, Scene, flat};
 use serde_json::Value;
 use std::io::Write;
 use std::process::Command;
@@ -23,7 +23,7 @@ const WARNING: &str = "The state changed during planning";
 const STATE: &[u8] = b"{\"version\":4,\"outputs\":{}}";
 
 /// Plans, and calls `happens` between the first and the second read of the records.
-fn plan_while(happens: impl FnOnce(&Scene)) -> (Scene, Ran) {
+fn plan_while(happens: impl FnOnce(&Scene)) -> (Scene, CommandOutput) {
     let scene = Scene::new(&[("main.tf", CONFIGURATION), ("other/pipe", "")]);
     std::fs::write(scene.path().join("other/pipe"), STATE).unwrap();
     scene.succeed(&["apply", "-auto-approve"]);
@@ -37,7 +37,7 @@ fn plan_while(happens: impl FnOnce(&Scene)) -> (Scene, Ran) {
     end.write_all(STATE).unwrap();
     drop(end);
     let planned = planning.wait_with_output().unwrap();
-    let ran = Ran {
+    let ran = CommandOutput {
         code: planned.status.code().unwrap(),
         stdout: String::from_utf8(planned.stdout).unwrap(),
         stderr: String::from_utf8(planned.stderr).unwrap(),
@@ -58,7 +58,7 @@ fn raise_serial(scene: &Scene) {
 
 /// Asserts that the plan succeeded with a warning, and that the saved plan keeps the warning.
 #[track_caller]
-fn assert_warned(scene: &Scene, ran: &Ran, words: &str) {
+fn assert_warned(scene: &Scene, ran: &CommandOutput, words: &str) {
     assert_eq!(ran.code, 0, "{}\n{}", ran.stdout, ran.stderr);
     let said = flat(&format!("{}{}", ran.stdout, ran.stderr));
     assert!(said.contains(WARNING) && said.contains(words), "{said}");

@@ -1,6 +1,6 @@
 //! The checks of a saved plan, with one test for each kind of verdict.
 
-use crate::scene::{Ran, Scene};
+use crate::scene::{CommandOutput, Scene};
 use serde_json::{Value, json};
 
 /// Two independent resources, and a third that both read.
@@ -44,7 +44,7 @@ impl Scene {
         std::fs::write(self.record(name), body.to_string()).unwrap();
     }
 
-    fn validate(&self, plan: &str, more: &[&str]) -> Ran {
+    fn validate(&self, plan: &str, more: &[&str]) -> CommandOutput {
         let plan = format!("-plan={plan}");
         self.run(&[&["validate", "-json", "-verdict-exitcode", &plan], more].concat())
     }
@@ -52,7 +52,7 @@ impl Scene {
 
 /// The verdict of one stage. Asserts that there is exactly one.
 #[track_caller]
-fn verdict(ran: &Ran, stage: &str) -> Value {
+fn verdict(ran: &CommandOutput, stage: &str) -> Value {
     let document = ran.json();
     let verdicts = document["verdicts"].as_array().unwrap();
     let mut of_stage = verdicts.iter().filter(|verdict| verdict["stage"] == stage);
@@ -62,7 +62,7 @@ fn verdict(ran: &Ran, stage: &str) -> Value {
 }
 
 #[track_caller]
-fn assert_verdict(ran: &Ran, stage: &str, outcome: &str, words: &str) {
+fn assert_verdict(ran: &CommandOutput, stage: &str, outcome: &str, words: &str) {
     let verdict = verdict(ran, stage);
     assert_eq!(verdict["outcome"], outcome, "{verdict:#}");
     assert!(verdict["message"].as_str().unwrap().contains(words), "{verdict:#}");

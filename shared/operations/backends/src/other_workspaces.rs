@@ -5,7 +5,7 @@ use std::fmt;
 use values::remedy::PLUMB;
 
 /// How many names a message has.
-const MAX_NAMED: usize = 20;
+const MAX_NAMES_SHOWN: usize = 20;
 
 /// The workspaces of a root module that have a Terraform state, other than the selected one.
 #[derive(Debug, Default)]
@@ -29,11 +29,12 @@ impl OtherWorkspaces {
 
 impl fmt::Display for OtherWorkspaces {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let named = self.0.iter().take(MAX_NAMED).map(|name| name.replace(char::is_control, " "));
+        let named =
+            self.0.iter().take(MAX_NAMES_SHOWN).map(|name| name.replace(char::is_control, " "));
         let named = named.collect::<Vec<_>>().join(", ");
         write!(f, "These workspaces have a Terraform state: {named}")?;
-        if self.0.len() > MAX_NAMED {
-            write!(f, " and {} more", self.0.len() - MAX_NAMED)?;
+        if self.0.len() > MAX_NAMES_SHOWN {
+            write!(f, " and {} more", self.0.len() - MAX_NAMES_SHOWN)?;
         }
         write!(
             f,

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 /// The longest duration: a hundred years, so that adding it to a timestamp cannot overflow.
-const LONGEST: i64 = 36_500 * 24 * 60 * 60;
+const MAX_SECONDS: i64 = 36_500 * 24 * 60 * 60;
 
 /// A duration in whole seconds, written as a number with one of the units `s`, `m`, `h` and `d`:
 /// `"90s"`, `"24h"`. A day has 24 hours, and the maximum is 36 500 days.
@@ -35,7 +35,7 @@ fn seconds(text: &str) -> Option<i64> {
     if digits.is_empty() || !digits.bytes().all(|byte| byte.is_ascii_digit()) {
         return None;
     }
-    digits.parse::<i64>().ok()?.checked_mul(factor).filter(|seconds| *seconds <= LONGEST)
+    digits.parse::<i64>().ok()?.checked_mul(factor).filter(|seconds| *seconds <= MAX_SECONDS)
 }
 
 impl<'de> Deserialize<'de> for Seconds {

@@ -9,7 +9,7 @@ use std::time::Duration;
 /// The default timeout of a policy, in seconds.
 const TIME: i64 = 60;
 /// The maximum timeout, so that the plan function still finishes within its own time limit.
-const LONGEST: i64 = 300;
+const MAX_TIMEOUT_SECONDS: i64 = 300;
 const QUERY: &str = "data.plumbline.deny";
 
 /// A [policy](docs/concepts/policies.md): either a command or an OPA bundle.
@@ -75,10 +75,10 @@ impl PolicyTable {
                 return Err("a policy must set either command = [\"PROGRAM\", …] or an opa table with program and bundle".to_owned());
             }
         }
-        if self.time_out.0 <= LONGEST {
+        if self.time_out.0 <= MAX_TIMEOUT_SECONDS {
             Ok(())
         } else {
-            Err(format!("a policy can run for at most {LONGEST}s; reduce its time_out"))
+            Err(format!("a policy can run for at most {MAX_TIMEOUT_SECONDS}s; reduce its time_out"))
         }
     }
 

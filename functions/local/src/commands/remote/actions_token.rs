@@ -20,7 +20,7 @@ const URL_VARIABLE: &str = "ACTIONS_ID_TOKEN_REQUEST_URL";
 const CREDENTIAL_VARIABLE: &str = "ACTIONS_ID_TOKEN_REQUEST_TOKEN";
 /// A token with fewer seconds left is renewed.
 const RENEW_WITHIN: i64 = 60;
-const LARGEST_RESPONSE: u64 = 64 << 10;
+const MAX_RESPONSE_BYTES: u64 = 64 << 10;
 
 /// The claims of a token. They are not verified here: the deployment does that.
 #[derive(Deserialize)]
@@ -110,7 +110,7 @@ impl Renewing {
         };
         let request = Request::get(self.url.as_str()).header(AUTHORIZATION, &self.credential);
         let request = request.body(Bytes::new()).map_err(|_| failed("the URL is invalid"))?;
-        let response = self.https.send(request, LARGEST_RESPONSE).await?;
+        let response = self.https.send(request, MAX_RESPONSE_BYTES).await?;
         let issued = serde_json::from_slice::<Issued>(response.body()).ok();
         let token = issued.and_then(|issued| Token::parse(&issued.value));
         token.ok_or_else(|| failed(&format!("{} without a token", response.status())))

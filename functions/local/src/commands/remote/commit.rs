@@ -12,7 +12,7 @@ use run_model::ids::is_commit_prefix;
 use run_model::source::RevisionName;
 
 /// Without a clone, a shorter name such as `2024` is taken for a branch or tag.
-const SHORTEST_SUBMITTED_PREFIX: usize = 7;
+const MIN_SUBMITTED_PREFIX_LENGTH: usize = 7;
 
 /// The commit's full hash, or a prefix that only the deployment can expand.
 pub(super) fn hash_or_prefix(session: &Session, name: &str) -> Option<String> {
@@ -43,7 +43,7 @@ pub(super) async fn submitted_revision(
     let [name] = flags.positional.as_slice() else { return Ok(None) };
     let revision = match hash_or_prefix(session, name) {
         _ if is_branch_or_tag(session, name) => None,
-        Some(prefix) if prefix.len() < SHORTEST_SUBMITTED_PREFIX => None,
+        Some(prefix) if prefix.len() < MIN_SUBMITTED_PREFIX_LENGTH => None,
         Some(prefix) if is_commit_prefix(&prefix) => expand(session, flags, &prefix).await?,
         hash => hash,
     };

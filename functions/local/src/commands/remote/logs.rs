@@ -15,10 +15,10 @@ use std::time::Duration;
 use values::remedy::PLUMB;
 
 /// The polling interval grows from the shortest to the longest while the run does not change.
-const SHORTEST_PAUSE: Duration = Duration::from_millis(500);
-const LONGEST_PAUSE: Duration = Duration::from_millis(1500);
+const MIN_PAUSE: Duration = Duration::from_millis(500);
+const MAX_PAUSE: Duration = Duration::from_millis(1500);
 /// The longest interval while the run waits for an approval.
-const LONGEST_IDLE_PAUSE: Duration = Duration::from_secs(10);
+const MAX_IDLE_PAUSE: Duration = Duration::from_secs(10);
 /// How many bytes at the end of the text are read again, because they may have changed.
 const OVERLAP: usize = 64 << 10;
 
@@ -52,7 +52,7 @@ pub(super) async fn follow(
     let path = run.path();
     let mut shown = shown.to_owned();
     let mut last = Value::Null;
-    let mut pause = SHORTEST_PAUSE;
+    let mut pause = MIN_PAUSE;
     let mut last_status = String::new();
     let mut is_waiting = false;
     loop {
@@ -81,11 +81,11 @@ pub(super) async fn follow(
                 is_waiting = status == Status::WaitingForApproval;
                 last = found;
                 shown = text;
-                pause = SHORTEST_PAUSE;
+                pause = MIN_PAUSE;
             }
         }
         session.clock.sleep(pause).await;
-        let longest = if is_waiting { LONGEST_IDLE_PAUSE } else { LONGEST_PAUSE };
+        let longest = if is_waiting { MAX_IDLE_PAUSE } else { MAX_PAUSE };
         pause = longest.min(pause * 3 / 2);
     }
 }

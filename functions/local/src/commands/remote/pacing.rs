@@ -10,9 +10,9 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 /// A run counts for at most this long, so that slow or aborted runs cannot stop the others.
-const LONGEST_TURN: Duration = Duration::from_mins(15);
-const SHORTEST_PAUSE: Duration = Duration::from_millis(50);
-const LONGEST_PAUSE: Duration = Duration::from_secs(1);
+const MAX_TURN_DURATION: Duration = Duration::from_mins(15);
+const MIN_PAUSE: Duration = Duration::from_millis(50);
+const MAX_PAUSE: Duration = Duration::from_secs(1);
 
 pub(super) struct Pacing {
     at_once: usize,
@@ -26,19 +26,19 @@ impl Pacing {
     }
 
     pub(super) fn add(&mut self, run: RemoteRun, clock: &dyn Clock) {
-        self.runs.push_back((run, clock.elapsed() + LONGEST_TURN));
+        self.runs.push_back((run, clock.elapsed() + MAX_TURN_DURATION));
     }
 
     /// Returns once another run may start.
     pub(super) async fn wait_for_room(&mut self, api: &RemoteApi, clock: &dyn Clock) {
-        let mut pause = SHORTEST_PAUSE;
+        let mut pause = MIN_PAUSE;
         while self.runs.len() >= self.at_once
             && let Some((run, end)) = self.runs.pop_front()
         {
             if clock.elapsed() < end && is_working(api, &run).await {
                 self.runs.push_back((run, end));
                 clock.sleep(pause).await;
-                pause = LONGEST_PAUSE.min(pause * 3 / 2);
+                pause = MAX_PAUSE.min(pause * 3 / 2);
             }
         }
     }

@@ -28,8 +28,8 @@ use values::quote::percent_encoded;
 /// all at once.
 const FLAGS: [&str; 8] =
     ["all", "apply", "author", "drift", "follow", "json", "no-color", "remote"];
-const SHORTEST_PAUSE: Duration = Duration::from_millis(200);
-const LONGEST_PAUSE: Duration = Duration::from_secs(5);
+const MIN_PAUSE: Duration = Duration::from_millis(200);
+const MAX_PAUSE: Duration = Duration::from_secs(5);
 
 /// The direct upstream estates of each estate.
 type Upstream = BTreeMap<String, BTreeMap<String, Relation>>;
@@ -273,7 +273,7 @@ impl Batch<'_> {
     }
 
     async fn wait_until_ordered(&self, run: &RemoteRun) -> Result<Stage, Failure> {
-        let mut pause = SHORTEST_PAUSE;
+        let mut pause = MIN_PAUSE;
         loop {
             let found: RunView = parse(&self.api.get(&run.path()).await.map_err(refused)?)?;
             match known_status(&found)? {
@@ -286,7 +286,7 @@ impl Batch<'_> {
                 _ => return Ok(Stage::Ordered(run.id.clone())),
             }
             self.session.clock.sleep(pause).await;
-            pause = LONGEST_PAUSE.min(pause * 3 / 2);
+            pause = MAX_PAUSE.min(pause * 3 / 2);
         }
     }
 }

@@ -76,9 +76,9 @@ pub(super) async fn new(
 ) -> Result<Layout, Failure> {
     let listed = listed_files(root)?;
     let listed: Vec<&str> = listed.iter().map(String::as_str).collect();
-    let found = root_modules::find(root, &listed);
-    let skipped = skipped_notes(&found, &listed);
-    if found.roots.is_empty() && found.units.is_empty() {
+    let config_dirs = root_modules::find(root, &listed);
+    let skipped = skipped_notes(&config_dirs, &listed);
+    if config_dirs.roots.is_empty() && config_dirs.units.is_empty() {
         let detail = format!(
             "{} has no directory with a root module. {}",
             root.display(),
@@ -86,7 +86,8 @@ pub(super) async fn new(
         );
         return Err(Failure::error("No root modules found", detail.trim_end()));
     }
-    let (mut directories, remarks) = directories(root, &listed, &found, backends.as_ref()).await;
+    let (mut directories, remarks) =
+        directories(root, &listed, &config_dirs, backends.as_ref()).await;
     // Backends and remote states depend on each estate's files, so the estates are defined before
     // they are compared.
     let tables = directories.iter_mut().flat_map(Directory::define);
@@ -97,7 +98,7 @@ pub(super) async fn new(
         None => {
             let guessed = directories.iter().filter(|directory| directory.has_guesses());
             let blocks: Vec<_> = guessed
-                .filter_map(|directory| found.roots.get(&directory.path))
+                .filter_map(|directory| config_dirs.roots.get(&directory.path))
                 .map(block)
                 .collect();
             let all = estates.values().map(|estate| &estate.backend).chain(&blocks);
@@ -124,7 +125,7 @@ pub(super) async fn new(
         has_guesses: directories.iter().any(Directory::has_guesses),
         unlisted: unlisted.map(|directory| shown(&directory.path)).collect(),
     };
-    let mut notes = summary_notes(&directories, &found, &listed);
+    let mut notes = summary_notes(&directories, &config_dirs, &listed);
     notes.extend(remarks);
     if bucket.is_none() {
         notes.extend(store.note());
@@ -136,7 +137,7 @@ pub(super) async fn new(
 pub(super) async fn directories(
     root: &Path,
     listed: &[&str],
-    found: &ConfigDirectories,
+    config_dirs: &ConfigDirectories,
     backends: Option<&BackendReader>,
 ) -> (Vec<Directory>, Vec<String>) {
     let mut notes = Vec::new();
@@ -144,14 +145,14 @@ pub(super) async fn directories(
         notes.push(note);
         Atlantis::default()
     });
-    let files = environments::read_all(root, listed, found);
+    let files = environments::read_all(root, listed, config_dirs);
     let alone =
         || Environments { plain: Some(EstateSettings::default()), ..Environments::default() };
     let mut all: BTreeMap<PathBuf, Environments> =
-        found.units.keys().map(|path| (path.clone(), alone())).collect();
+        config_dirs.units.keys().map(|path| (path.clone(), alone())).collect();
     let mut failed = Vec::new();
     let mut first_error = None;
-    for (directory, module) in &found.roots {
+    for (directory, module) in &config_dirs.roots {
         let listed_workspaces = match backends {
             Some(backends) => workspaces(backends, &block(module)).await.unwrap_or_else(|error| {
                 failed.push(shown(directory));
@@ -162,7 +163,7 @@ pub(super) async fn directories(
         };
         let listed_workspaces = listed_workspaces.or_else(|| atlantis.workspaces(directory));
         let module = Root { repository: root, directory, module, listed_workspaces };
-        let mut environments = environments::find(&module, &files, found);
+        let mut environments = environments::find(&module, &files, config_dirs);
         atlantis.add_variable_files(root, directory, &mut environments);
         all.insert(directory.clone(), environments);
     }
@@ -170,7 +171,7 @@ pub(super) async fn directories(
     let names = unique_names::choose(&all, &former);
     let named =
         all.into_iter().zip(names.into_values()).map(|((path, environments), name)| Directory {
-            is_unit: found.units.contains_key(&path),
+            is_unit: config_dirs.units.contains_key(&path),
             path,
             name,
             own_names: BTreeMap::new(),
@@ -231,14 +232,14 @@ pub(super) fn guess_notes(directories: &[Directory]) -> Vec<String> {
 /// Points to the comments of the new `plumb.toml`.
 fn summary_notes(
     directories: &[Directory],
-    found: &ConfigDirectories,
+    config_dirs: &ConfigDirectories,
     listed: &[&str],
 ) -> Vec<String> {
     let guesses = guess_notes(directories).into_iter();
     let with_notes =
         directories.iter().filter(|directory| !directory.environments.notes.is_empty());
     let with_notes: Vec<String> = with_notes.map(|directory| shown(&directory.path)).collect();
-    let skipped = found.skipped.iter().map(|(path, _)| shown(path));
+    let skipped = config_dirs.skipped.iter().map(|(path, _)| shown(path));
     let skipped: Vec<String> = skipped.chain(stack_files(listed).map(shell_word)).collect();
     let others = [
         ("Skipped, for the reasons in plumb.toml:", skipped),
@@ -276,9 +277,9 @@ async fn workspaces(
     Ok((!names.is_empty()).then_some(names))
 }
 
-fn skipped_notes(found: &ConfigDirectories, listed: &[&str]) -> Vec<String> {
+fn skipped_notes(config_dirs: &ConfigDirectories, listed: &[&str]) -> Vec<String> {
     let mut by_reason = BTreeMap::<&str, Vec<String>>::new();
-    for (path, reason) in &found.skipped {
+    for (path, reason) in &config_dirs.skipped {
         by_reason.entry(reason).or_default().push(format!("{path:?}"));
     }
     let skipped = by_reason.into_iter().map(|(reason, paths)| {
@@ -337,8 +338,13 @@ pub(super) fn existing(root: &Path, bucket: Option<&str>) -> Result<Layout, Fail
     let known: BTreeSet<PathBuf> =
         project.estates.values().map(|table| normalize(&table.directory)).collect();
     let listed = listed_files(root)?;
-    let found = root_modules::find(root, &listed.iter().map(String::as_str).collect::<Vec<_>>());
-    let new = found.roots.keys().chain(found.units.keys()).filter(|path| !known.contains(*path));
+    let config_dirs =
+        root_modules::find(root, &listed.iter().map(String::as_str).collect::<Vec<_>>());
+    let new = config_dirs
+        .roots
+        .keys()
+        .chain(config_dirs.units.keys())
+        .filter(|path| !known.contains(*path));
     let new: Vec<String> = new.map(|path| shown(path)).collect();
     let note = format!(
         "Root modules without an estate in plumb.toml: {}. To add them, run \"plumb setup -add\".",

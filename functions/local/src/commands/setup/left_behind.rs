@@ -150,18 +150,18 @@ impl<'a> LeftBehind<'a> {
             self.project.estates.values().map(|table| real(&table.directory)).collect();
         let files = listed_files(self.root).unwrap_or_default();
         let files: Vec<&str> = files.iter().map(String::as_str).collect();
-        let found = root_modules::find(self.root, &files);
+        let config_dirs = root_modules::find(self.root, &files);
         let mut modules = Vec::new();
-        for path in &found.directories {
+        for path in &config_dirs.directories {
             if known.contains(&real(path)) {
                 continue;
             }
-            let terragrunt = found.units.contains_key(path);
+            let terragrunt = config_dirs.units.contains_key(path);
             let table =
                 EstateTable { directory: path.clone(), terragrunt, ..EstateTable::default() };
             let backend =
                 EstateSurvey::read(self.root, &table, self.project.language.dialect).backend;
-            let is_root = terragrunt || found.roots.contains_key(path);
+            let is_root = terragrunt || config_dirs.roots.contains_key(path);
             modules.push(UnlistedModule { table, backend, is_root });
         }
         modules

@@ -27,22 +27,22 @@ const GROUPING: [&str; 16] = [
 const ENVIRONMENTS: [&str; 3] = ["env", "environments", "envs"];
 /// The maximum length of a generated name. It leaves room for a numeric suffix within the 63
 /// characters of a Kubernetes label.
-pub(super) const LONGEST_NAME: usize = 56;
+pub(super) const MAX_NAME_LENGTH: usize = 56;
 /// The maximum length of the name that records are stored under: `ESTATE..WORKSPACE`.
-const LONGEST_STORED_NAME: usize = 100;
+const MAX_STORED_NAME_LENGTH: usize = 100;
 /// No name is shortened to less than this.
-pub(super) const SHORTEST: usize = 8;
+pub(super) const MIN_NAME_LENGTH: usize = 8;
 /// The length of the suffix that tells equal names apart.
-pub(super) const NUMBER: usize = 3;
+pub(super) const SUFFIX_LENGTH: usize = 3;
 
 /// The maximum length of the name of an estate in a workspace.
 pub(super) fn room(workspace: Option<&str>) -> usize {
-    LONGEST_STORED_NAME.saturating_sub(workspace.map_or(0, |name| name.len() + "..".len()))
+    MAX_STORED_NAME_LENGTH.saturating_sub(workspace.map_or(0, |name| name.len() + "..".len()))
 }
 
 /// The last words of an ASCII name that fit into `room`.
 pub(super) fn shortened(name: &str, room: usize) -> String {
-    let start = name.len().saturating_sub(room.max(SHORTEST - NUMBER));
+    let start = name.len().saturating_sub(room.max(MIN_NAME_LENGTH - SUFFIX_LENGTH));
     let word = name.match_indices('-').map(|(at, _)| at + 1).find(|at| *at >= start);
     let start = word.filter(|at| start > 0 && *at < name.len()).unwrap_or(start);
     name.get(start..).unwrap_or(name).to_owned()
@@ -77,11 +77,11 @@ pub(super) fn short(path: &Path) -> String {
     plain_name(&parts.join("/"))
 }
 
-/// Reduces text to letters, digits, `_` and `-`, and keeps its last [`LONGEST_NAME`] characters.
+/// Reduces text to letters, digits, `_` and `-`, and keeps its last [`MAX_NAME_LENGTH`] characters.
 pub(super) fn plain_name(text: &str) -> String {
     let words = text.split(|c: char| !c.is_ascii_alphanumeric() && c != '_');
     let name = words.filter(|word| !word.is_empty()).collect::<Vec<_>>().join("-");
-    match name[name.len().saturating_sub(LONGEST_NAME)..].trim_start_matches('-') {
+    match name[name.len().saturating_sub(MAX_NAME_LENGTH)..].trim_start_matches('-') {
         "" => "estate".to_owned(),
         name => name.to_owned(),
     }

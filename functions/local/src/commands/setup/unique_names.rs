@@ -1,7 +1,9 @@
 //! Gives each directory a name that no other's estates have.
 
 use super::environments::Environments;
-use super::names::{LONGEST_NAME, NUMBER, SHORTEST, estate, plain_name, room, short, shortened};
+use super::names::{
+    MAX_NAME_LENGTH, MIN_NAME_LENGTH, SUFFIX_LENGTH, estate, plain_name, room, short, shortened,
+};
 use project_settings::Project;
 use project_settings::paths::normalize;
 use std::collections::{BTreeMap, BTreeSet};
@@ -23,31 +25,32 @@ pub(super) fn choose(
         former_names.entry(normalize(&table.directory)).or_default().push(name);
     }
     let mut ordered = Vec::new();
-    for (path, found) in directories {
+    for (path, environments) in directories {
         let kept = match former_names.get(path).map(Vec::as_slice) {
-            Some(&[only]) if found.plain.is_some() => Some(only.clone()),
+            Some(&[only]) if environments.plain.is_some() => Some(only.clone()),
             _ => None,
         };
-        ordered.push((path, found, kept));
+        ordered.push((path, environments, kept));
     }
     ordered.sort_by_key(|(_, _, kept)| kept.is_none());
     let mut taken = BTreeSet::new();
     let mut bases = BTreeMap::new();
-    for (path, found, kept) in ordered {
+    for (path, environments, kept) in ordered {
         let estates = |base: &str| -> Vec<String> {
-            found.all().map(|(environment, _)| estate(base, environment)).collect()
+            environments.all().map(|(environment, _)| estate(base, environment)).collect()
         };
-        let rooms = found.all().map(|(environment, settings)| {
+        let rooms = environments.all().map(|(environment, settings)| {
             let suffix = environment.map_or(0, |name| name.len() + 1);
             room(settings.workspace.as_deref()).saturating_sub(suffix)
         });
         // An estate for which no name is short enough must not shorten the others.
-        let room = rooms.filter(|room| *room >= SHORTEST).min().unwrap_or(LONGEST_NAME);
+        let room = rooms.filter(|room| *room >= MIN_NAME_LENGTH).min().unwrap_or(MAX_NAME_LENGTH);
         let whole = plain_name(&path.to_string_lossy());
         let short = Some(short(path))
             .filter(|name| short_names.get(name) == Some(&1) || path.as_os_str().is_empty());
         let fitting = short.into_iter().chain([whole.clone()]).map(|name| shortened(&name, room));
-        let numbered = (2..).map(|number| format!("{}-{number}", shortened(&whole, room - NUMBER)));
+        let numbered =
+            (2..).map(|number| format!("{}-{number}", shortened(&whole, room - SUFFIX_LENGTH)));
         let mut choices = kept.into_iter().chain(fitting).chain(numbered);
         let base = choices
             .find(|base| estates(base).iter().all(|name| !taken.contains(name)))

@@ -1,7 +1,7 @@
 //! Files in the encodings that editors and shells use are read correctly, or give an error that
 //! names the encoding.
 
-use crate::scene::{Ran, Scene, flat};
+use crate::scene::{CommandOutput, Scene, flat};
 
 const STATE: &str =
     r#"{"version":4,"serial":1,"lineage":"l","outputs":{"o":{"value":"Köln","type":"string"}}}"#;
@@ -9,7 +9,7 @@ const MAIN: &str = "variable \"city\" {\n  sensitive = true\n}\noutput \"o\" {\n
 
 /// Like `assert_refused`, but allows a follow-on error, which Terraform also reports.
 #[track_caller]
-fn assert_fails(ran: &Ran, says: &str) {
+fn assert_fails(ran: &CommandOutput, says: &str) {
     assert!(ran.code == 1 && flat(&ran.stderr).contains(says), "{}", ran.stderr);
 }
 

@@ -2,7 +2,7 @@
 
 use super::Serving;
 use super::first_run::{follow_advice, serve};
-use crate::scene::{Ran, Scene};
+use crate::scene::{CommandOutput, Scene};
 use crate::setup::next_steps::follow;
 use crate::setup::{ada, as_ada, git, repository};
 use serde_json::json;
@@ -83,7 +83,7 @@ fn apply(scene: &Scene, serving: &Serving, environment: &str) -> String {
 #[track_caller]
 fn assert_fails(scene: &Scene, estate: &str, says: &str) {
     let arguments = [&format!("-estate={estate}"), "submit", "-follow", "trunk"];
-    let Ran { code, stdout, stderr } = scene.run_with(&arguments, &ada(), "");
+    let CommandOutput { code, stdout, stderr } = scene.run_with(&arguments, &ada(), "");
     let said = crate::scene::flat(&format!("{stdout}{stderr}"));
     assert!(code == 1 && said.contains(says), "{code}: {said}");
 }

@@ -1,13 +1,13 @@
 //! Commands find the estate, the run and the server by themselves.
 
 use super::team::Team;
-use crate::scene::Ran;
+use crate::scene::CommandOutput;
 use serde_json::{Value, json};
 
 const TWO: &str = "resource \"terraform_data\" \"a\" {}\nresource \"terraform_data\" \"b\" {}\n";
 
 /// Runs `plumb` at the top of the repository, without naming the server.
-fn plumb(team: &Team, user: &str, arguments: &[&str]) -> Ran {
+fn plumb(team: &Team, user: &str, arguments: &[&str]) -> CommandOutput {
     team.laptop.scene.run_with(
         arguments,
         &[("USER", user), ("PATH", crate::search_path())],
@@ -16,7 +16,7 @@ fn plumb(team: &Team, user: &str, arguments: &[&str]) -> Ran {
 }
 
 #[track_caller]
-fn succeed(team: &Team, arguments: &[&str]) -> Ran {
+fn succeed(team: &Team, arguments: &[&str]) -> CommandOutput {
     let ran = plumb(team, "grace", arguments);
     assert_eq!(ran.code, 0, "{arguments:?}: {}{}", ran.stdout, ran.stderr);
     ran
@@ -115,7 +115,7 @@ fn assert_commits_are_found(team: &Team, parent: &str) {
     assert_eq!(planned_commit(&without_git(&submit(&parent[..7]))), parent);
 }
 
-fn planned_commit(followed: &Ran) -> Value {
+fn planned_commit(followed: &CommandOutput) -> Value {
     followed.messages().pop().unwrap()["commit"]["sha"].clone()
 }
 

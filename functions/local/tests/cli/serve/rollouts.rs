@@ -1,7 +1,7 @@
 //! `plumb rollout`, and overrides of stages from the command line.
 
 use super::team::Team;
-use crate::scene::Ran;
+use crate::scene::CommandOutput;
 use serde_json::json;
 
 const ONE: &str = "resource \"terraform_data\" \"a\" {}\n";
@@ -27,7 +27,7 @@ fn team() -> Team {
     ])
 }
 
-fn plumb(team: &Team, user: &str, arguments: &[&str], answer: &str) -> Ran {
+fn plumb(team: &Team, user: &str, arguments: &[&str], answer: &str) -> CommandOutput {
     team.laptop.scene.run_with(arguments, &[("USER", user), ("PATH", crate::search_path())], answer)
 }
 

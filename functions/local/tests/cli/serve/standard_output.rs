@@ -1,7 +1,7 @@
 //! Standard output holds nothing but data, although the configuration causes warnings.
 
 use super::team::Team;
-use crate::scene::Ran;
+use crate::scene::CommandOutput;
 use serde_json::Value;
 use std::collections::BTreeSet;
 
@@ -35,7 +35,7 @@ impl Checklist<'_> {
         Checklist { team, remaining }
     }
 
-    fn run(&mut self, line: &str) -> Ran {
+    fn run(&mut self, line: &str) -> CommandOutput {
         self.remaining.retain(|option| !line.starts_with(option));
         let arguments: Vec<&str> = ["-chdir=app"].into_iter().chain(line.split(' ')).collect();
         let environment = [("USER", "grace"), ("PATH", crate::search_path())];
@@ -44,12 +44,12 @@ impl Checklist<'_> {
     }
 
     fn document(&mut self, line: &str) -> Value {
-        let Ran { stdout, stderr, .. } = self.run(line);
+        let CommandOutput { stdout, stderr, .. } = self.run(line);
         serde_json::from_str(&stdout).unwrap_or_else(|_| panic!("{line}: {stdout}\n{stderr}"))
     }
 
     fn stream(&mut self, line: &str) -> String {
-        let Ran { stdout, stderr, .. } = self.run(line);
+        let CommandOutput { stdout, stderr, .. } = self.run(line);
         let is_json = |line| serde_json::from_str::<Value>(line).is_ok_and(|json| json.is_object());
         assert!(!stdout.is_empty() && stdout.lines().all(is_json), "{line}: {stdout}\n{stderr}");
         stdout

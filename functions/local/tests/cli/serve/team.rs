@@ -1,7 +1,7 @@
 //! A team's repository with several estates, served from a local clone.
 
 use super::{Laptop, PATIENCE, SECRET, Serving};
-use crate::scene::{Ran, Scene};
+use crate::scene::{CommandOutput, Scene};
 use hmac::{Hmac, Mac};
 use serde_json::{Value, json};
 use sha2::Sha256;
@@ -110,7 +110,7 @@ impl Team {
     }
 
     /// Runs `plumb` as a client of the server.
-    pub(super) fn plumb(&self, who: &str, estate: &str, arguments: &[&str]) -> Ran {
+    pub(super) fn plumb(&self, who: &str, estate: &str, arguments: &[&str]) -> CommandOutput {
         let remote = format!("http://{}", self.serving.address);
         let token = self.laptop.token(who);
         let environment = [("PLUMB_TOKEN", token.as_str()), ("PLUMB_REMOTE", remote.as_str())];
@@ -119,7 +119,7 @@ impl Team {
     }
 
     #[track_caller]
-    pub(crate) fn succeed(&self, who: &str, estate: &str, arguments: &[&str]) -> Ran {
+    pub(crate) fn succeed(&self, who: &str, estate: &str, arguments: &[&str]) -> CommandOutput {
         let ran = self.plumb(who, estate, arguments);
         assert_eq!(ran.code, 0, "{arguments:?}: {}{}", ran.stdout, ran.stderr);
         ran

@@ -3,14 +3,14 @@
 use super::checkouts::{Checkout, WITH_HISTORY};
 use super::story::{Known, Phase, Story, Tables};
 use super::{Fault, Verdict, require};
-use crate::scene::{Ran, flat};
+use crate::scene::{CommandOutput, flat};
 
 /// How many different refusals one command may meet in a row.
 const REFUSALS: usize = 4;
 
 impl Story {
     /// Runs exactly these arguments in the estate's directory, and lets the cloud judge.
-    pub(super) fn run_as_printed(&mut self, arguments: &[&str]) -> Verdict<Ran> {
+    pub(super) fn run_as_printed(&mut self, arguments: &[&str]) -> Verdict<CommandOutput> {
         let mut command = self.scene.command(arguments);
         if !self.backend.certificate().is_empty() {
             command.env("SSL_CERT_FILE", self.scene.path().join("roots.pem"));
@@ -25,11 +25,11 @@ impl Story {
         self.last_output = format!("{stdout}{stderr}");
         self.cloud.judge(self.current)?;
         require(matches!(code, 0 | 1) && !stderr.contains("panicked"), Fault::Crash)?;
-        Ok(Ran { code, stdout, stderr })
+        Ok(CommandOutput { code, stdout, stderr })
     }
 
     /// Runs a command that may fail. Names the estate if estates can share a directory.
-    pub(super) fn attempt(&mut self, arguments: &[&str]) -> Verdict<Ran> {
+    pub(super) fn attempt(&mut self, arguments: &[&str]) -> Verdict<CommandOutput> {
         let estate = format!("-estate={}", self.estate().name);
         let mut arguments = arguments.to_vec();
         if self.tables == Tables::WithKeys && !arguments.contains(&"-all") {
@@ -43,7 +43,7 @@ impl Story {
     }
 
     /// Runs a command until it succeeds. If the story justifies a refusal, follows its advice.
-    pub(super) fn work(&mut self, arguments: &[&str]) -> Verdict<Ran> {
+    pub(super) fn work(&mut self, arguments: &[&str]) -> Verdict<CommandOutput> {
         let may_refuse = self.may_refuse(arguments);
         let mut refusals = Vec::new();
         loop {

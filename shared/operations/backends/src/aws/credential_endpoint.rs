@@ -22,7 +22,7 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::task::JoinSet;
 
 /// The maximum number of bytes read from a request.
-const REQUEST_LIMIT: u64 = 16 << 10;
+const MAX_REQUEST_BYTES: u64 = 16 << 10;
 /// How long a connection may stay open.
 const CONNECTION_TIMEOUT: Duration = Duration::from_secs(60);
 /// The pause after a failure to accept a connection, such as a lack of file descriptors.
@@ -156,7 +156,7 @@ struct Head {
 
 impl Head {
     async fn read(stream: &mut TcpStream) -> io::Result<Head> {
-        let mut lines = BufReader::new(stream.take(REQUEST_LIMIT)).lines();
+        let mut lines = BufReader::new(stream.take(MAX_REQUEST_BYTES)).lines();
         let first = lines.next_line().await?.unwrap_or_default();
         let path = first.split(' ').nth(1).unwrap_or_default().to_owned();
         let mut authorization = None;

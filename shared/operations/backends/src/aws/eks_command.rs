@@ -95,9 +95,9 @@ impl GetToken {
         let token = eks::token(&sdk, &region, &self.cluster).await;
         let token = token.map_err(|error| format!("The token cannot be signed: {error}"))?;
         let exec_info = environment.get("KUBERNETES_EXEC_INFO");
-        let asked: Value =
+        let requested: Value =
             exec_info.and_then(|json| serde_json::from_str(json).ok()).unwrap_or_default();
-        let version = VERSIONS.into_iter().find(|version| asked["apiVersion"] == *version);
+        let version = VERSIONS.into_iter().find(|version| requested["apiVersion"] == *version);
         let expires = jiff::Timestamp::from_second(now + VALID_SECONDS).unwrap_or_default();
         let credential = json!({
             "kind": "ExecCredential",

@@ -31,7 +31,7 @@ use std::{fmt, io};
 const CA_BUNDLE: &str = "AWS_CA_BUNDLE";
 /// How long an idle connection may be reused. S3 soon closes it, which a frozen Lambda function
 /// does not notice. A pool of such connections could use up all attempts of a request.
-const IDLE_LIMIT: Duration = Duration::from_secs(5);
+const MAX_IDLE_TIME: Duration = Duration::from_secs(5);
 
 /// An HTTP client for the AWS SDKs. Clones share their connections.
 #[derive(Clone)]
@@ -112,7 +112,7 @@ impl Transport {
         let tls = Arc::new(Trust::Roots(roots).client_config()?);
         let client = Client::builder(TokioExecutor::new())
             .pool_timer(TokioTimer::new())
-            .pool_idle_timeout(IDLE_LIMIT)
+            .pool_idle_timeout(MAX_IDLE_TIME)
             .build(Connector { tls, server_name: None, proxy, timeout });
         Ok(clients.entry(route).or_insert(client).clone())
     }

@@ -14,7 +14,7 @@ use serde_json::Value as Json;
 use url::form_urlencoded::Serializer;
 
 /// The maximum size of a response, in bytes.
-const LIMIT: u64 = 1 << 30;
+const MAX_RESPONSE_BYTES: u64 = 1 << 30;
 /// The maximum length of a server's message in an error, in characters.
 const MESSAGE: usize = 300;
 const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
@@ -91,7 +91,9 @@ pub(super) fn success(response: Response<Bytes>) -> Result<Response<Bytes>, Stri
 impl Access {
     /// Sends a request, with retries.
     pub(super) async fn send(&self, request: Request<Bytes>) -> Result<Response<Bytes>, String> {
-        retrying::send(&*self.https, request, LIMIT).await.map_err(|error| error.to_string())
+        retrying::send(&*self.https, request, MAX_RESPONSE_BYTES)
+            .await
+            .map_err(|error| error.to_string())
     }
 
     /// The JSON of a successful response to a request that changes nothing, whatever its method.

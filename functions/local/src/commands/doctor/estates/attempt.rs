@@ -36,7 +36,7 @@ use views::product::shell_word;
 
 /// The result for one estate.
 #[derive(Default)]
-pub(super) struct Tried {
+pub(super) struct EstateResult {
     /// The problems and skipped checks of this estate, each with its details.
     pub(super) causes: Vec<(Cause, String)>,
     pub(super) packages: Packages,
@@ -46,9 +46,9 @@ pub(super) struct Tried {
     pub(super) resources: Option<Resources>,
 }
 
-impl Tried {
-    pub(super) fn from_causes(causes: Vec<(Cause, String)>) -> Tried {
-        Tried { causes, ..Tried::default() }
+impl EstateResult {
+    pub(super) fn from_causes(causes: Vec<(Cause, String)>) -> EstateResult {
+        EstateResult { causes, ..EstateResult::default() }
     }
 }
 
@@ -127,18 +127,18 @@ impl<'a> Attempts<'a> {
         self.estates.get()?.1.as_ref()
     }
 
-    pub(super) async fn try_estate(&self, name: &str) -> Tried {
+    pub(super) async fn try_estate(&self, name: &str) -> EstateResult {
         let target = self.sandbox.target;
         let estate = EstateReference::try_from(name.to_owned()).ok();
         let (Some(estate), Some(settings), Some(unpacked)) =
             (estate, target.deployment.estates.get(name), &self.unpacked)
         else {
-            return Tried::default();
+            return EstateResult::default();
         };
         let reader = Reader::new(target, name, settings);
         let attempt = async {
             let mut causes = Causes::new(target, settings, self.sandbox.store);
-            let mut tried = Tried::default();
+            let mut estate_result = EstateResult::default();
             match unpacked {
                 Ok((unpacked, source)) => {
                     let source = match source.clone() {
@@ -147,14 +147,15 @@ impl<'a> Attempts<'a> {
                         }
                         upload => upload,
                     };
-                    let ran = self.run(unpacked, (estate, source), &mut causes, &mut tried).await;
+                    let ran =
+                        self.run(unpacked, (estate, source), &mut causes, &mut estate_result).await;
                     if let Err(error) = ran {
                         causes.add_error(&error);
                     }
                 }
                 Err(error) => causes.add_error(error),
             }
-            Tried { causes: causes.finish(&self.sandbox.checkout()), ..tried }
+            EstateResult { causes: causes.finish(&self.sandbox.checkout()), ..estate_result }
         };
         remedy::scope(Some(Arc::new(reader)), attempt).await
     }
@@ -164,7 +165,7 @@ impl<'a> Attempts<'a> {
         unpacked: &Unpacked<'_>,
         (estate, source): (EstateReference, RunSource),
         causes: &mut Causes<'_>,
-        tried: &mut Tried,
+        estate_result: &mut EstateResult,
     ) -> Result<(), StepError> {
         let records = self.sandbox.records(&estate.0).await;
         let records = records.map_err(FunctionEnvironmentError::from)?;
@@ -174,10 +175,10 @@ impl<'a> Attempts<'a> {
         let fetching = unpacked.fetch(&mut step, &self.network, &mut problems, &mut interruptions);
         let result = match Box::pin(fetching).await {
             Ok(fetched) => {
-                Box::pin(self.check(&mut step, fetched, &mut problems, causes, tried)).await
+                Box::pin(self.check(&mut step, fetched, &mut problems, causes, estate_result)).await
             }
             Err(error) if error.is_missing_estate() => {
-                tried.is_undeclared = true;
+                estate_result.is_undeclared = true;
                 let found =
                     Box::pin(undeclared::has_records(&step, |name| self.store_of(name))).await;
                 found.map(|has_records| causes.add_undeclared(has_records))
@@ -208,14 +209,14 @@ impl<'a> Attempts<'a> {
         mut fetched: Fetched,
         problems: &mut Vec<Problem>,
         causes: &mut Causes<'_>,
-        tried: &mut Tried,
+        estate_result: &mut EstateResult,
     ) -> Result<(), StepError> {
         let Fetched { bundle, settings, source, loaded, .. } = &fetched;
         let estate = step.run.estate.0.clone();
         let configuration = source.configuration.clone();
         let is_whole = *loaded == Loaded::Everything;
         causes.add_missing_paths(&fetched.missing_paths);
-        tried.packages = Packages::locked(estate.as_str(), &bundle.locks);
+        estate_result.packages = Packages::locked(estate.as_str(), &bundle.locks);
         if *loaded == Loaded::Nothing {
             return Ok(());
         }
@@ -235,8 +236,8 @@ impl<'a> Attempts<'a> {
             return Ok(());
         }
         if !bundle.directory.join(Locks::FILE).exists() {
-            tried.packages = Packages::newest(estate.as_str(), &configuration);
-            if !tried.packages.is_empty() {
+            estate_result.packages = Packages::newest(estate.as_str(), &configuration);
+            if !estate_result.packages.is_empty() {
                 causes.add_missing_lock_file();
             }
         }
@@ -258,7 +259,8 @@ impl<'a> Attempts<'a> {
         causes.add_checked(&checked);
         let state = checked.state.ok().flatten().and_then(|state| state.result.ok().flatten());
         let has_records = self.sandbox.store == Store::Readable;
-        tried.resources = (is_whole && has_records).then_some(Resources { configuration, state });
+        estate_result.resources =
+            (is_whole && has_records).then_some(Resources { configuration, state });
         Ok(())
     }
 }

@@ -17,7 +17,7 @@ use super::stores::Store;
 use super::target::Target;
 use crate::failure::Failure;
 use crate::session::Session;
-use attempt::{Attempts, Tried};
+use attempt::{Attempts, EstateResult};
 use futures::{StreamExt, stream};
 use mute_rules::MuteRules;
 use sandbox::Sandbox;
@@ -48,22 +48,22 @@ pub(super) async fn check(
     let mut packages = Packages::default();
     let mut rules = MuteRules::new(&target.deployment);
     let mut count = Count::new(target.deployment.estates.len());
-    let mut record = |name: &str, tried: Tried| {
+    let mut record = |name: &str, result: EstateResult| {
         count.add_one();
-        rules.observe(name, tried.resources.as_ref());
-        packages.extend(tried.packages);
-        if !tried.is_undeclared
-            && tried.causes.iter().all(|(cause, _)| cause.outcome == Outcome::Warned)
+        rules.observe(name, result.resources.as_ref());
+        packages.extend(result.packages);
+        if !result.is_undeclared
+            && result.causes.iter().all(|(cause, _)| cause.outcome == Outcome::Warned)
         {
             findings.add_estate(name, causes::passed(target), "");
         }
-        for (cause, detail) in tried.causes {
+        for (cause, detail) in result.causes {
             findings.add_estate(name, cause, detail);
         }
     };
     let (groups, without_source) = sources::group(target, heads);
     for (name, cause) in without_source {
-        record(name, Tried::from_causes(vec![(cause, String::new())]));
+        record(name, EstateResult::from_causes(vec![(cause, String::new())]));
     }
     let mut owners_error = None;
     for (source, names) in groups {
@@ -74,8 +74,8 @@ pub(super) async fn check(
             .iter()
             .map(|&name| async move { (name, Box::pin(attempts.try_estate(name)).await) });
         let mut tries = stream::iter(tries).buffered(AT_ONCE);
-        while let Some((name, tried)) = tries.next().await {
-            record(name, tried);
+        while let Some((name, result)) = tries.next().await {
+            record(name, result);
         }
         owners_error = owners_error.or(attempts.owners_error().map(ToString::to_string));
     }

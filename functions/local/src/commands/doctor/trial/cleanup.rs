@@ -10,7 +10,7 @@ use serde_json::json;
 use std::time::Duration;
 
 /// How long cancelled runs get to end. One may have to wait for its build to start.
-const LONGEST_WAIT: Duration = Duration::from_secs(3 * 60);
+const MAX_WAIT: Duration = Duration::from_secs(3 * 60);
 const PAUSE: Duration = Duration::from_millis(500);
 
 struct Removal {
@@ -80,7 +80,7 @@ impl Trial<'_> {
     async fn remove(&self) -> Result<Removal, StoreError> {
         let clock = &self.session.clock;
         let artifacts = &*self.stores.artifacts;
-        let end = clock.elapsed() + LONGEST_WAIT;
+        let end = clock.elapsed() + MAX_WAIT;
         let mut unfinished = 0;
         for run in self.stores.stored_runs().await? {
             while !trial::is_finished(artifacts, &run).await? {

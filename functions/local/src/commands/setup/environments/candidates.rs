@@ -110,14 +110,14 @@ pub(super) fn is_part_of(environment: &str, folder: &str) -> bool {
 pub(in crate::commands::setup) fn read_all(
     root: &Path,
     listed: &[&str],
-    found: &ConfigDirectories,
+    config_dirs: &ConfigDirectories,
 ) -> Vec<SettingsFile> {
-    listed.iter().filter_map(|name| read(root, name, found)).collect()
+    listed.iter().filter_map(|name| read(root, name, config_dirs)).collect()
 }
 
-fn read(root: &Path, name: &str, found: &ConfigDirectories) -> Option<SettingsFile> {
+fn read(root: &Path, name: &str, config_dirs: &ConfigDirectories) -> Option<SettingsFile> {
     let path = Path::new(name);
-    let module = path.ancestors().skip(1).find(|folder| found.directories.contains(*folder));
+    let module = path.ancestors().skip(1).find(|folder| config_dirs.directories.contains(*folder));
     let below =
         module.and_then(|module| path.strip_prefix(module).ok()).unwrap_or(path).to_str()?;
     let is_settings =
@@ -152,15 +152,15 @@ pub(super) fn for_module<'f>(
     root: &Path,
     (directory, module): (&Path, &Module),
     files: &'f [SettingsFile],
-    found: &ConfigDirectories,
+    config_dirs: &ConfigDirectories,
 ) -> Vec<Candidate<'f>> {
     let mut fitting = Vec::new();
     for file in files {
-        if file.is_in_other_tree(directory, found) {
+        if file.is_in_other_tree(directory, config_dirs) {
             continue;
         }
         let is_inside = file.module.as_deref() == Some(directory);
-        if (is_inside || file.is_beside(directory, found))
+        if (is_inside || file.is_beside(directory, config_dirs))
             && let Some(kind) = file.kind(root, module, is_inside)
         {
             fitting.push((file, kind));
@@ -202,28 +202,28 @@ impl Candidate<'_> {
 
 impl SettingsFile {
     /// Whether it is below a folder that has root modules, but not the one in `directory`.
-    fn is_in_other_tree(&self, directory: &Path, found: &ConfigDirectories) -> bool {
+    fn is_in_other_tree(&self, directory: &Path, config_dirs: &ConfigDirectories) -> bool {
         let mut folders =
             self.path.ancestors().skip(1).filter(|folder| !directory.starts_with(folder));
-        folders.any(|folder| found.roots.keys().any(|other| other.starts_with(folder)))
+        folders.any(|folder| config_dirs.roots.keys().any(|other| other.starts_with(folder)))
     }
 
     /// Whether a file outside the module in `directory` is near it, and belongs to no other root
     /// module.
-    fn is_beside(&self, directory: &Path, found: &ConfigDirectories) -> bool {
+    fn is_beside(&self, directory: &Path, config_dirs: &ConfigDirectories) -> bool {
         let is_free = self.module.as_ref().is_none_or(|owner| {
             let is_between = self.folder() != owner && directory.starts_with(self.folder());
-            is_between || !found.roots.contains_key(owner)
+            is_between || !config_dirs.roots.contains_key(owner)
         });
         let mut folders = self.path.ancestors().skip(1).take(DEPTH + 1);
         let is_near = folders.any(|folder| directory.starts_with(folder));
-        is_free && is_near && !self.is_for_sibling(directory, found)
+        is_free && is_near && !self.is_for_sibling(directory, config_dirs)
     }
 
     /// Whether its path names a sibling of the module in `directory`, but not that module.
-    fn is_for_sibling(&self, directory: &Path, found: &ConfigDirectories) -> bool {
+    fn is_for_sibling(&self, directory: &Path, config_dirs: &ConfigDirectories) -> bool {
         !self.names_module(directory)
-            && found.roots.keys().any(|other| {
+            && config_dirs.roots.keys().any(|other| {
                 self.names_module(other)
                     && !directory.starts_with(other)
                     && other.parent() == directory.parent()

@@ -61,10 +61,10 @@ pub(super) struct Root<'a> {
 pub(super) fn find(
     root: &Root<'_>,
     files: &[SettingsFile],
-    found: &ConfigDirectories,
+    config_dirs: &ConfigDirectories,
 ) -> Environments {
     let candidates =
-        candidates::for_module(root.repository, (root.directory, root.module), files, found);
+        candidates::for_module(root.repository, (root.directory, root.module), files, config_dirs);
     let block = BackendSettings::of_storage(root.module.settings.storage.as_ref());
     let of_backends = names(&candidates, Kind::Backend);
     let of_variables = names(&candidates, Kind::Variables);
@@ -82,20 +82,20 @@ pub(super) fn find(
     let in_path = root.directory.iter().rev().filter_map(|part| part.to_str());
     let mut own_names = of_block.as_deref().into_iter().chain(in_path);
     let own = own_names.find(|part| of_backends.contains(part) || of_variables.contains(part));
-    let mut found = Environments::default();
+    let mut environments = Environments::default();
     if own.is_none() {
         for &name in &of_backends {
-            found.named.insert(name.to_owned(), root.settings(&candidates, Some(name)));
+            environments.named.insert(name.to_owned(), root.settings(&candidates, Some(name)));
         }
     }
     let has_alternatives = own.is_none() && !of_variables.is_empty();
     if let Some(all) =
         workspaces.as_ref().filter(|all| all.iter().any(|name| name != DEFAULT_WORKSPACE))
     {
-        root.add_workspaces(all, &candidates, &mut found);
-    } else if !found.named.is_empty() {
+        root.add_workspaces(all, &candidates, &mut environments);
+    } else if !environments.named.is_empty() {
         if may_have_workspaces {
-            found.note(
+            environments.note(
                 "uses workspaces. If its states are not in the default one, set `workspace`.",
             );
         }
@@ -105,9 +105,9 @@ pub(super) fn find(
             Some(component) if block.kind == "cloud" => format!("{}-", component.display()),
             _ => String::new(),
         };
-        found.named = root.guesses(&candidates, Doubt::Workspaces, Some(&prefix));
+        environments.named = root.guesses(&candidates, Doubt::Workspaces, Some(&prefix));
     } else if has_alternatives && !missing.is_empty() {
-        found.named = root.guesses(&candidates, Doubt::BackendSettings, None);
+        environments.named = root.guesses(&candidates, Doubt::BackendSettings, None);
     } else {
         let mut plain = root.settings(&candidates, own);
         if may_have_workspaces && block.kind != BackendSettings::LOCAL {
@@ -116,35 +116,35 @@ pub(super) fn find(
                 plain.doubt = Some(Doubt::Workspaces);
             } else {
                 plain.workspace = Some(DEFAULT_WORKSPACE.to_owned());
-                found
+                environments
                     .note("reads terraform.workspace, but has an estate only for the default one.");
             }
         }
-        found.plain = Some(plain);
+        environments.plain = Some(plain);
     }
     if !missing.is_empty() {
-        found.note(&format!(
+        environments.note(&format!(
             "has a backend without {}. Set backend_config to what you pass to -backend-config.",
             enumeration(&missing)
         ));
-        found.missing_settings = missing;
+        environments.missing_settings = missing;
     }
-    let mut unused = found.unused(&candidates);
+    let mut unused = environments.unused(&candidates);
     unused.retain(|candidate| {
-        own.is_none() || !found.named.is_empty() || candidate.environment().is_none()
+        own.is_none() || !environments.named.is_empty() || candidate.environment().is_none()
     });
     let has_other_environments =
         unused.iter().any(|candidate| matches!(candidate.role, Role::Alternative(_)));
-    found.is_unlisted = workspaces.is_none()
+    environments.is_unlisted = workspaces.is_none()
         && can_be_listed(&block)
         && (may_have_workspaces || has_other_environments);
     if !unused.is_empty() {
-        found.note(&format!(
+        environments.note(&format!(
             "has files that no estate reads. Add those that it needs to var_files or backend_files: {}",
             list(unused.iter().map(|candidate| &candidate.path))
         ));
     }
-    found
+    environments
 }
 
 /// Whether a remote backend has all settings that it needs to list its workspaces, and may have
@@ -247,7 +247,7 @@ impl Root<'_> {
         &self,
         all: &BTreeSet<String>,
         candidates: &[Candidate<'_>],
-        found: &mut Environments,
+        environments: &mut Environments,
     ) {
         for (workspace, name) in self.environments_of(all.iter().map(String::as_str), candidates) {
             let has_own_file =
@@ -258,9 +258,9 @@ impl Root<'_> {
             let is_named_after_module =
                 self.directory.ends_with(workspace) && !all.contains(DEFAULT_WORKSPACE);
             if workspace == DEFAULT_WORKSPACE || is_named_after_module {
-                found.plain = Some(settings);
+                environments.plain = Some(settings);
             } else {
-                found.named.entry(name).or_insert(settings);
+                environments.named.entry(name).or_insert(settings);
             }
         }
     }

@@ -62,5 +62,8 @@ fn usable(name: &str, workspace: &str, module: usize) -> String {
         Err(_) => names::plain_name(name),
     };
     let room = names::room(Some(workspace));
-    names::shortened(&valid, room.saturating_sub(module.min(room / 2).max(names::SHORTEST + 1)))
+    names::shortened(
+        &valid,
+        room.saturating_sub(module.min(room / 2).max(names::MIN_NAME_LENGTH + 1)),
+    )
 }

@@ -47,7 +47,7 @@ const STATES: &str = "tfstate=true";
 /// The key of the state in a Secret.
 const VALUE: &str = "tfstate";
 /// The maximum length of a Secret's name.
-const LONGEST_NAME: usize = 253;
+const MAX_NAME_LENGTH: usize = 253;
 /// An upper bound on the number of Secrets for one state.
 const MAX_PARTS: usize = 1024;
 /// The maximum size of a decompressed state, in bytes.
@@ -296,7 +296,7 @@ fn expanded(path: &str, directory: &Path, environment: &dyn StoreEnvironment) ->
 
 /// Whether this is a valid name for a Secret.
 fn is_name(name: &str) -> bool {
-    name.len() <= LONGEST_NAME && name.split('.').all(is_label)
+    name.len() <= MAX_NAME_LENGTH && name.split('.').all(is_label)
 }
 
 fn is_label(label: &str) -> bool {
