@@ -319,8 +319,8 @@ impl BranchLog {
                 if left <= KEPT_SIZE || count + push.len() == self.moves.len() {
                     break;
                 }
-                left = left - size(push);
-                count = count + push.len();
+                left -= size(push);
+                count += push.len();
             }
         }
         count

@@ -130,7 +130,7 @@ pub fn generate(definition: &str) -> Result<String, String> {
         while !end.starts_with(']') {
             let line = lines.get(next).ok_or_else(|| format!("Retry of {state} has no end"))?;
             end = line.strip_prefix(indent).unwrap_or_default();
-            next = next + 1;
+            next += 1;
         }
         generated += &format!("{indent}\"Retry\": [\n{}\n{indent}{end}\n", items.join(",\n"));
     }

@@ -89,7 +89,7 @@ fn a_thousand_runs_that_start_at_once_get_through_a_quota_of_ten() {
         assert!(now < 24 * 60 * 60, "run {number} is late, or its plan may have expired");
         if let Some(slot) = busy_until.iter_mut().find(|until| **until <= now) {
             *slot = now + seconds;
-            run.step = run.step + 1;
+            run.step += 1;
             run.retries = 0;
             due.push(Reverse((*slot, number)));
             continue;

@@ -215,7 +215,6 @@ impl ReleasedLedger {
         for change in undone.into_iter().flatten().filter_map(|old| old.converted(State::Applied)) {
             ledger.append(change);
         }
-
         let has_commits = self.unapplied.iter().any(|old| old.commit().is_some());
         let start = match &self.applied {
             Some(applied) => Some(applied.commit.clone()),

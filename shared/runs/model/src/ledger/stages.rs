@@ -109,7 +109,6 @@ impl Ledger {
     /// Call it before the changes of a successful run are marked as applied.
     pub(super) fn note_missed_pushes(&mut self, open: &OpenRun, is_empty: bool) {
         let reach = open.reach;
-
         // A part of a merge may already have changed an earlier push's files.
         let touched = self.changes.iter().filter(|change| reach.touches(change));
         let brought = pushes(touched.filter(|change| change.state != State::Applied));

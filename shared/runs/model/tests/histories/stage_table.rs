@@ -199,11 +199,11 @@ impl StageTable {
         let last = *since.last().unwrap_or(first);
         for success in since.iter().filter(|success| success.has_files(git, push, &files)) {
             // An apply no longer counts after staging has applied a force push that undoes it.
-            if success.is_rewound_by(git, last) && !last.has_files(git, push, &files) {
-                continue;
+            let is_undone = success.is_rewound_by(git, last) && !last.has_files(git, push, &files);
+            if !is_undone {
+                let is_kept = !success.is_empty && since.is_sorted_by_key(|other| other.commit);
+                return if is_kept { Need::Continues } else { Need::Either };
             }
-            let is_kept = !success.is_empty && since.is_sorted_by_key(|success| success.commit);
-            return if is_kept { Need::Continues } else { Need::Either };
         }
         if first.is_empty || !is_used {
             return Need::Override;

@@ -72,9 +72,8 @@ async fn a_retry_submits_the_same_commit_once() {
     assert_eq!(retry().await, first);
     let state = scene.state(&first, "network").await;
     assert_eq!(state.author.principal().as_str(), ADA);
-    assert!(
-        matches!(state.source, RunSource::Revision(revision) if revision.name == RevisionName::Hash(sha))
-    );
+    let RunSource::Revision(revision) = state.source else { panic!("no revision") };
+    assert_eq!(revision.name, RevisionName::Hash(sha));
     scene.edit(&first, |state| state.status = Status::Cancelled).await;
     let second = retry().await;
     assert_ne!(second, first);

@@ -288,18 +288,17 @@ async fn invalid_id_tokens_start_no_session() {
     ] {
         refused(site.log_in_at("/login", changes.clone()).await, &changes.to_string());
     }
-    let forgeries: [(_, fn(Value) -> String); 3] = [
-        ("key", |claims| signed(&claims, &new_key())),
-        ("secret", |claims| signed_with_shared_secret(&claims)),
-        ("none", unsigned),
-    ];
-    for (case, token) in forgeries {
-        refused(site.respond(site.start("/login", token).await).await, case);
-    }
+    refused(site.respond(site.start("/login", signed_with_other_key).await).await, "key");
+    refused(site.respond(site.start("/login", signed_with_shared_secret).await).await, "secret");
+    refused(site.respond(site.start("/login", unsigned).await).await, "none");
 }
 
-fn signed_with_shared_secret(claims: &Value) -> String {
-    jsonwebtoken::encode(&Header::default(), claims, &EncodingKey::from_secret(b"x")).unwrap()
+fn signed_with_other_key(claims: Value) -> String {
+    signed(&claims, &new_key())
+}
+
+fn signed_with_shared_secret(claims: Value) -> String {
+    jsonwebtoken::encode(&Header::default(), &claims, &EncodingKey::from_secret(b"x")).unwrap()
 }
 
 fn unsigned(claims: Value) -> String {

@@ -164,14 +164,14 @@ async fn an_object_has_an_owner_even_if_a_sensitive_value_repeats_its_names() {
     }
 }
 
+fn identify(ty: &str, arn: &str, identity: serde_json::Value) -> Option<ObjectIdentity> {
+    let object = Value::object([("id", Value::string("x")), ("arn", Value::string(arn))]);
+    let identity = StoredIdentity { schema_version: 0, attributes: identity.to_string().into() };
+    ObjectIdentity::from_object(ty, &object, Some(&identity))
+}
+
 #[test]
 fn only_names_that_are_unique_across_accounts_and_regions_identify_an_object() {
-    let identify = |ty: &str, arn: &str, identity: serde_json::Value| {
-        let object = Value::object([("id", Value::string("x")), ("arn", Value::string(arn))]);
-        let identity =
-            StoredIdentity { schema_version: 0, attributes: identity.to_string().into() };
-        ObjectIdentity::from_object(ty, &object, Some(&identity))
-    };
     let by_arn = |ty, arn| identify(ty, arn, json!({}));
     assert!(by_arn("aws_s3_bucket", "arn:aws:s3:::x").is_some());
     assert_ne!(by_arn("aws_sns_topic", ARN), by_arn("aws_sns_topic_policy", ARN));

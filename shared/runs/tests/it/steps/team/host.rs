@@ -217,7 +217,7 @@ impl Hosted {
             (HostKind::GitLab, Some(_)) => gitlab::merged_result(position(&commit.sha)),
             _ => commit.sha.clone(),
         };
-        let successes = self.successes.iter().filter(|(commit, _)| commit == sha);
+        let successes = self.successes.iter().filter(|(commit, _)| *commit == sha);
         successes.map(|(_, context)| context.clone()).collect()
     }
 

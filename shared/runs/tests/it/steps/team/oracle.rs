@@ -670,7 +670,6 @@ impl Oracle {
         for (commit, context) in std::mem::take(&mut hosted.green) {
             let is_proposed =
                 hosted.pull_requests.iter().any(|request| request.commits.contains(&commit));
-
             let is_applied = match context.strip_prefix("plumbline/").map(estate_named) {
                 _ if context.ends_with("/operation") => true,
                 Some(estate) => {

@@ -135,7 +135,6 @@ impl Oracle {
             real.map(|_| inputs(history.applied)),
             "{name} shows a wrong applied commit"
         );
-
         if real == Some(wanted) {
             return;
         }

@@ -105,9 +105,10 @@ impl Oracle {
         let pushed = push.inputs(git, estate);
         let later_files = push.files(git, &later);
         let has_fix = |applied: &usize| {
-            let mut commits = git.added(push.after, *applied).into_iter();
             git.contains(*applied, push.after)
-                && commits
+                && git
+                    .added(push.after, *applied)
+                    .into_iter()
                     .any(|commit| !files_of_commit(git, &later, commit).is_disjoint(&later_files))
         };
         contents.is_renamed
