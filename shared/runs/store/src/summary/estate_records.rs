@@ -92,7 +92,7 @@ impl RunStates {
             }
             Ok(VersionedSummary { version, summary })
         };
-        let summary = retry_conflicts(ATTEMPTS, attempt).await?;
+        let summary = Box::pin(retry_conflicts(ATTEMPTS, attempt)).await?;
         Ok((summary, requests.into_inner()))
     }
 
@@ -123,7 +123,6 @@ impl RunStates {
         estate: &EstateReference,
     ) -> Result<(EstateSummary, usize), RunStateError> {
         let runs = self.listed(estate, REBUILT_FROM).await?;
-
         let states =
             futures::future::join_all(runs.iter().map(|run| self.stored_run(estate, run))).await;
         let mut summary = EstateSummary::default();
