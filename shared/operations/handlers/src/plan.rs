@@ -11,7 +11,7 @@ use engine_model::environment::clock::moment;
 use engine_model::environment::identifiers::PlanId;
 use engine_model::environment::stop::StopLevel;
 use engine_model::plan::Plan;
-use engine_model::plan::changes::{Action, ResourceInstanceChange};
+use engine_model::plan::changes::Action;
 use engine_model::planned_upstream::PlannedUpstream;
 use engine_model::record_format::body::{Claim, ClaimState, Phase, ProvisionersStanding};
 use engine_model::saved_plan::{self, ENGINE_VERSION, SavedPlan};
@@ -289,22 +289,25 @@ pub(crate) fn in_doubt(action: &CutOffInvocation) -> Diagnostic {
 
 /// The `ignore_changes` paths of the instances that change, move or are imported.
 fn ignored(plan: &Plan, configuration: &Configuration) -> BTreeMap<ResourceInstance, Vec<Path>> {
-    let of = |change: &ResourceInstanceChange| {
-        let block = configuration.resource(&change.address.config())?;
+    let mut ignored = BTreeMap::new();
+    for change in plan.changes.resources.iter().filter(|change| change.deposed.is_none()) {
+        let is_written = change.action != Action::NoOp
+            || change.previous_address.is_some()
+            || plan.imports.contains_key(&change.address);
         let provider = &change.provider.provider;
         let resource = &change.address.resource;
-        let schema = plan.schemas.get(provider, resource.mode, &resource.ty)?;
-        let ignore = &block.lifecycle.ignore_changes;
-        let paths = ignored_paths(ignore, &schema.block, &change.before);
-        (!paths.is_empty()).then(|| (change.address.clone(), paths))
-    };
-    let current = plan.changes.resources.iter().filter(|change| change.deposed.is_none());
-    let is_written = |change: &&ResourceInstanceChange| {
-        change.action != Action::NoOp
-            || change.previous_address.is_some()
-            || plan.imports.contains_key(&change.address)
-    };
-    current.filter(is_written).filter_map(of).collect()
+        if is_written
+            && let Some(block) = configuration.resource(&change.address.config())
+            && let Some(schema) = plan.schemas.get(provider, resource.mode, &resource.ty)
+        {
+            let paths =
+                ignored_paths(&block.lifecycle.ignore_changes, &schema.block, &change.before);
+            if !paths.is_empty() {
+                ignored.insert(change.address.clone(), paths);
+            }
+        }
+    }
+    ignored
 }
 
 /// Reads the records that planning starts from. An estate that does not exist yet is created, which

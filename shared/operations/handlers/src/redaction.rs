@@ -267,17 +267,20 @@ impl Redactor {
     /// Replaces every known secret in a text.
     pub fn conceal(&self, text: &str) -> String {
         let observed = self.observed.words();
-        let occurs = |word: &&String| text.contains(word.as_str());
-        let is_secret =
-            |word: &&String| occurs(word) && !is_public(word, [&self.names, &observed.names]);
+        let is_secret = |word: &&String| {
+            text.contains(word.as_str()) && !is_public(word, [&self.names, &observed.names])
+        };
         let results: Vec<&String> = observed.results.iter().filter(is_secret).collect();
-        // If a secret argument contains a secret that a provider returned, only the inner secret
-        // counts, because the text around it is often what an error is about.
-        let is_opaque =
-            |word: &&String| !results.iter().any(|result| word.contains(result.as_str()));
-        let mut found =
-            Vec::from_iter(observed.arguments.iter().filter(is_secret).filter(is_opaque));
-        found.extend(self.marked.iter().filter(is_secret).chain(self.words.iter().filter(occurs)));
+        let mut found = Vec::new();
+        for argument in observed.arguments.iter().filter(is_secret) {
+            // If a secret argument contains a secret that a provider returned, only the inner
+            // secret counts, because the text around it is often what an error is about.
+            if !results.iter().any(|result| argument.contains(result.as_str())) {
+                found.push(argument);
+            }
+        }
+        found.extend(self.marked.iter().filter(is_secret));
+        found.extend(self.words.iter().filter(|word| text.contains(word.as_str())));
         found.extend(results);
         // Replace longer secrets first, because they may contain shorter ones.
         found.sort_by_key(|word| std::cmp::Reverse(word.len()));

@@ -64,9 +64,9 @@ pub async fn check(
     let (given, mut diagnostics) = checkout.variables(step, &source, &inputs);
     diagnostics.extend(checkout.settings.check_variables(&source.configuration.root.module));
     if loaded == Loaded::Everything && !diagnostics.has_errors() {
-        let is_secret = |input: &Input| !matches!(input, Input::Plain(_));
         let is_unknown = |name: &str| {
-            inputs_error.is_some() && estate.variables.get(name).is_some_and(is_secret)
+            let input = estate.variables.get(name);
+            inputs_error.is_some() && input.is_some_and(|input| !matches!(input, Input::Plain(_)))
         };
         let files = checkout.bundle.files();
         let loading = checkout.load_inputs(step, &*files);

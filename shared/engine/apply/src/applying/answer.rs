@@ -40,9 +40,14 @@ fn unchecked(cause: &str) -> String {
 /// Whether the result of a cancelled call is needed to find its object again. Any other result is
 /// dropped: many providers return the planned values of an update that they have not made.
 fn names_new_object(plan: &FinalPlan, returned: &Value) -> bool {
-    let id = |object: &Value| Some(object.attribute("id")?.unmark_deep().as_str()?.to_owned());
-    let is_renamed = || id(returned).is_some_and(|new| Some(new) != id(&plan.prior));
-    !returned.is_null() && (plan.creates() || is_renamed())
+    if returned.is_null() {
+        return false;
+    }
+    plan.creates() || id_of(returned).is_some_and(|new| Some(new) != id_of(&plan.prior))
+}
+
+fn id_of(object: &Value) -> Option<String> {
+    Some(object.attribute("id")?.unmark_deep().as_str()?.to_owned())
 }
 
 /// The result of a change.

@@ -285,17 +285,13 @@ impl Target {
         }
         // No call is made, so the private data that the provider planned does not apply.
         let plan = FinalPlan { private: self.refreshed()?.private.clone(), ..plan };
-        Some(if plan.is_no_change() {
-            Work::Nothing(plan)
-        } else {
-            // Only the sensitive marks differ. They are stored in the record, and the provider
-            // never sees them.
-            Work::Accept(Box::new(self.answered(
-                plan.planned,
-                plan.private,
-                plan.identity.as_ref(),
-            )))
-        })
+        if plan.is_no_change() {
+            return Some(Work::Nothing(plan));
+        }
+        // Only the sensitive marks differ. They are stored in the record, and the provider never
+        // sees them.
+        let object = self.answered(plan.planned, plan.private, plan.identity.as_ref());
+        Some(Work::Accept(Box::new(object)))
     }
 
     /// Records a change that needs no call.

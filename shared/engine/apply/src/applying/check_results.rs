@@ -5,8 +5,8 @@ use super::ApplyWalk;
 use engine_evaluate::evaluation::{CheckedObject, check_rules};
 use engine_evaluate::graph::Walked;
 use engine_model::checks::{
-    BlockResult, CheckResult, CheckResults, CheckStatus, CheckedBlock, CheckedInstance,
-    CheckedName, blocks_with_rules,
+    CheckResult, CheckResults, CheckStatus, CheckedBlock, CheckedInstance, CheckedName,
+    blocks_with_rules,
 };
 use engine_model::plan::changes::Action;
 use engine_model::plan::{Plan, PlanMode};
@@ -72,20 +72,18 @@ pub(super) fn results(walk: &ApplyWalk) -> CheckResults {
         return plan.checks.clone();
     }
     let rules = blocks_with_rules(&walk.context.configuration);
-    let result = |(block, planned): (&CheckedBlock, &BlockResult)| {
+    let mut results = CheckResults::new();
+    for (block, planned) in &plan.checks {
         let rules = rules.get(block).copied().unwrap_or_default();
-        let instances = planned.instances.as_ref().map(|instances| {
-            let found = |(instance, planned): (&CheckedInstance, &CheckResult)| {
-                let object = block.checkable(instance);
-                let found = walk.context.checks.result(&instance.module, object, rules);
-                let result = found.unwrap_or_else(|| not_evaluated(walk, block, instance, planned));
-                (instance.clone(), result)
-            };
-            instances.iter().map(found).collect()
-        });
-        (block.clone(), BlockResult { instances })
-    };
-    plan.checks.iter().map(result).collect()
+        let mut result = planned.clone();
+        for (instance, result) in result.instances.iter_mut().flatten() {
+            let object = block.checkable(instance);
+            let evaluated = walk.context.checks.result(&instance.module, object, rules);
+            *result = evaluated.unwrap_or_else(|| not_evaluated(walk, block, instance, result));
+        }
+        results.insert(block.clone(), result);
+    }
+    results
 }
 
 /// The result for conditions that this invocation did not evaluate.

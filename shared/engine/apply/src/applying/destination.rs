@@ -194,23 +194,13 @@ async fn describe(settling: &Settling<'_>) -> Described {
 /// is sensitive is a credential.
 fn arguments(config: &Value, credentials: Option<Credentials>) -> BTreeMap<String, String> {
     let is_left_out = |path: &Path, value: &Value| {
-        let is_credential = match credentials {
-            Some(listed) => listed.covers(&path.to_string()),
-            None => {
-                let name = path.to_string();
-                let is_place =
-                    name.rsplit(['.', '_']).next().is_some_and(|word| PLACE.contains(&word));
-                value.marks().is_sensitive() && !is_place
-            }
-        };
-        is_credential || value.marks().is_ephemeral()
-    };
-    let may_select = |name: &str| {
-        name.contains("endpoint") || !name.split('_').any(|word| NO_PLACE.contains(&word))
+        is_credential(credentials, path, value) || value.marks().is_ephemeral()
     };
     let mut digests = BTreeMap::new();
-    for (name, value) in config.as_map().into_iter().flatten().filter(|(name, _)| may_select(name))
-    {
+    for (name, value) in config.as_map().into_iter().flatten() {
+        if !may_select_destination(name) {
+            continue;
+        }
         let mut found = Vec::new();
         leaves(&Path::attribute(name.clone()), value, &is_left_out, &mut found);
         found.sort();
@@ -219,6 +209,21 @@ fn arguments(config: &Value, credentials: Option<Credentials>) -> BTreeMap<Strin
         }
     }
     digests
+}
+
+/// Without a list of the provider's credentials, a sensitive value counts as one unless its name
+/// says that it is a place.
+fn is_credential(credentials: Option<Credentials>, path: &Path, value: &Value) -> bool {
+    let name = path.to_string();
+    if let Some(listed) = credentials {
+        return listed.covers(&name);
+    }
+    let is_place = name.rsplit(['.', '_']).next().is_some_and(|word| PLACE.contains(&word));
+    value.marks().is_sensitive() && !is_place
+}
+
+fn may_select_destination(argument: &str) -> bool {
+    argument.contains("endpoint") || !argument.split('_').any(|word| NO_PLACE.contains(&word))
 }
 
 /// Collects the values that are set, with their paths. Blank ones are left out, so that a

@@ -30,21 +30,31 @@ pub(super) struct NextToDeletes(HashSet<ConfigResource>);
 
 impl NextToDeletes {
     pub(super) fn from_plan(plan: &Plan) -> NextToDeletes {
-        let dependencies = |change: &ResourceInstanceChange| {
-            let instance = plan.prior.instances.get(&change.address).into_iter();
-            let objects = instance
-                .flat_map(|instance| instance.current.iter().chain(instance.deposed.values()));
-            objects.flat_map(|object| object.dependencies.iter())
-        };
-        let changes =
-            || plan.changes.resources.iter().filter(|change| change.action != Action::NoOp);
-        let deletes = || changes().filter(|change| deletes(change.action));
-        let deleted: HashSet<_> = deletes().map(|change| change.address.config()).collect();
-        let dependents =
-            changes().filter(|change| dependencies(change).any(|on| deleted.contains(on)));
-        let dependents = dependents.map(|change| change.address.config());
-        NextToDeletes(deletes().flat_map(dependencies).cloned().chain(dependents).collect())
+        let changes = &plan.changes.resources;
+        let mut deleted = HashSet::default();
+        let mut resources = HashSet::default();
+        for change in changes.iter().filter(|change| deletes(change.action)) {
+            deleted.insert(change.address.config());
+            resources.extend(recorded_dependencies(plan, &change.address).cloned());
+        }
+        for change in changes.iter().filter(|change| change.action != Action::NoOp) {
+            if recorded_dependencies(plan, &change.address).any(|on| deleted.contains(on)) {
+                resources.insert(change.address.config());
+            }
+        }
+        NextToDeletes(resources)
     }
+}
+
+/// The dependencies of an instance's current and deposed objects.
+fn recorded_dependencies<'a>(
+    plan: &'a Plan,
+    address: &ResourceInstance,
+) -> impl Iterator<Item = &'a ConfigResource> {
+    let instance = plan.prior.instances.get(address).into_iter();
+    let objects =
+        instance.flat_map(|instance| instance.current.iter().chain(instance.deposed.values()));
+    objects.flat_map(|object| object.dependencies.iter())
 }
 
 fn deletes(action: Action) -> bool {

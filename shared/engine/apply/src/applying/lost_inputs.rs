@@ -77,20 +77,22 @@ impl LostInputs {
         });
         lost.awaited = changes.collect();
         let dependents = graph.dependents();
+        // All instances of a block ask for the block's users, so the answers are kept.
         let mut used = HashMap::default();
         let mut is_used = |source: Vertex| {
-            let has_users = |source: &Vertex| {
+            *used.entry(source).or_insert_with_key(|source| {
                 !remaining_users(graph, &dependents, remaining, source).is_empty()
-            };
-            *used.entry(source).or_insert_with_key(has_users)
+            })
         };
-        let is_needed = |address: &&ResourceInstance| {
+        for address in &lost.awaited {
             let block = address.config();
-            configuration.resource(&block).is_some_and(may_write_files)
+            if configuration.resource(&block).is_some_and(may_write_files)
                 && (is_used(Vertex::Keyed(block.clone(), address.key.clone()))
                     || is_used(Vertex::Resource(block)))
-        };
-        lost.writing = lost.awaited.iter().filter(is_needed).cloned().collect();
+            {
+                lost.writing.insert(address.clone());
+            }
+        }
         lost
     }
 

@@ -21,7 +21,6 @@ use engine_model::hashing::HashMap;
 use engine_model::object::concealment::keep_marks;
 use engine_model::plan::PlanMode;
 use engine_model::plan::changes::{Action, is_change};
-use engine_model::saved_plan::inputs::OutputDefinition;
 use engine_model::state::{OutputState, State};
 use engine_transaction::recorder::{OutputsWritten, RecordError};
 use language::diagnostics::Diagnostic;
@@ -78,10 +77,10 @@ async fn update_from_results(
         let value = again.named(&ModuleInstance::root(), Named::Output(name.clone()));
         let Some(value) = value.filter(Value::is_wholly_known) else { continue };
         if value.is_null() {
-            outputs.remove(name)
+            outputs.remove(name);
         } else {
-            outputs.insert(name.clone(), value)
-        };
+            outputs.insert(name.clone(), value);
+        }
     }
 }
 
@@ -162,17 +161,16 @@ fn merge(
         let is_shown = is_shown(walk, name);
         // A value that only the apply computes, such as `timestamp()`, is not older than the
         // record.
-        let is_fresh =
-            || change.is_some_and(|change| !change.after.is_wholly_known()) || is_affected(name);
+        let is_computed = change.is_some_and(|change| !change.after.is_wholly_known());
         let is_evaluated = [&walk.context.working].into_iter().chain(derived).all(|working| {
             working.named(&ModuleInstance::root(), Named::Output(name.clone())).is_some()
         });
         let definition = assumptions.and_then(|assumptions| assumptions.outputs.get(&**name));
         let is_ours =
-            |definition: &OutputDefinition| definition.is_planned(definitions.get(&**name));
+            definition.is_none_or(|definition| definition.is_planned(definitions.get(&**name)));
         // A replaced definition does not fit the latest records. For example, it would miss the
         // instances of a renamed resource.
-        let is_derived = is_evaluated && definition.is_none_or(is_ours);
+        let is_derived = is_evaluated && is_ours;
         let value = match &latest {
             Some(latest) if is_derived && (is_shown || is_affected(name)) => latest.get(name),
             _ => own.get(name),
@@ -181,14 +179,13 @@ fn merge(
             None => is_untouched,
             // This is the change that the plan showed, even if another run has changed the
             // definition.
-            Some(definition) if is_untouched => {
-                is_ours(definition) || is_shown && definition.planned.is_some()
-            }
+            Some(definition) if is_untouched => is_ours || is_shown && definition.planned.is_some(),
             // The record has the value of a definition whose result the plan has not seen.
             Some(definition) if definition.is_changed() && definition.is_pending => false,
             Some(definition) => {
-                is_ours(definition)
-                    && (definition.is_changed() && is_shown || is_evaluated && is_fresh())
+                is_ours
+                    && (definition.is_changed() && is_shown
+                        || is_evaluated && (is_computed || is_affected(name)))
             }
         };
         let kept = record.map(|record| &record.value);

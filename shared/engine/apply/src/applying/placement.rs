@@ -4,7 +4,7 @@ use super::call_groups::{CallGroups, Costs};
 use super::graph::rehearse;
 use super::planned_calls::PlannedCalls;
 use engine_evaluate::graph::VertexId;
-use engine_model::durations::{Estimate, Estimator, LongCall, PlannedCall};
+use engine_model::durations::{Estimator, LongCall, PlannedCall};
 use engine_model::environment::stop::Deadline;
 use engine_model::plan::Plan;
 use engine_model::target::Target;
@@ -62,25 +62,18 @@ impl TimeBudget {
     ) -> Vec<LongCall> {
         let graph = rehearse(configuration, plan, targets);
         let calls = PlannedCalls::new(configuration, plan);
-        let estimated = |id: VertexId| -> Vec<(Estimate, PlannedCall)> {
-            let all = calls.all(graph.vertex(id)).into_iter();
-            all.map(|call| (estimator.estimate(&call), call)).collect()
-        };
-        let slowest = |id: VertexId| {
-            let (estimate, call) =
-                estimated(id).into_iter().max_by_key(|(estimate, _)| estimate.duration)?;
-            Some(LongCall::new(&call, estimate))
-        };
+        let slowest = |id: VertexId| slowest_call(calls.all(graph.vertex(id)), estimator);
         let mut long = Vec::new();
         let mut costs = Costs::new(self.parallelism, limits);
         for id in graph.ids() {
             let vertex = graph.vertex(id);
             let mut duration = Duration::ZERO;
-            for (estimate, call) in estimated(id) {
+            for call in calls.all(vertex) {
+                let estimate = estimator.estimate(&call);
                 duration = duration.saturating_add(estimate.duration);
-                long.extend(
-                    (estimate.duration > self.call).then(|| LongCall::new(&call, estimate)),
-                );
+                if estimate.duration > self.call {
+                    long.push(LongCall::new(&call, estimate));
+                }
             }
             costs.push(duration, calls.limited_change(vertex));
         }
@@ -104,6 +97,12 @@ impl TimeBudget {
         }
         LongCall::sorted(long)
     }
+}
+
+fn slowest_call(calls: Vec<PlannedCall>, estimator: &Estimator) -> Option<LongCall> {
+    let estimated = calls.into_iter().map(|call| (estimator.estimate(&call), call));
+    let (estimate, call) = estimated.max_by_key(|(estimate, _)| estimate.duration)?;
+    Some(LongCall::new(&call, estimate))
 }
 
 /// The calls of a plan that cannot finish in an invocation of this length, longest first. Calls

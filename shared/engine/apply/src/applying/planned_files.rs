@@ -3,8 +3,8 @@
 
 use super::remaining::{Remaining, remaining_users};
 use engine_evaluate::evaluation::{EvalContext, Operation};
-use engine_evaluate::graph::Graph;
 use engine_evaluate::graph::vertex::Vertex;
+use engine_evaluate::graph::{Graph, VertexId};
 use engine_model::environment::Environment;
 use engine_model::hashing::HashSet;
 use engine_model::saved_plan::SavedPlan;
@@ -15,8 +15,34 @@ use engine_plan::validation::Rebuilding;
 use language::diagnostics::Diagnostic;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use values::address::ResourceInstance;
+use values::address::{ConfigResource, ResourceInstance};
 use values::remedy::Remedy;
+
+/// For each data source that wrote a file for a change, the remaining vertices that use it.
+struct FileUsers(BTreeMap<ConfigResource, Vec<VertexId>>);
+
+impl FileUsers {
+    fn new<'a>(
+        files: impl Iterator<Item = (ResourceInstance, &'a WrittenFile)>,
+        graph: &Graph<Vertex>,
+        remaining: &[Remaining<'_>],
+    ) -> FileUsers {
+        let dependents = graph.dependents();
+        let mut users = BTreeMap::new();
+        for (address, _) in files.filter(|(_, file)| file.reaches_change) {
+            users.entry(address.config()).or_insert_with(|| {
+                remaining_users(graph, &dependents, remaining, &Vertex::Resource(address.config()))
+            });
+        }
+        FileUsers(users)
+    }
+
+    /// The vertices that need this file of a data source, if there are any.
+    fn needing(&self, address: &ResourceInstance, file: &WrittenFile) -> Option<&[VertexId]> {
+        let users = self.0.get(&address.config())?;
+        (file.reaches_change && !users.is_empty()).then_some(users.as_slice())
+    }
+}
 
 /// Builds the missing files that the remaining work needs. Reports those that are still not the
 /// planned ones, and returns the vertices that must therefore make no call.
@@ -29,18 +55,10 @@ pub(super) async fn restore(
 ) -> HashSet<Vertex> {
     let mut refused = HashSet::default();
     let Some(recorded) = &context.inputs.planned else { return refused };
-    let dependents = graph.dependents();
-    let mut users = BTreeMap::new();
-    for (address, _) in recorded.written_files().filter(|(_, file)| file.reaches_change) {
-        let find =
-            || remaining_users(graph, &dependents, remaining, &Vertex::Resource(address.config()));
-        users.entry(address.config()).or_insert_with(find);
-    }
-    let needing = |address: &ResourceInstance, file: &WrittenFile| {
-        users.get(&address.config()).filter(|users| file.reaches_change && !users.is_empty())
-    };
+    let file_users = FileUsers::new(recorded.written_files(), graph, remaining);
     let is_needed = |address: &ResourceInstance, file: &WrittenFile| {
-        needing(address, file).is_some() || file.reaches_change && file.is_read_by_every_invocation
+        file_users.needing(address, file).is_some()
+            || file.reaches_change && file.is_read_by_every_invocation
     };
     let inputs = &Arc::new(FreshInputs::new(&context.configuration, &saved.plan, waivers.to_vec()));
     let rebuilding = Rebuilding { saved, inputs, waivers, new_context: &|| for_planning(context) };
@@ -54,7 +72,7 @@ pub(super) async fn restore(
     let mut reported = BTreeSet::new();
     for (address, file) in recorded.written_files() {
         if !reported.contains(&address)
-            && let Some(users) = needing(&address, file)
+            && let Some(users) = file_users.needing(&address, file)
             && let Some(problem) =
                 file.problem(&*context.environment.files, rebuilt.sources.contains(&address))
         {

@@ -9,7 +9,7 @@ use super::target::Target;
 use engine_evaluate::evaluation::{ModuleScope, RepetitionData, evaluating};
 use engine_evaluate::provisioning::{LocalExec, Outcome, schema};
 use engine_model::durations::CallKind;
-use engine_model::environment::hooks::{Hook, HookObject};
+use engine_model::environment::hooks::HookObject;
 use engine_model::environment::stop::{StopCause, StopLevel};
 use engine_model::object::{Object, ObjectStatus};
 use engine_model::plan::changes::{Action, ResourceInstanceChange};
@@ -80,8 +80,9 @@ impl ApplyWalk {
         let environment = &self.context.environment;
         environment.hook(|h| h.pre_provision(address, kind));
         let show = |line: &str| {
-            let show = |hook: &Arc<dyn Hook>| hook.provision_output(address, kind, line);
-            environment.hooks.iter().for_each(show);
+            for hook in &environment.hooks {
+                hook.provision_output(address, kind, line);
+            }
         };
         let outcome = match environment.providers.commands() {
             Some(commands) if !self.is_told_to_stop() => {

@@ -22,11 +22,10 @@ pub(super) fn finish_first(
     attempts_without_progress: u32,
 ) {
     let has_calls = |id: VertexId| !remaining[id.index()].calls.is_empty();
-    let writes_files = |id: VertexId| matches!(groups.bond_of(id), Some(Bond::WrittenFile(_)));
     // A file is written if the estimate of the whole apply fits, and that assumes the usual order.
     // So with files the order changes only after an invocation without progress, and no call is
     // delayed.
-    let has_files = graph.ids().any(writes_files);
+    let has_files = graph.ids().any(|id| matches!(groups.bond_of(id), Some(Bond::WrittenFile(_))));
     let first_turn = if has_files { 1 } else { 0 };
     let split = split_calls(graph, groups, remaining);
     if split.is_empty() || attempts_without_progress % 2 != first_turn {
@@ -38,15 +37,21 @@ pub(super) fn finish_first(
         let needed = groups.reachable(split.iter().map(|id| groups.index_of(*id)));
         graph.ids().map(|id| needed[groups.index_of(id)]).collect()
     };
-    let must_wait = |id: &VertexId| {
+    let mut waiting = Vec::new();
+    for id in graph.ids().filter(|id| !is_needed[id.index()]) {
         let reads =
             remaining[id.index()].change.is_some_and(|change| change.action == Action::Read);
-        (reads || groups.bond_of(*id).is_some() && has_calls(*id)) && !is_needed[id.index()]
-    };
-    let waiting: Vec<VertexId> = graph.ids().filter(must_wait).collect();
+        if reads || groups.bond_of(id).is_some() && has_calls(id) {
+            waiting.push(id);
+        }
+    }
     let ended = graph.add(Vertex::SplitGroupsEnded);
-    split.into_iter().for_each(|id| graph.connect(ended, id));
-    waiting.into_iter().for_each(|id| graph.connect(id, ended));
+    for id in split {
+        graph.connect(ended, id);
+    }
+    for id in waiting {
+        graph.connect(id, ended);
+    }
 }
 
 /// The vertices that have calls left in a group that has begun.

@@ -189,14 +189,12 @@ pub(crate) fn asked(
 ) -> Option<ProviderConfigAddress> {
     let (_, object) = subject(in_flight);
     let any = object.or_else(|| in_flight.recorded.deposed.values().next());
-    let declared = || configuration.provider_for(&in_flight.address.config());
     let claimed = in_flight.claim.provider.as_ref().and_then(|text| text.parse().ok());
-    let recorded = claimed.or_else(|| any.map(|object| object.provider.clone()));
-    let current = |recorded: ProviderConfigAddress| ProviderConfigAddress {
-        provider: configuration.current_provider(&recorded.provider),
-        ..recorded
+    let Some(recorded) = claimed.or_else(|| any.map(|object| object.provider.clone())) else {
+        return configuration.provider_for(&in_flight.address.config());
     };
-    recorded.map(current).or_else(declared)
+    let provider = configuration.current_provider(&recorded.provider);
+    Some(ProviderConfigAddress { provider, ..recorded })
 }
 
 /// Settles a create without a provider call, if it cannot be looked up or its provider has no

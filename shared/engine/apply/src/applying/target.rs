@@ -159,10 +159,10 @@ impl Target {
             let body = |e: &mut Evaluation<'_>| e.body(&block.config, schema);
             // A write-only value must not be derivable from the stored seed.
             let config = if has_write_only(schema) {
-                context.evaluate(module, &this.data, None, body)
+                context.evaluate(module, &this.data, None, body)?
             } else {
-                context.evaluate_at(Site::Arguments(&this.address), module, &this.data, body)
-            }?;
+                context.evaluate_at(Site::Arguments(&this.address), module, &this.data, body)?
+            };
             if !config.is_wholly_known() {
                 this.fail("Configuration contains unknown value", NOT_MADE.into());
                 return None;
@@ -376,8 +376,8 @@ fn inconsistencies(schema: &Block, approved: &Value, plan: &FinalPlan) -> Vec<St
 
 fn has_write_only(block: &Block) -> bool {
     fn is_or_has(attribute: &Attribute) -> bool {
-        attribute.write_only
-            || matches!(&attribute.ty, AttributeType::Nested(nested) if nested.attributes.values().any(is_or_has))
+        let AttributeType::Nested(nested) = &attribute.ty else { return attribute.write_only };
+        attribute.write_only || nested.attributes.values().any(is_or_has)
     }
     block.attributes.values().any(is_or_has)
         || block.blocks.values().any(|nested| has_write_only(&nested.block))

@@ -84,29 +84,34 @@ fn double(values: &Values, sources: &Sources) -> DoubleValues {
 
 /// Warnings for a file's overrides whose targets do not exist in the modules under test.
 pub(super) fn without_target(main: &Configuration, file: &SuiteFile) -> Vec<Diagnostic> {
-    let under_test = |run: &Run| match file.modules.get(&run.name) {
-        Some(module) => module.clone(),
-        None => Arc::new(main.clone()),
-    };
-    let of_file = file.file.overrides.iter().filter(|found| {
-        !target_exists(main, found)
-            && !file.modules.values().any(|module| target_exists(module, found))
-    });
-    let of_runs = file.file.runs.iter().flat_map(|run| {
-        let module = under_test(run);
-        run.overrides.iter().filter(move |found| !target_exists(&module, found))
-    });
-    let warning = |found: &Override| {
-        Diagnostic::warning(
-            "Invalid override target",
-            format!(
-                "The override target {} does not exist within the configuration under test. This could indicate a typo in the target address or an unnecessary override.",
-                found.target
-            ),
-        )
-        .at(found.target_span)
-    };
-    of_file.chain(of_runs).map(warning).collect()
+    let mut warnings = Vec::new();
+    for declared in &file.file.overrides {
+        if !target_exists(main, declared)
+            && !file.modules.values().any(|module| target_exists(module, declared))
+        {
+            warnings.push(invalid_target(declared));
+        }
+    }
+    for run in &file.file.runs {
+        let under_test = file.modules.get(&run.name).map_or(main, Arc::as_ref);
+        for declared in &run.overrides {
+            if !target_exists(under_test, declared) {
+                warnings.push(invalid_target(declared));
+            }
+        }
+    }
+    warnings
+}
+
+fn invalid_target(declared: &Override) -> Diagnostic {
+    Diagnostic::warning(
+        "Invalid override target",
+        format!(
+            "The override target {} does not exist within the configuration under test. This could indicate a typo in the target address or an unnecessary override.",
+            declared.target
+        ),
+    )
+    .at(declared.target_span)
 }
 
 fn target_exists(configuration: &Configuration, found: &Override) -> bool {

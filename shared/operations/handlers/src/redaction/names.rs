@@ -30,15 +30,16 @@ impl Names {
             ATTRIBUTES.contains(&attribute) || ENDINGS.iter().any(|end| attribute.ends_with(end))
         };
         let marked = BTreeSet::from_iter(secret_words(object.clone(), false));
-        for (_, name) in
-            object.as_map().into_iter().flatten().filter(|(attribute, _)| is_name(attribute))
-        {
+        for (attribute, name) in object.as_map().into_iter().flatten() {
+            if !is_name(attribute) {
+                continue;
+            }
             for word in secret_words(name.clone(), true) {
                 if marked.contains(&word) {
-                    self.secret.insert(word)
+                    self.secret.insert(word);
                 } else {
-                    self.all.insert(word)
-                };
+                    self.all.insert(word);
+                }
             }
         }
     }

@@ -87,6 +87,26 @@ fn strings(block: &Value, name: &str) -> Option<Vec<String>> {
         .collect()
 }
 
+fn parse_hook(block: &Value) -> Option<Hook> {
+    let condition = match block.attribute("if").filter(|condition| !condition.is_null()) {
+        Some(condition) => Some(condition.as_bool()?),
+        None => None,
+    };
+    Some(Hook { commands: strings(block, "commands")?, condition })
+}
+
+fn parse_extra_arguments(block: &Value) -> Option<ExtraArguments> {
+    let variables = block.attribute("env_vars");
+    let names = variables.as_ref().and_then(Value::as_map).map(BTreeMap::keys);
+    Some(ExtraArguments {
+        commands: strings(block, "commands")?,
+        arguments: strings(block, "arguments"),
+        env_vars: names.map(|all| all.map(|name| (name.to_string(), String::new())).collect()),
+        required_var_files: strings(block, "required_var_files"),
+        optional_var_files: strings(block, "optional_var_files"),
+    })
+}
+
 impl Rendered {
     pub(super) fn parse(json: &[u8]) -> Result<Rendered, String> {
         // The error's own text may quote an input.
@@ -102,31 +122,12 @@ impl Rendered {
     /// The settings that parsing has found. A block whose effect is unknown is left out.
     pub(super) fn of_parsed(unit: &Unit) -> Rendered {
         let hooks = |kind: &str| {
-            let hooks =
-                unit.blocks(&["terraform", kind]).into_iter().filter_map(|(name, block)| {
-                    let condition =
-                        match block.attribute("if").filter(|condition| !condition.is_null()) {
-                            Some(condition) => Some(condition.as_bool()?),
-                            None => None,
-                        };
-                    Some((name, Hook { commands: strings(&block, "commands")?, condition }))
-                });
-            Some(hooks.collect())
-        };
-        let extra_arguments = |(name, block): (String, Value)| {
-            let variables = block.attribute("env_vars");
-            let names = variables.as_ref().and_then(Value::as_map).map(BTreeMap::keys);
-            let arguments = ExtraArguments {
-                commands: strings(&block, "commands")?,
-                arguments: strings(&block, "arguments"),
-                env_vars: names
-                    .map(|all| all.map(|name| (name.to_string(), String::new())).collect()),
-                required_var_files: strings(&block, "required_var_files"),
-                optional_var_files: strings(&block, "optional_var_files"),
-            };
-            Some((name, arguments))
+            let blocks = unit.blocks(&["terraform", kind]).into_iter();
+            Some(blocks.filter_map(|(name, block)| Some((name, parse_hook(&block)?))).collect())
         };
         let blocks = unit.blocks(&["terraform", "extra_arguments"]).into_iter();
+        let extra_arguments =
+            blocks.filter_map(|(name, block)| Some((name, parse_extra_arguments(&block)?)));
         let exclude = unit.get(&["exclude"]).and_then(|block| {
             let condition = block.attribute("if")?.as_bool()?;
             Some(ExcludeBlock { condition, actions: strings(&block, "actions")? })
@@ -137,7 +138,7 @@ impl Rendered {
                 before_hook: hooks("before_hook"),
                 after_hook: hooks("after_hook"),
                 error_hook: hooks("error_hook"),
-                extra_arguments: Some(blocks.filter_map(extra_arguments).collect()),
+                extra_arguments: Some(extra_arguments.collect()),
             }),
             dependency: None,
             exclude,

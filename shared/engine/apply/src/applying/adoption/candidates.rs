@@ -79,9 +79,12 @@ impl Settling<'_> {
         let mut similar = Vec::new();
         let started = create.started();
         let take = |listed: ListedObject| {
-            let is_new = |o: &Value| !CreationTime::from_object(self.schema, o).precedes(started);
-            let object = listed.object.filter(is_new);
-            similar.extend(object.and_then(|o| Some((missing_arguments(&o, planned)?, o))));
+            if let Some(object) = listed.object
+                && !CreationTime::from_object(self.schema, &object).precedes(started)
+                && let Some(missing) = missing_arguments(&object, planned)
+            {
+                similar.push((missing, object));
+            }
         };
         self.list(&planned.config, true, MAX_LISTED, MAX_LISTING_TIME, take).await;
         similar.sort_by_key(|(missing, _)| *missing);

@@ -43,19 +43,25 @@ pub(crate) fn contradicts(found: &Value, planned: &Value) -> bool {
 /// configured content that cannot be read, such as a public key, and the tags or labels that are
 /// sent with the create itself.
 pub(super) fn unconfirmed(reread: &Reread, found: &Value, create: &PlannedObject) -> Vec<Arc<str>> {
-    let is_content = |name: &&Arc<str>| {
-        create.config.attribute(name).is_some_and(|configured| {
-            !matches!(configured.kind(), Kind::Null(_) | Kind::Bool(_) | Kind::Number(_))
-        })
-    };
-    let unread = reread.unread.iter().map(|(name, _)| name).filter(is_content).cloned();
-    let has = |object: &Value, path: &str| {
-        let labels = argument_at(object, path).map(|labels| labels.unmark_deep());
-        labels.is_some_and(|labels| labels.is_known() && !is_blank(&labels))
-    };
-    let planned = FIRST_LABELS.into_iter().filter(|(path, _)| has(&create.planned, path));
-    let missing = planned.filter(|(path, _)| !has(found, path));
-    unread.chain(missing.map(|(_, name)| Arc::<str>::from(name))).collect()
+    let mut names = Vec::new();
+    for (name, _) in &reread.unread {
+        if let Some(configured) = create.config.attribute(name)
+            && !matches!(configured.kind(), Kind::Null(_) | Kind::Bool(_) | Kind::Number(_))
+        {
+            names.push(name.clone());
+        }
+    }
+    for (path, name) in FIRST_LABELS {
+        if has_labels(&create.planned, path) && !has_labels(found, path) {
+            names.push(name.into());
+        }
+    }
+    names
+}
+
+fn has_labels(object: &Value, path: &str) -> bool {
+    let labels = argument_at(object, path).map(|labels| labels.unmark_deep());
+    labels.is_some_and(|labels| labels.is_known() && !is_blank(&labels))
 }
 
 /// The code of a Lambda function cannot be read back, but its checksum can.

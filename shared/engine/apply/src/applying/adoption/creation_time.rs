@@ -56,7 +56,8 @@ impl CreationTime {
     /// Whether the object existed before a call that began at `started`.
     pub(crate) fn precedes(self, started: Option<i64>) -> bool {
         let earliest = started.map(|started| started.saturating_sub(CLOCK_SKEW));
-        matches!((self, earliest), (CreationTime::At(created), Some(earliest)) if created < earliest)
+        let CreationTime::At(created) = self else { return false };
+        earliest.is_some_and(|earliest| created < earliest)
     }
 }
 
@@ -76,15 +77,20 @@ impl fmt::Display for CreationTime {
 
 /// Matches `created_at`, `create_date`, `creation_date_time`, `time_created` and the like.
 fn is_creation_time(name: &str) -> bool {
-    let is_creation = |word: &str| matches!(word, "create" | "created" | "creation");
-    let is_time = |word: &str| {
-        matches!(word, "at" | "on" | "date" | "time" | "datetime" | "timestamp" | "utc")
-    };
-    let words = || name.split('_');
-    name == "created"
-        || words().any(is_creation)
-            && words().any(is_time)
-            && words().all(|word| is_creation(word) || is_time(word))
+    const CREATION: [&str; 3] = ["create", "created", "creation"];
+    const TIME: [&str; 7] = ["at", "on", "date", "time", "datetime", "timestamp", "utc"];
+    let mut has_creation = false;
+    let mut has_time = false;
+    for word in name.split('_') {
+        if CREATION.contains(&word) {
+            has_creation = true;
+        } else if TIME.contains(&word) {
+            has_time = true;
+        } else {
+            return false;
+        }
+    }
+    name == "created" || has_creation && has_time
 }
 
 fn seconds(value: &Value) -> Option<i64> {

@@ -70,7 +70,7 @@ impl<'a> Dependencies<'a> {
         let mut found = Dependencies::default();
         for change in of_current(plan).filter(|change| touches_object(change)) {
             let address = &change.address;
-            if let Some(object) = plan.recorded(address).and_then(|instance| instance.current.as_ref())
+            if let Some(instance) = plan.recorded(address) && let Some(object) = &instance.current
                 // An object may have moved into the resource that it depended on.
                 && !object.dependencies.contains(&address.config())
             {
