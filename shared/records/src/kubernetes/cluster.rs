@@ -190,14 +190,7 @@ impl Cluster {
                 (config, used)
             }
             ClusterAccess::InCluster { server } => {
-                let address = match server {
-                    Some(server) => Some(
-                        server
-                            .parse()
-                            .map_err(|_| ClusterError::Address { server: server.clone() })?,
-                    ),
-                    None => None,
-                };
+                let address = server.as_deref().map(parse_address).transpose()?;
                 let failed = |cause| ClusterError::InCluster { cause: Box::new(cause) };
                 let mut config = Config::incluster_dns().map_err(failed)?;
                 if let Some(address) = address {
@@ -337,6 +330,10 @@ fn exec_plugin(credentials: &AuthInfo) -> Option<ExecPlugin> {
         arguments: exec.args.clone().unwrap_or_default(),
         variables: exec.env.iter().flatten().filter_map(variable).collect(),
     })
+}
+
+fn parse_address(server: &str) -> Result<Uri, ClusterError> {
+    server.parse().map_err(|_| ClusterError::Address { server: server.to_owned() })
 }
 
 #[cfg(test)]

@@ -394,7 +394,7 @@ async fn the_shipped_manifests_keep_the_whole_contract() {
     ];
     for (denied, verb) in denied.into_iter().zip(["update", "delete"]) {
         assert!(
-            matches!(&denied, Refusal::AdmissionDenied { verb: denied_verb, .. } if *denied_verb == verb),
+            matches!(&denied, Refusal::AdmissionDenied { verb: named, .. } if *named == verb),
             "{denied}"
         );
     }

@@ -41,7 +41,7 @@ async fn a_second_copy_of_a_key_is_refused() {
         server.world.plant("team", name, copy.clone());
         let found = refusal(store.list("").await);
         assert!(
-            matches!(&found, Refusal::DuplicateKey { right: right_name, .. } if *right_name == right),
+            matches!(&found, Refusal::DuplicateKey { right: named, .. } if *named == right),
             "{found}"
         );
         assert_mends(&found, &format!("kubectl --context strict -n team delete secret {name}"));
@@ -127,7 +127,7 @@ async fn labels_are_never_mended_silently() {
         ];
         for found in found {
             assert!(
-                matches!(&found, Refusal::Unlabelled { label: missing_label, .. } if *missing_label == label),
+                matches!(&found, Refusal::Unlabelled { label: named, .. } if *named == label),
                 "{found}"
             );
             assert_mends(&found, "plumbline.dev/estate=prod");
@@ -261,7 +261,7 @@ async fn the_authorizers_denial_is_told_from_admissions() {
     ];
     for (found, verb) in refused.into_iter().zip(["create", "update", "delete"]) {
         assert!(
-            matches!(&found, Refusal::AdmissionDenied { verb: denied_verb, .. } if *denied_verb == verb),
+            matches!(&found, Refusal::AdmissionDenied { verb: named, .. } if *named == verb),
             "{found}"
         );
         assert!(!found.is_authorizers_denial());
@@ -277,7 +277,7 @@ async fn the_authorizers_denial_is_told_from_admissions() {
     ];
     for (found, verb) in refused.into_iter().zip(["create", "update", "delete"]) {
         assert!(
-            matches!(&found, Refusal::NotAuthorized { verb: denied_verb, .. } if *denied_verb == verb),
+            matches!(&found, Refusal::NotAuthorized { verb: named, .. } if *named == verb),
             "{found}"
         );
         assert!(found.is_authorizers_denial());
