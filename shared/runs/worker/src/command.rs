@@ -34,7 +34,7 @@ const INHERITED: [&str; 9] = [
 const KEPT_BYTES: u64 = 8 << 20;
 /// How many lines are shown from each end of a long output.
 const SHOWN_LINES: usize = 100;
-const LONGEST_LINE: usize = 500;
+const MAX_LINE_LENGTH: usize = 500;
 
 pub(crate) const SHELL: &str = "/bin/sh";
 
@@ -136,7 +136,7 @@ impl Unredacted {
     /// Redacts before shortening, because a part of a secret cannot be recognized.
     pub(crate) fn redact(self, redactor: &Redactor) -> Finished {
         let text = redactor.conceal_log(&self.output);
-        let shorten = |line: &str| line.chars().take(LONGEST_LINE).collect();
+        let shorten = |line: &str| line.chars().take(MAX_LINE_LENGTH).collect();
         let mut lines: Vec<String> = text.trim_matches('\n').lines().map(shorten).collect();
         if let Some(omitted @ 1..) = lines.len().checked_sub(2 * SHOWN_LINES) {
             let note = format!("[{omitted} lines are omitted]");

@@ -29,7 +29,7 @@ use views::progress::{LogLine, Progress};
 const INTERVAL: Duration = Duration::from_millis(900);
 /// The most bytes of log lines that are kept in the run's state. Beyond that, they are moved into
 /// an artifact.
-const LONGEST_TAIL: usize = 16 << 10;
+const MAX_TAIL_BYTES: usize = 16 << 10;
 
 /// The log of one invocation.
 pub(crate) struct LiveLog {
@@ -167,7 +167,7 @@ impl StoredLog {
     /// Writes the newest lines to the run's state. If they are too long, they are first moved into
     /// an artifact.
     async fn write(&mut self, step: &Step<'_>) -> Result<(), StepError> {
-        if self.tail().len() > LONGEST_TAIL {
+        if self.tail().len() > MAX_TAIL_BYTES {
             self.move_tail_to_note(step).await?;
         }
         self.log.tail = self.tail().to_owned();

@@ -8,10 +8,10 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use views::progress::LogLine;
 
 /// The most bytes that one invocation logs.
-const LONGEST_LOG: usize = 16 << 20;
+const MAX_LOG_BYTES: usize = 16 << 20;
 /// The size limit for the output of provisioners and actions, which must not crowd out the lines
 /// about resources.
-const LONGEST_OUTPUT: usize = 4 << 20;
+const MAX_OUTPUT_BYTES: usize = 4 << 20;
 const OUTPUT_OMITTED: &str = "[Further output of provisioners and actions is omitted.]";
 
 /// The lines so far. They are not redacted yet.
@@ -31,7 +31,7 @@ impl LogLines {
     pub(crate) fn add(&self, line: LogLine) {
         let mut log = self.lock();
         let is_output = matches!(line, LogLine::Output { .. });
-        if log.bytes >= LONGEST_LOG || (is_output && log.output_bytes >= LONGEST_OUTPUT) {
+        if log.bytes >= MAX_LOG_BYTES || (is_output && log.output_bytes >= MAX_OUTPUT_BYTES) {
             return;
         }
         let bytes = 1 + match &line {
@@ -41,9 +41,9 @@ impl LogLines {
         log.bytes += bytes;
         log.output_bytes += if is_output { bytes } else { 0 };
         log.lines.push(line);
-        if log.bytes >= LONGEST_LOG {
+        if log.bytes >= MAX_LOG_BYTES {
             log.lines.push(LogLine::Step(PROGRESS_OMITTED.trim_end().to_owned()));
-        } else if is_output && log.output_bytes >= LONGEST_OUTPUT {
+        } else if is_output && log.output_bytes >= MAX_OUTPUT_BYTES {
             log.lines.push(LogLine::Step(OUTPUT_OMITTED.to_owned()));
         }
     }

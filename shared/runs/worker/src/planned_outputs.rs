@@ -25,7 +25,7 @@ use std::sync::Arc;
 /// The most bytes of encoded outputs that a preview offers. Further outputs are unknown.
 const MAX_BYTES: usize = 2 << 20;
 /// The most entries of a list in a message.
-const MAX_LISTED: usize = 50;
+const MAX_LISTED_ENTRIES: usize = 50;
 
 /// The planned outputs that the run was given. Only the preview of a proposed commit looks for any.
 pub(crate) async fn overlay(
@@ -145,7 +145,7 @@ fn note_awaited(step: &Step<'_>, upstream: &PlannedUpstream) -> String {
 fn listed(entries: impl IntoIterator<Item = impl Display>, separator: &str) -> String {
     let mut entries = entries.into_iter();
     let mut shown: Vec<String> =
-        entries.by_ref().take(MAX_LISTED).map(|entry| entry.to_string()).collect();
+        entries.by_ref().take(MAX_LISTED_ENTRIES).map(|entry| entry.to_string()).collect();
     let more = entries.count();
     shown.extend((more > 0).then(|| format!("and {more} more")));
     shown.join(separator)

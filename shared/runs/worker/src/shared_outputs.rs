@@ -14,7 +14,7 @@ use run_step::step::Step;
 use run_store::keys;
 
 /// How often the excerpt is written while other runs replace it.
-const ATTEMPTS: u32 = 8;
+const MAX_ATTEMPTS: u32 = 8;
 
 /// Brings the excerpt of a protected estate up to date. `name` includes the workspace.
 pub(crate) async fn publish(
@@ -58,7 +58,7 @@ async fn write(step: &Step<'_>, name: &EstateName, has_readers: bool) -> Result<
     let estate = Estate::open(store.clone(), "", name.clone(), clock, random)?;
     let principal = Principal::from_stored("plumbline");
     let by = WrittenBy { transaction: None, run: step.run.run.clone(), principal };
-    for _ in 0..ATTEMPTS {
+    for _ in 0..MAX_ATTEMPTS {
         // The version is read before the records, so older outputs never replace newer ones.
         let version = store.get(&key).await?.map_or_else(Version::absent, |record| record.version);
         let mut excerpt = Excerpt::without_outputs(&estate).await?;
@@ -72,5 +72,5 @@ async fn write(step: &Step<'_>, name: &EstateName, has_readers: bool) -> Result<
             Err(error) => return Err(error.into()),
         }
     }
-    Err(EstateError::Contended { key, attempts: ATTEMPTS })
+    Err(EstateError::Contended { key, attempts: MAX_ATTEMPTS })
 }

@@ -17,8 +17,8 @@ use values::remedy::Remedy;
 use views::run_report::ChangeStanding;
 
 /// After this many attempts in a row without progress, an error ends the run.
-const ATTEMPTS: u32 = 60;
-const LONGEST_WAIT_SECONDS: i64 = 10;
+const MAX_ATTEMPTS: u32 = 60;
+const MAX_WAIT_SECONDS: i64 = 10;
 
 /// Stores the output of an invocation that has paused, and returns its response.
 pub(crate) async fn resume(
@@ -36,7 +36,7 @@ pub(crate) async fn resume(
         step.note(output, |_| {}).await?;
         return Ok(Answer::Continue { run: step.run.clone() });
     }
-    if attempts >= ATTEMPTS {
+    if attempts >= MAX_ATTEMPTS {
         let reason = format!(
             "The apply made no progress in {attempts} attempts. Fix the cause of the errors above."
         );
@@ -47,7 +47,7 @@ pub(crate) async fn resume(
     // and comment.
     let output = if attempts.is_power_of_two() {
         output.line(&format!(
-            "The apply made no progress in attempt {attempts} of {ATTEMPTS}. It is tried again."
+            "The apply made no progress in attempt {attempts} of {MAX_ATTEMPTS}. It is tried again."
         ))
     } else {
         StepOutput::default()
@@ -55,7 +55,7 @@ pub(crate) async fn resume(
     step.note(output, |_| {}).await?;
     // Other applies may take over a paused transaction after the margin, so most of that is left
     // for the next invocation to start.
-    let wait = (context.terms.margin / 3).min(LONGEST_WAIT_SECONDS);
+    let wait = (context.terms.margin / 3).min(MAX_WAIT_SECONDS);
     let until = instant(step.environment.clock.seconds() + wait);
     Ok(Answer::Busy { run: step.run.clone(), until })
 }

@@ -48,8 +48,8 @@ pub(crate) async fn visit(walk: Arc<ApplyWalk>, address: ResourceInstance) -> Wa
 async fn change(walk: &Arc<ApplyWalk>, address: &ResourceInstance, permit: &VisitPermit) -> bool {
     let Some(target) = Target::resolve(walk, address).map(Arc::new) else { return false };
     let Some(change) = walk.change(address) else { return false };
-    let place = walk.place(change, Part::Change);
-    match (place, address.resource.mode) {
+    let progress = walk.progress(change, Part::Change);
+    match (progress, address.resource.mode) {
         (StepProgress::Failed, _) => {
             walk.note_earlier_failure(address);
             false
@@ -69,7 +69,7 @@ async fn change(walk: &Arc<ApplyWalk>, address: &ResourceInstance, permit: &Visi
             target.provisioners_were_cut_off(&claim).await;
             false
         }
-        (place, ResourceMode::Managed) => target.apply(change, place, permit).await,
+        (progress, ResourceMode::Managed) => target.apply(change, progress, permit).await,
         _ => walk.admit_read(&Vertex::Change(address.clone())) && target.read(change, permit).await,
     }
 }
@@ -210,12 +210,12 @@ impl Target {
     async fn apply(
         self: &Arc<Self>,
         change: &ResourceInstanceChange,
-        place: StepProgress,
+        progress: StepProgress,
         permit: &VisitPermit,
     ) -> bool {
         let kind = if change.action.creates() { CallKind::Create } else { CallKind::Update };
         let call = self.walk.planned_call(change, kind);
-        if matches!(place, StepProgress::ToDo { .. }) && !self.admit(&call) {
+        if matches!(progress, StepProgress::ToDo { .. }) && !self.admit(&call) {
             return false;
         }
         let Some(config) = self.configuration().await else { return false };
@@ -223,7 +223,7 @@ impl Target {
             return false;
         }
 
-        let work = match place {
+        let work = match progress {
             StepProgress::ToDo { again } => {
                 if again && !self.is_as_planned(change, &config, permit).await {
                     return false;

@@ -61,8 +61,8 @@ async fn delete(
     permit: &VisitPermit,
 ) -> bool {
     let Some(change) = planned_change(walk, address, deposed) else { return true };
-    let place = walk.place(change, Part::Destroy(deposed));
-    match place {
+    let progress = walk.progress(change, Part::Destroy(deposed));
+    match progress {
         StepProgress::Failed => {
             walk.note_earlier_failure(address);
             return false;
@@ -107,11 +107,11 @@ async fn delete(
     };
     let call = walk.planned_call(change, CallKind::Delete);
     let admit = || walk.admit(&Vertex::Destroy(address.clone(), deposed.cloned()), &call);
-    let is_new = matches!(place, StepProgress::ToDo { .. });
+    let is_new = matches!(progress, StepProgress::ToDo { .. });
     if is_new && !admit() {
         return false;
     }
-    let object = match deletion.subject(&*provider, schema, recorded, &place, permit).await {
+    let object = match deletion.subject(&*provider, schema, recorded, &progress, permit).await {
         Subject::Nothing => return false,
         Subject::Gone => return deletion.accept(schema).await,
         Subject::Object(object) => object,
@@ -187,7 +187,7 @@ impl Deletion<'_> {
         provider: &dyn Provider,
         schema: &TypedSchema,
         recorded: &StoredObject,
-        place: &StepProgress,
+        progress: &StepProgress,
         permit: &VisitPermit,
     ) -> Subject {
         let object = current_object(self, provider, schema, recorded).await;
@@ -200,12 +200,12 @@ impl Deletion<'_> {
         };
         // An object that this plan's replacement deposed was already checked before the create.
         let own = self.deposed.is_some() && self.walk.deposed_key(self.address) == self.deposed;
-        let again = matches!(place, StepProgress::ToDo { again: true });
-        if matches!(place, StepProgress::ToDo { .. }) && (own || !again) {
+        let again = matches!(progress, StepProgress::ToDo { again: true });
+        if matches!(progress, StepProgress::ToDo { .. }) && (own || !again) {
             return Subject::Object(Box::new(object));
         }
         permit.mark_used();
-        if let StepProgress::InFlight(claim) = place {
+        if let StepProgress::InFlight(claim) = progress {
             let settling = self.settling(provider, schema);
             if let Err(unreachable) = self.walk.destinations.check(&settling, claim).await {
                 self.walk.leave_unsettled(self.address, unreachable);

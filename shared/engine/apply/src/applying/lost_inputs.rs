@@ -191,7 +191,7 @@ impl ApplyWalk {
             return false;
         };
         if !self.lost.awaited.contains(address)
-            || self.place(change, Part::Change) != StepProgress::Done
+            || self.progress(change, Part::Change) != StepProgress::Done
         {
             return false;
         }

@@ -181,7 +181,7 @@ impl Members {
 
     /// The progress of one step of a change. `at_first` returns the current object as it was before
     /// any step ran.
-    pub(crate) fn place(
+    pub(crate) fn progress(
         &self,
         change: &ResourceInstanceChange,
         part: Part<'_>,

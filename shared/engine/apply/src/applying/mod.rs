@@ -60,7 +60,7 @@ pub use options::{ApplyOptions, PollConfig};
 pub(crate) use parents::Parents;
 pub use placement::{TimeBudget, long_calls};
 pub(crate) use settling::Settling;
-pub(crate) use takeover::{Takeover, asked, settle, settle_without_provider};
+pub(crate) use takeover::{Takeover, called_provider, settle, settle_without_provider};
 pub(crate) use validated_updates::ValidatedUpdates;
 
 use actions::Invoked;
@@ -100,7 +100,7 @@ use providers::TypedSchema;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
-use turns::{VisitTurns, most_waiting};
+use turns::{VisitTurns, max_waiting_changes};
 use values::address::{ConfigResource, ResourceInstance};
 
 /// Which walk of the apply graph this is. An invocation walks it a second time to recover from a
@@ -196,8 +196,8 @@ impl ApplyWalk {
     }
 
     /// The progress of one step of a change, such as the delete of a replacement.
-    pub(crate) fn place(&self, change: &ResourceInstanceChange, part: Part<'_>) -> StepProgress {
-        self.members.place(change, part, || self.records.at_first(&change.address))
+    pub(crate) fn progress(&self, change: &ResourceInstanceChange, part: Part<'_>) -> StepProgress {
+        self.members.progress(change, part, || self.records.at_first(&change.address))
     }
 
     /// The time after which no request of a claim's attempt can arrive, in seconds since the epoch.
@@ -382,7 +382,7 @@ pub(crate) async fn apply(
 async fn make_changes(walk: &Arc<ApplyWalk>, mut graph: Graph<Vertex>) {
     if !has_cycles(&walk.context, &graph) {
         end_after_use(&mut graph, walk.context.environment.parallelism);
-        let width = walk.context.width().and_waiting(most_waiting(&walk.plan));
+        let width = walk.context.width().and_waiting(max_waiting_changes(&walk.plan));
         walk_graph(graph, walk, width, visiting::visit, Vertex::role).await;
     }
     walk.context.report(walk.lost.errors());

@@ -85,7 +85,7 @@ impl ApplyWalk {
             }
         };
         let outcome = match environment.providers.commands() {
-            Some(commands) if !self.is_told_to_stop() => {
+            Some(commands) if !self.must_stop() => {
                 let here = &environment.working_directory;
                 let stop = Box::pin(self.context.stop.reached(StopLevel::Graceful));
                 LocalExec::new(&config).run(&*commands, here, &show, stop).await
@@ -114,7 +114,7 @@ impl ApplyWalk {
         Err(Unprovisioned::Failed(summary))
     }
 
-    fn is_told_to_stop(&self) -> bool {
+    fn must_stop(&self) -> bool {
         self.has_cancelled() || self.context.stop.cause() == Some(StopCause::Interrupt)
     }
 

@@ -49,9 +49,9 @@ pub(super) async fn remaining<'a>(
                 Vertex::Destroy(_, deposed) => Part::Destroy(deposed.as_ref()),
                 _ => Part::Change,
             };
-            let place = members.place(change, part, || records.at_first(&change.address));
-            own.has_begun |= !matches!(place, StepProgress::ToDo { .. });
-            match place {
+            let progress = members.progress(change, part, || records.at_first(&change.address));
+            own.has_begun |= !matches!(progress, StepProgress::ToDo { .. });
+            match progress {
                 StepProgress::Done => {}
                 StepProgress::Failed => failed.push(id),
                 _ => {

@@ -183,7 +183,7 @@ fn subject(in_flight: &InFlight) -> (Option<DeposedKey>, Option<&StoredObject>) 
 
 /// The provider configuration that received the call. `None` if neither the claim, the record nor
 /// the configuration names one.
-pub(crate) fn asked(
+pub(crate) fn called_provider(
     configuration: &Configuration,
     in_flight: &InFlight,
 ) -> Option<ProviderConfigAddress> {

@@ -41,7 +41,7 @@ impl VisitTurns {
 }
 
 /// How many of a plan's changes may wait for a parent's turn.
-pub(super) fn most_waiting(plan: &Plan) -> usize {
+pub(super) fn max_waiting_changes(plan: &Plan) -> usize {
     let changes = plan.effective_changes();
     changes
         .filter(|change| edits_a_parent(&change.provider.provider, &change.address.resource.ty))
@@ -97,7 +97,7 @@ impl ApplyWalk {
     fn may_edit(&self, change: &ResourceInstanceChange, part: Part<'_>) -> bool {
         change.address.resource.mode == ResourceMode::Managed
             && !matches!(change.action, Action::NoOp | Action::Forget)
-            && match self.place(change, part) {
+            && match self.progress(change, part) {
                 StepProgress::ToDo { .. } => self.pass != Pass::Recovery,
                 StepProgress::InFlight(_) | StepProgress::Unfinished => true,
                 StepProgress::Done

@@ -52,7 +52,7 @@ impl ApplyWalk {
         let may_call = |change: &&ResourceInstanceChange| {
             is_limited(change)
                 && self.pass != Pass::Recovery
-                && !matches!(self.place(change, part), StepProgress::Done | StepProgress::Failed)
+                && !matches!(self.progress(change, part), StepProgress::Done | StepProgress::Failed)
         };
         let permit = match change.filter(may_call) {
             Some(change) => {

@@ -93,7 +93,7 @@ impl Context {
     ) -> Settlement {
         let _busy = self.busy.lock().await;
         let in_flight = takeover.in_flight;
-        let Some(provider) = applying::asked(configuration, in_flight) else {
+        let Some(provider) = applying::called_provider(configuration, in_flight) else {
             return Settled::InDoubt.into();
         };
         if let Some(settled) = applying::settle_without_provider(&provider, in_flight) {

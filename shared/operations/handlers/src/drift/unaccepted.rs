@@ -20,7 +20,7 @@ use values::address::{ResourceInstance, ResourceMode};
 use values::{Path, PathStep, Value};
 
 /// The size of the largest earlier value that is kept for reports, in bytes of JSON.
-const LARGEST_VALUE: usize = 1024;
+const MAX_VALUE_BYTES: usize = 1024;
 
 /// The unaccepted changes, by the address that each object has in `state`. `moves` are the moves
 /// that led to that state.
@@ -133,7 +133,7 @@ pub(super) fn add_unaccepted(object: &mut ObjectDrift, old: &Snapshot<'_>, addit
             && !top.is_some_and(|top| top.deep_marks().is_secret());
         let before = if may_keep { old.holder(path).get(&old.value) } else { None };
         let json = before.and_then(|before| values::json::to_json(&before, &before.ty()).ok());
-        value.before = json.filter(|json| json.len() <= LARGEST_VALUE);
+        value.before = json.filter(|json| json.len() <= MAX_VALUE_BYTES);
     }
     value.accepted.extend(replaced - &value.unaccepted);
     value.unaccepted.extend(added);

@@ -1,11 +1,11 @@
 //! Parses the output of a policy program.
 
-use super::program::{Ended, Ran};
+use super::program::{Ended, ProgramOutput};
 use crate::redaction::Redactor;
 use serde_json::Value;
 
 /// The maximum length of one objection, in characters.
-const LONGEST: usize = 1_000;
+const MAX_OBJECTION_LENGTH: usize = 1_000;
 
 /// A policy's objections to a plan. Empty if the plan passes.
 #[derive(Debug, PartialEq, Eq)]
@@ -22,13 +22,16 @@ pub(super) struct Objection {
 impl PolicyAnswer {
     /// Interprets a command's result. Exit code 0 passes. Otherwise each line of output is an
     /// objection.
-    pub(super) fn of_command(ran: &Ran, redactor: &Redactor) -> Result<PolicyAnswer, String> {
-        match ran.ended {
+    pub(super) fn of_command(
+        finished: &ProgramOutput,
+        redactor: &Redactor,
+    ) -> Result<PolicyAnswer, String> {
+        match finished.ended {
             Ended::Code(0) => Ok(PolicyAnswer { objections: Vec::new() }),
             Ended::Code(code) => {
-                let mut objections = lines(&ran.output, redactor);
+                let mut objections = lines(&finished.output, redactor);
                 if objections.is_empty() {
-                    objections = lines(&ran.error_output, redactor);
+                    objections = lines(&finished.error_output, redactor);
                 }
                 if objections.is_empty() {
                     objections.push(objection(
@@ -43,15 +46,19 @@ impl PolicyAnswer {
     }
 
     /// Interprets the output of `opa eval --format=json`.
-    pub(super) fn of_opa(ran: &Ran, redactor: &Redactor) -> Result<PolicyAnswer, String> {
-        if ran.ended != Ended::Code(0) {
-            let printed =
-                [&ran.error_output, &ran.output].into_iter().flat_map(|text| lines(text, redactor));
+    pub(super) fn of_opa(
+        finished: &ProgramOutput,
+        redactor: &Redactor,
+    ) -> Result<PolicyAnswer, String> {
+        if finished.ended != Ended::Code(0) {
+            let printed = [&finished.error_output, &finished.output]
+                .into_iter()
+                .flat_map(|text| lines(text, redactor));
             let printed: Vec<String> = printed.map(|printed| printed.message).take(5).collect();
             return Err(format!("opa failed: {}", printed.join(" ")));
         }
         let answer: Value =
-            serde_json::from_slice(&ran.output).map_err(|error| error.to_string())?;
+            serde_json::from_slice(&finished.output).map_err(|error| error.to_string())?;
         let results = answer["result"].as_array().map(Vec::as_slice).unwrap_or_default();
         let expressions = results.iter().filter_map(|result| result["expressions"].as_array());
         let expressions: Vec<&Value> = expressions.flatten().collect();
@@ -114,7 +121,7 @@ fn kind(value: &Value) -> &'static str {
 fn objection(text: &str, address: Option<String>) -> Objection {
     let clean = |text: &str| -> String {
         let text: String = text.chars().map(|c| if c.is_control() { ' ' } else { c }).collect();
-        text.trim().chars().take(LONGEST).collect()
+        text.trim().chars().take(MAX_OBJECTION_LENGTH).collect()
     };
     Objection { message: clean(text), address: address.as_deref().map(clean) }
 }
@@ -127,11 +134,12 @@ fn lines(output: &[u8], redactor: &Redactor) -> Vec<Objection> {
 
 #[cfg(test)]
 mod tests {
-    use super::{Ended, PolicyAnswer, Ran, Redactor};
+    use super::{Ended, PolicyAnswer, ProgramOutput, Redactor};
 
     fn opa(text: &str) -> Result<Vec<(String, Option<String>)>, String> {
-        let ran = Ran { ended: Ended::Code(0), output: text.into(), error_output: Vec::new() };
-        let answer = PolicyAnswer::of_opa(&ran, &Redactor::default())?;
+        let finished =
+            ProgramOutput { ended: Ended::Code(0), output: text.into(), error_output: Vec::new() };
+        let answer = PolicyAnswer::of_opa(&finished, &Redactor::default())?;
         Ok(answer.objections.into_iter().map(|o| (o.message, o.address)).collect())
     }
 
@@ -156,7 +164,7 @@ mod tests {
         for text in ["{}", "", "agreed", &value("\"no\""), &value("{}"), &value("[1]")] {
             assert!(opa(text).is_err(), "{text}");
         }
-        let failed = Ran {
+        let failed = ProgramOutput {
             ended: Ended::Code(2),
             output: value("[]").into(),
             error_output: "no bundle".into(),
@@ -168,15 +176,16 @@ mod tests {
 
     #[test]
     fn a_command_agrees_by_its_exit_code_alone() {
-        let ran = |code, output: &str, error_output: &str| {
+        let objections = |code, output: &str, error_output: &str| {
             let ended = Ended::Code(code);
-            let ran = Ran { ended, output: output.into(), error_output: error_output.into() };
-            let answer = PolicyAnswer::of_command(&ran, &Redactor::default()).unwrap();
+            let finished =
+                ProgramOutput { ended, output: output.into(), error_output: error_output.into() };
+            let answer = PolicyAnswer::of_command(&finished, &Redactor::default()).unwrap();
             answer.objections.into_iter().map(|o| o.message).collect::<Vec<_>>()
         };
-        assert!(ran(0, "all fine\n", "").is_empty());
-        assert_eq!(ran(1, "a\n\nb\n", "noise"), ["a", "b"]);
-        assert_eq!(ran(1, "", "broken"), ["broken"]);
-        assert_eq!(ran(3, "", ""), ["it exited with 3 and printed nothing"]);
+        assert!(objections(0, "all fine\n", "").is_empty());
+        assert_eq!(objections(1, "a\n\nb\n", "noise"), ["a", "b"]);
+        assert_eq!(objections(1, "", "broken"), ["broken"]);
+        assert_eq!(objections(3, "", ""), ["it exited with 3 and printed nothing"]);
     }
 }

@@ -21,7 +21,7 @@ use std::path::PathBuf;
 /// The environment variables that a policy program inherits: enough to start, and no credentials.
 const INHERITED: [&str; 6] = ["PATH", "LD_LIBRARY_PATH", "LANG", "LC_ALL", "TZ", "TMPDIR"];
 /// The maximum number of objections that are reported individually.
-const MAX_REPORTED: usize = 50;
+const MAX_REPORTED_OBJECTIONS: usize = 50;
 
 /// A policy, and where its program runs.
 #[derive(Clone, Debug)]
@@ -64,14 +64,15 @@ impl PolicyGate {
                 vec![Verdict::new(Stage::Policy, Outcome::Pass, message)]
             }
             Ok(objections) => {
-                let more = objections.len().saturating_sub(MAX_REPORTED);
-                let reported = objections.into_iter().take(MAX_REPORTED).map(|objection| {
-                    let verdict = self.objects(objection.message);
-                    match objection.address {
-                        Some(address) => verdict.on(address),
-                        None => verdict,
-                    }
-                });
+                let more = objections.len().saturating_sub(MAX_REPORTED_OBJECTIONS);
+                let reported =
+                    objections.into_iter().take(MAX_REPORTED_OBJECTIONS).map(|objection| {
+                        let verdict = self.objects(objection.message);
+                        match objection.address {
+                            Some(address) => verdict.on(address),
+                            None => verdict,
+                        }
+                    });
                 let mut verdicts: Vec<Verdict> = reported.collect();
                 if more > 0 {
                     verdicts.push(self.objects(format!("{more} more violations of {name}")));
@@ -114,10 +115,10 @@ impl PolicyGate {
             time: self.table.time(),
             parent,
         };
-        let ran = program.run(input).await?;
+        let finished = program.run(input).await?;
         let answer = match self.table.opa {
-            Some(_) => PolicyAnswer::of_opa(&ran, redactor),
-            None => PolicyAnswer::of_command(&ran, redactor),
+            Some(_) => PolicyAnswer::of_opa(&finished, redactor),
+            None => PolicyAnswer::of_command(&finished, redactor),
         };
         Ok(answer.map_err(PolicyError::Answer)?.objections)
     }

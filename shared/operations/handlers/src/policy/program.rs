@@ -11,9 +11,9 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt};
 use tokio::process::Command;
 
 /// The maximum size of the standard output, in bytes.
-const OUTPUT: u64 = 1 << 20;
+const MAX_OUTPUT_BYTES: u64 = 1 << 20;
 /// How many bytes of standard error are kept. The rest is read and discarded.
-const MAX_STDERR: usize = 8 << 10;
+const MAX_STDERR_BYTES: usize = 8 << 10;
 
 /// A program, ready to be run.
 pub(super) struct Program<'a> {
@@ -27,7 +27,7 @@ pub(super) struct Program<'a> {
 
 /// The exit status, standard output and standard error (`error_output`) of a program.
 #[derive(Debug)]
-pub(super) struct Ran {
+pub(super) struct ProgramOutput {
     pub(super) ended: Ended,
     pub(super) output: Vec<u8>,
     pub(super) error_output: Vec<u8>,
@@ -48,7 +48,7 @@ pub(super) enum ProgramError {
     Start { program: String, cause: io::Error },
     #[error("it timed out after {0} second{plural}", plural = if *.0 == 1 { "" } else { "s" })]
     Late(u64),
-    #[error("its output exceeds {OUTPUT} bytes")]
+    #[error("its output exceeds {MAX_OUTPUT_BYTES} bytes")]
     TooMuch,
     #[error("cannot read its output: {0}")]
     Read(io::Error),
@@ -66,7 +66,7 @@ impl Drop for KillOnDrop {
 }
 
 impl Program<'_> {
-    pub(super) async fn run(self, input: Vec<u8>) -> Result<Ran, ProgramError> {
+    pub(super) async fn run(self, input: Vec<u8>) -> Result<ProgramOutput, ProgramError> {
         let program = self.program.clone();
         let placement = self.parent.placement();
         let mut command = Command::new(&self.program);
@@ -97,10 +97,14 @@ impl Program<'_> {
         let output = async {
             let mut output = Vec::new();
             if let Some(stdout) = stdout {
-                let read = stdout.take(OUTPUT + 1).read_to_end(&mut output).await;
+                let read = stdout.take(MAX_OUTPUT_BYTES + 1).read_to_end(&mut output).await;
                 read.map_err(ProgramError::Read)?;
             }
-            if output.len() as u64 > OUTPUT { Err(ProgramError::TooMuch) } else { Ok(output) }
+            if output.len() as u64 > MAX_OUTPUT_BYTES {
+                Err(ProgramError::TooMuch)
+            } else {
+                Ok(output)
+            }
         };
         let error_output = async {
             match stderr {
@@ -115,14 +119,14 @@ impl Program<'_> {
                 family.0 = None;
             }
             let ended = status.code().map_or(Ended::Signal, Ended::Code);
-            Ok(Ran { ended, output, error_output })
+            Ok(ProgramOutput { ended, output, error_output })
         };
         let whole = tokio::time::timeout(self.time, whole).await;
         whole.map_err(|_| ProgramError::Late(self.time.as_secs()))?
     }
 }
 
-/// Reads a stream to its end, and returns the first `MAX_STDERR` bytes.
+/// Reads a stream to its end, and returns the first `MAX_STDERR_BYTES` bytes.
 async fn beginning(mut from: impl AsyncRead + Unpin) -> io::Result<Vec<u8>> {
     let mut kept = Vec::new();
     let mut part = [0; 4096];
@@ -131,7 +135,7 @@ async fn beginning(mut from: impl AsyncRead + Unpin) -> io::Result<Vec<u8>> {
         if length == 0 {
             return Ok(kept);
         }
-        let room = MAX_STDERR.saturating_sub(kept.len()).min(length);
+        let room = MAX_STDERR_BYTES.saturating_sub(kept.len()).min(length);
         kept.extend_from_slice(&part[..room]);
     }
 }

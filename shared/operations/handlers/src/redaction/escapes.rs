@@ -3,7 +3,7 @@
 
 const ESCAPE: char = '\u{1b}';
 /// An unfinished sequence that is longer than this is taken for text.
-const LONGEST: usize = 32;
+const MAX_SEQUENCE_LENGTH: usize = 32;
 
 /// Returns the plain text, and the start of a sequence at its end, which the next piece of the text
 /// may finish.
@@ -23,7 +23,9 @@ pub(super) fn without_escapes(text: &str) -> (String, &str) {
         };
         rest = match end.strip_prefix(|character| ('0'..='~').contains(&character)) {
             Some(after) => after,
-            None if end.is_empty() && sequence.len() < LONGEST => return (plain, &rest[start..]),
+            None if end.is_empty() && sequence.len() < MAX_SEQUENCE_LENGTH => {
+                return (plain, &rest[start..]);
+            }
             None => sequence,
         };
     }

@@ -3,7 +3,7 @@
 
 use super::escapes::without_escapes;
 use super::names::is_public;
-use super::words::SHORTEST;
+use super::words::MIN_SECRET_LENGTH;
 use super::{HIDDEN, Redactor};
 use std::collections::BTreeSet;
 use std::ops::Bound::{Included, Unbounded};
@@ -53,7 +53,7 @@ impl Redactor {
                 hidden_until = hidden_until.max(at + longest_at_start(words, rest, &is_secret));
                 if begun.is_empty() && is_start_of_one(words, rest, &is_secret) {
                     rest.clone_into(begun);
-                    if rest.chars().count() >= SHORTEST {
+                    if rest.chars().count() >= MIN_SECRET_LENGTH {
                         hidden_until = text.len();
                     }
                 }
@@ -93,7 +93,7 @@ fn longest_at_start(
     mut text: &str,
     is_secret: &dyn Fn(&str) -> bool,
 ) -> usize {
-    while text.len() >= SHORTEST
+    while text.len() >= MIN_SECRET_LENGTH
         && let Some(word) = words.range::<str, _>((Unbounded, Included(text))).next_back()
     {
         let common = word.bytes().zip(text.bytes()).take_while(|(a, b)| a == b).count();

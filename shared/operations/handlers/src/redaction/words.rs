@@ -4,7 +4,7 @@ use serde_json::Value as Json;
 use values::Value;
 
 /// Shorter secrets are not redacted, because they would match inside unrelated words.
-pub(super) const SHORTEST: usize = 6;
+pub(super) const MIN_SECRET_LENGTH: usize = 6;
 
 /// The texts of a value's marked parts, or of all of it if `sensitive` is set.
 pub(super) fn secret_words(value: Value, sensitive: bool) -> Vec<String> {
@@ -20,7 +20,7 @@ pub(super) fn secret_words(value: Value, sensitive: bool) -> Vec<String> {
             // Match each line too, because diagnostics may split a multi-line value such as a key
             // or certificate.
             let lines = text.lines().map(str::trim).chain([text]);
-            for word in lines.filter(|word| word.chars().count() >= SHORTEST) {
+            for word in lines.filter(|word| word.chars().count() >= MIN_SECRET_LENGTH) {
                 // Error messages may quote a value as JSON, so match its escaped forms too. Go also
                 // escapes `&`, `<` and `>`, and Python escapes all non-ASCII characters.
                 let by_go = values::json::encode(&Value::string(word)).unwrap_or_default();

@@ -28,7 +28,7 @@ pub(super) fn builtin_only(random: Arc<dyn Random>) -> TestProviders {
     TestProviders::default().with_instance(BuiltinProvider::new(random, None))
 }
 
-pub(super) struct Scene {
+pub(super) struct Fixture {
     pub(super) context: OperationContext,
     store: Arc<CountingStore<MemoryStore>>,
     clock: Arc<SetClock>,
@@ -36,7 +36,7 @@ pub(super) struct Scene {
     pub(super) key: HmacKey,
 }
 
-pub(super) fn scene(configuration: &str) -> Scene {
+pub(super) fn fixture(configuration: &str) -> Fixture {
     let store = Arc::new(CountingStore::new(MemoryStore::new()));
     let clock = Arc::new(SetClock::at(1_000_000));
     let random: Arc<dyn Random> = Arc::new(Counter::default());
@@ -63,16 +63,16 @@ pub(super) fn scene(configuration: &str) -> Scene {
         terms: TransactionConfig::default(),
         locked: BTreeMap::new(),
     };
-    Scene { context, store, clock, files, key: HmacKey::new([7; 32]) }
+    Fixture { context, store, clock, files, key: HmacKey::new([7; 32]) }
 }
 
-impl Scene {
+impl Fixture {
     /// The same estate with another configuration.
-    fn configured(self, configuration: &str) -> Scene {
+    fn configured(self, configuration: &str) -> Fixture {
         let files: Arc<dyn FileSystem> =
             Arc::new([("main.tf", configuration)].into_iter().collect::<Memory>());
         let environment = Environment { files: files.clone(), ..self.context.environment };
-        Scene { context: OperationContext { environment, ..self.context }, files, ..self }
+        Fixture { context: OperationContext { environment, ..self.context }, files, ..self }
     }
 
     async fn plan(&self) -> PlanOutcome {
@@ -108,71 +108,72 @@ fn rejecting(verdicts: &[Verdict]) -> Vec<Stage> {
 
 #[tokio::test]
 async fn a_saved_plan_is_validated_and_applied_once() {
-    let scene = scene(CONFIGURATION);
-    let bytes = scene.saved().await;
+    let fixture = fixture(CONFIGURATION);
+    let bytes = fixture.saved().await;
     let validated = crate::validate::validate(
-        &scene.context,
+        &fixture.context,
         &bytes,
-        &scene.key,
+        &fixture.key,
         engine_apply::context::Variables::new(),
         &[],
     )
     .await
     .unwrap();
     assert!(validated.passes, "{:?}", validated.verdicts);
-    assert_eq!(scene.keys("default/r/").await, 0, "validating wrote");
+    assert_eq!(fixture.keys("default/r/").await, 0, "validating wrote");
 
-    let applied = scene.apply_saved(&bytes, "first").await.unwrap();
+    let applied = fixture.apply_saved(&bytes, "first").await.unwrap();
     assert_eq!(applied.applied.unwrap().summary.add, 1);
-    assert_eq!(scene.keys("default/r/i/").await, 1);
-    assert!(scene.plan().await.plan().changes.is_empty());
+    assert_eq!(fixture.keys("default/r/i/").await, 1);
+    assert!(fixture.plan().await.plan().changes.is_empty());
 
-    let again = scene.apply_saved(&bytes, "second").await.unwrap();
+    let again = fixture.apply_saved(&bytes, "second").await.unwrap();
     assert!(again.applied.is_none());
     assert_eq!(rejecting(&again.verdicts), [Stage::Authenticity]);
 }
 
 #[tokio::test]
 async fn nothing_is_written_for_a_plan_that_is_not_ours() {
-    let scene = scene(CONFIGURATION);
+    let fixture = fixture(CONFIGURATION);
     let foreign = HmacKey::new([8; 32]);
-    let bytes = scene.plan().await.saved.encode(&foreign).await.unwrap().bytes;
-    let before = scene.store.list("").await.unwrap();
-    let refused = scene.apply_saved(&bytes, "run").await.unwrap();
+    let bytes = fixture.plan().await.saved.encode(&foreign).await.unwrap().bytes;
+    let before = fixture.store.list("").await.unwrap();
+    let refused = fixture.apply_saved(&bytes, "run").await.unwrap();
     assert!(refused.applied.is_none());
     assert_eq!(rejecting(&refused.verdicts), [Stage::Authenticity]);
-    assert_eq!(scene.store.list("").await.unwrap(), before);
+    assert_eq!(fixture.store.list("").await.unwrap(), before);
 }
 
 #[tokio::test]
 async fn a_plan_expires() {
-    let scene = scene(CONFIGURATION);
-    let bytes = scene.saved().await;
-    scene.clock.advance(engine_model::saved_plan::DEFAULT_EXPIRY);
-    let refused = scene.apply_saved(&bytes, "run").await.unwrap();
+    let fixture = fixture(CONFIGURATION);
+    let bytes = fixture.saved().await;
+    fixture.clock.advance(engine_model::saved_plan::DEFAULT_EXPIRY);
+    let refused = fixture.apply_saved(&bytes, "run").await.unwrap();
     assert_eq!(rejecting(&refused.verdicts), [Stage::Authenticity]);
 }
 
 #[tokio::test]
 async fn of_two_plans_of_one_instance_the_later_is_stale() {
-    let scene = scene(CONFIGURATION);
-    let one = scene.saved().await;
-    let two = scene.saved().await;
-    scene.apply_saved(&one, "one").await.unwrap();
-    let refused = scene.apply_saved(&two, "two").await.unwrap();
+    let fixture = fixture(CONFIGURATION);
+    let one = fixture.saved().await;
+    let two = fixture.saved().await;
+    fixture.apply_saved(&one, "one").await.unwrap();
+    let refused = fixture.apply_saved(&two, "two").await.unwrap();
     assert!(refused.applied.is_none());
     assert!(rejecting(&refused.verdicts).contains(&Stage::Records));
-    let header = scene.context.estate.read_header().await.unwrap().unwrap();
+    let header = fixture.context.estate.read_header().await.unwrap().unwrap();
     assert!(header.under_way.is_empty(), "a rejected transaction is still under way");
 }
 
 #[tokio::test]
 async fn a_plan_in_memory_is_applied_without_having_been_written_down() {
-    let scene = scene(CONFIGURATION);
-    let plan = Box::new(scene.plan().await.saved);
-    let outcome = scene.apply(PlanToApply::InMemory { plan, paused: false }, "run").await.unwrap();
+    let fixture = fixture(CONFIGURATION);
+    let plan = Box::new(fixture.plan().await.saved);
+    let outcome =
+        fixture.apply(PlanToApply::InMemory { plan, paused: false }, "run").await.unwrap();
     assert_eq!(outcome.applied.unwrap().ending, engine_model::applied::Ending::Done);
-    assert_eq!(scene.keys("default/j/").await, 1);
+    assert_eq!(fixture.keys("default/j/").await, 1);
 }
 
 #[tokio::test]
@@ -185,19 +186,19 @@ async fn an_apply_costs_few_writes_for_each_change_and_no_reads_for_what_stays()
             COUNT - 1
         )
     };
-    let scene = scene(&configuration("first"));
-    let bytes = scene.saved().await;
-    scene.store.reset();
-    scene.apply_saved(&bytes, "create").await.unwrap();
-    let counts = scene.store.reset();
+    let fixture = fixture(&configuration("first"));
+    let bytes = fixture.saved().await;
+    fixture.store.reset();
+    fixture.apply_saved(&bytes, "create").await.unwrap();
+    let counts = fixture.store.reset();
     assert!(counts.writes() <= 3 * COUNT + 1 + 10, "{counts}");
 
-    let scene = scene.configured(&configuration("second"));
-    let bytes = scene.saved().await;
-    scene.store.reset();
-    let applied = scene.apply_saved(&bytes, "update").await.unwrap();
+    let fixture = fixture.configured(&configuration("second"));
+    let bytes = fixture.saved().await;
+    fixture.store.reset();
+    let applied = fixture.apply_saved(&bytes, "update").await.unwrap();
     assert_eq!(applied.applied.unwrap().summary.change, 1);
-    let counts = scene.store.reset();
+    let counts = fixture.store.reset();
     assert!(counts.writes() <= 3 + 1 + 10, "{counts}");
     // Two bulk reads (to verify, and for the history) and one list (of old transactions to clean
     // up). Only the estate, the transaction and the changed instance are read individually.
@@ -207,9 +208,9 @@ async fn an_apply_costs_few_writes_for_each_change_and_no_reads_for_what_stays()
 
 #[tokio::test]
 async fn state_elsewhere_is_refused_before_anything_is_written() {
-    let scene = scene("terraform {\n  backend \"s3\" {}\n}\n");
-    let (source, _) = source::from_directory(&*scene.files, Modules::All);
-    let refused = crate::plan::plan(&scene.context, to_plan(source)).await;
+    let fixture = fixture("terraform {\n  backend \"s3\" {}\n}\n");
+    let (source, _) = source::from_directory(&*fixture.files, Modules::All);
+    let refused = crate::plan::plan(&fixture.context, to_plan(source)).await;
     assert!(matches!(refused, Err(RunError::ExistingState(_))));
-    assert_eq!(scene.keys("").await, 0);
+    assert_eq!(fixture.keys("").await, 0);
 }

@@ -13,7 +13,7 @@ const STREAMED_BYTES: usize = (1 << 20) + 1;
 const ENDPOINT_VARIABLES: [&str; 3] =
     ["AWS_ENDPOINT_URL", "AWS_ENDPOINT_URL_S3", "PLUMB__STORE__S3__ENDPOINT"];
 
-type Tried = Result<(), Box<dyn Error + Send + Sync>>;
+type UploadResult = Result<(), Box<dyn Error + Send + Sync>>;
 
 pub(super) async fn try_all(step: &Step<'_>) -> Uploads {
     let variables = &step.environment.variables;
@@ -24,7 +24,7 @@ pub(super) async fn try_all(step: &Step<'_>) -> Uploads {
     }
 }
 
-async fn conditional(step: &Step<'_>) -> Tried {
+async fn conditional(step: &Step<'_>) -> UploadResult {
     let store = &step.stores.records;
     // A retry of the step must not find the record of an interrupted attempt.
     let attempt = engine_model::environment::identifiers::WriteId::new(&*step.environment.random);
@@ -36,7 +36,7 @@ async fn conditional(step: &Step<'_>) -> Tried {
     Ok(store.delete(&key, &second).await?)
 }
 
-fn refused<T>(result: Result<T, StoreError>, condition: &str) -> Tried {
+fn refused<T>(result: Result<T, StoreError>, condition: &str) -> UploadResult {
     match result {
         Err(StoreError::Conflict { .. }) => Ok(()),
         Err(error) => Err(error.into()),
@@ -44,7 +44,7 @@ fn refused<T>(result: Result<T, StoreError>, condition: &str) -> Tried {
     }
 }
 
-async fn streamed(step: &Step<'_>) -> Tried {
+async fn streamed(step: &Step<'_>) -> UploadResult {
     let content: Bytes = (0..=250).cycle().take(STREAMED_BYTES).collect();
     let store = &step.stores.artifacts;
     let key = run_store::trial::upload_key(&step.run.run)?;

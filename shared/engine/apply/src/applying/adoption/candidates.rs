@@ -17,10 +17,10 @@ use std::time::Duration;
 use values::{Path, Value};
 
 /// How many objects are examined, and for how long. A provider may read each one.
-const MAX_LISTED: i64 = 1000;
+const MAX_LISTED_OBJECTS: i64 = 1000;
 const MAX_LISTING_TIME: Duration = Duration::from_secs(30);
 
-const MAX_SHOWN: usize = 5;
+const MAX_SHOWN_CANDIDATES: usize = 5;
 
 /// Arguments that tell objects apart although they can be updated. A create sends them with its
 /// first request, or leaves them empty.
@@ -86,7 +86,7 @@ impl Settling<'_> {
                 similar.push((missing, object));
             }
         };
-        self.list(&planned.config, true, MAX_LISTED, MAX_LISTING_TIME, take).await;
+        self.list(&planned.config, true, MAX_LISTED_OBJECTS, MAX_LISTING_TIME, take).await;
         similar.sort_by_key(|(missing, _)| *missing);
         let objects = similar.into_iter().map(|(_, object)| object).collect();
         self.unrecorded(create.claim, planned, objects)
@@ -147,7 +147,7 @@ impl Settling<'_> {
             Some(MatchedObject { object, id: id.map(|id| in_region(id, region.as_ref())) })
         });
         let candidate = |found: MatchedObject| self.candidate(&found, claim, &Objection::HasNoKey);
-        unrecorded.take(MAX_SHOWN).map(candidate).collect()
+        unrecorded.take(MAX_SHOWN_CANDIDATES).map(candidate).collect()
     }
 
     pub(in crate::applying) fn candidate(

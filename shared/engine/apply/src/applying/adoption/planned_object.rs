@@ -10,7 +10,7 @@ use values::Value;
 use values::msgpack::{from_msgpack, to_msgpack};
 
 /// The most bytes of one value that a claim stores. Claims are written on the path of every create.
-const MAX_STORED: usize = 128 * 1024;
+const MAX_STORED_BYTES: usize = 128 * 1024;
 
 pub(crate) struct PlannedObject {
     pub(crate) config: Value,
@@ -42,7 +42,7 @@ impl PlannedObject {
                 return None;
             }
             let bytes = to_msgpack(&value.unmark_deep(), schema.ty()).ok()?;
-            (bytes.len() <= MAX_STORED).then(|| STANDARD.encode(bytes))
+            (bytes.len() <= MAX_STORED_BYTES).then(|| STANDARD.encode(bytes))
         };
         Some(IntendedValues {
             schema_version: schema.version,

@@ -31,17 +31,17 @@ impl<'g> Joins<'g> {
         self.join(Side::Before, vertices)
     }
 
-    fn join(&mut self, place: Side, mut vertices: Vec<VertexId>) -> Option<VertexId> {
+    fn join(&mut self, side: Side, mut vertices: Vec<VertexId>) -> Option<VertexId> {
         vertices.sort_unstable();
         vertices.dedup();
         if vertices.len() < 2 {
             return vertices.pop();
         }
         let graph = &mut *self.graph;
-        let join = self.known.entry((place, vertices)).or_insert_with_key(|(_, vertices)| {
+        let join = self.known.entry((side, vertices)).or_insert_with_key(|(_, vertices)| {
             let join = graph.add(Vertex::Join(graph.len()));
             for id in vertices {
-                match place {
+                match side {
                     Side::Before => graph.connect(*id, join),
                     Side::After => graph.connect(join, *id),
                 }

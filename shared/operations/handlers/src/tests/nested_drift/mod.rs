@@ -2,7 +2,7 @@
 
 mod server;
 
-use super::saved_plans::{Scene, scene};
+use super::saved_plans::{Fixture, fixture};
 use super::usual_requests::to_plan;
 use crate::drift::suspects;
 use crate::plan::PlanRequest;
@@ -24,7 +24,7 @@ const ACCOUNT: &str = "/spec/0/account";
 const REPLICAS: &str = "/spec/0/replicas";
 
 struct Deployment {
-    scene: Scene,
+    fixture: Fixture,
     server: Server,
     ty: &'static str,
     body: String,
@@ -32,10 +32,10 @@ struct Deployment {
 
 impl Deployment {
     async fn new(ty: &'static str, body: &str) -> Deployment {
-        let mut scene = scene("");
+        let mut fixture = fixture("");
         let server = Server::default();
-        scene.context.environment.providers = Arc::new(server.providers());
-        let deployment = Deployment { scene, server, ty, body: body.into() };
+        fixture.context.environment.providers = Arc::new(server.providers());
+        let deployment = Deployment { fixture, server, ty, body: body.into() };
         deployment.apply(PlanOptions::default()).await;
         deployment
     }
@@ -50,14 +50,14 @@ impl Deployment {
         let (source, diagnostics) = source::from_directory(&files, Modules::All);
         assert!(diagnostics.is_empty(), "{diagnostics:?}");
         let request = PlanRequest { options, ..to_plan(source) };
-        let planned = crate::plan::plan(&self.scene.context, request).await.unwrap();
+        let planned = crate::plan::plan(&self.fixture.context, request).await.unwrap();
         assert!(!planned.diagnostics.has_errors(), "{:?}", planned.diagnostics);
         planned.saved
     }
 
     async fn applies(&self, saved: &SavedPlan) -> bool {
-        let bytes = saved.encode(&self.scene.key).await.unwrap().bytes;
-        let outcome = self.scene.apply_saved(&bytes, &saved.id.to_string()).await.unwrap();
+        let bytes = saved.encode(&self.fixture.key).await.unwrap().bytes;
+        let outcome = self.fixture.apply_saved(&bytes, &saved.id.to_string()).await.unwrap();
         outcome.applied.is_some() && !outcome.diagnostics.has_errors()
     }
 
@@ -67,7 +67,7 @@ impl Deployment {
 
     async fn findings(&self) -> Vec<Finding> {
         let saved = self.plan(PlanOptions::default()).await;
-        let suspects = suspects(&self.scene.context, &saved).await.unwrap();
+        let suspects = suspects(&self.fixture.context, &saved).await.unwrap();
         let mut findings = classify(&saved);
         add_unconfigured(
             &mut findings,
@@ -181,7 +181,7 @@ async fn a_plan_of_a_release_still_says_which_attributes_are_configured() {
     let mut saved = deployment.plan(PlanOptions::default()).await;
     let released = format!(r#"{{"{KNOWN}.a":["disk"]}}"#).into_bytes();
     saved.bundle.files.insert(".terraform/plumbline-configured.json".into(), released.into());
-    let found = suspects(&deployment.scene.context, &saved).await.unwrap();
+    let found = suspects(&deployment.fixture.context, &saved).await.unwrap();
     assert_eq!(Vec::from_iter(found.iter().map(|suspect| &suspect.change.attribute)), ["spec"]);
 }
 

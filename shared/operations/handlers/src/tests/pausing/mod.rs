@@ -32,7 +32,7 @@ use test_environment::{Counter, SetClock};
 const INVOCATION: i64 = 900;
 const PAST_THE_FIRST_THIRD: i64 = 310;
 
-struct Scene {
+struct Fixture {
     context: OperationContext,
     store: Arc<MemoryStore>,
     cloud: Cloud,
@@ -42,8 +42,8 @@ struct Scene {
     handover: Duration,
 }
 
-impl Scene {
-    fn new(parallelism: usize) -> Scene {
+impl Fixture {
+    fn new(parallelism: usize) -> Fixture {
         let store = Arc::new(MemoryStore::new());
         let clock = Arc::new(SetClock::at(1_000_000));
         let random: Arc<dyn Random> = Arc::new(Counter::default());
@@ -68,7 +68,7 @@ impl Scene {
             locked: BTreeMap::new(),
         };
         let key = HmacKey::new([7; 32]);
-        Scene { context, store, cloud, key, estimate: 1, handover: Duration::ZERO }
+        Fixture { context, store, cloud, key, estimate: 1, handover: Duration::ZERO }
     }
 
     fn world(&self) -> MutexGuard<'_, World> {
@@ -141,76 +141,76 @@ async fn nothing_is_written_for_a_plan_that_does_not_fit() {
         (sharing_a_password(4), 300, Duration::ZERO, "ephemeral.cloud_password.p"),
         (chain(4, ""), 300, long_runner, "as a whole may take 20m;"),
     ] {
-        let mut scene = Scene { estimate, handover, ..Scene::new(10) };
-        let plan = scene.plan(&configuration).await;
-        let before = scene.store.list("").await.unwrap();
-        let outcome = scene.invoke(&plan, 1).await;
+        let mut fixture = Fixture { estimate, handover, ..Fixture::new(10) };
+        let plan = fixture.plan(&configuration).await;
+        let before = fixture.store.list("").await.unwrap();
+        let outcome = fixture.invoke(&plan, 1).await;
         assert!(outcome.long_calls[0].to_string().contains(named), "{}", outcome.long_calls[0]);
-        assert_eq!((scene.store.list("").await.unwrap(), 0), (before, scene.world().calls));
+        assert_eq!((fixture.store.list("").await.unwrap(), 0), (before, fixture.world().calls));
     }
 }
 
 #[tokio::test]
 async fn without_a_long_runner_many_short_calls_pause() {
-    let mut scene = Scene { estimate: 300, ..Scene::new(10) };
-    let plan = scene.plan(&chain(4, "")).await;
-    let paused = scene.invoke(&plan, PAST_THE_FIRST_THIRD).await;
+    let mut fixture = Fixture { estimate: 300, ..Fixture::new(10) };
+    let plan = fixture.plan(&chain(4, "")).await;
+    let paused = fixture.invoke(&plan, PAST_THE_FIRST_THIRD).await;
     assert!(paused.is_to_be_continued() && paused.long_calls.is_empty());
-    assert_eq!(errors(&scene.invoke(&plan, 1).await), "");
-    assert_eq!(scene.world().things.len(), 4);
+    assert_eq!(errors(&fixture.invoke(&plan, 1).await), "");
+    assert_eq!(fixture.world().things.len(), 4);
 }
 
 #[tokio::test]
 async fn a_hand_over_waits_for_the_group_that_has_started() {
-    let mut scene = Scene::new(10);
+    let mut fixture = Fixture::new(10);
     let last =
         "resource \"cloud_thing\" \"last\" {\nname = \"last\"\nparent = cloud_thing.t2.id\n}";
-    let plan = scene.plan(&(sharing_a_password(3) + last)).await;
-    let stop = scene.context.stop.clone();
-    scene.world().meanwhile = Some(Box::new(move || stop.hand_over()));
-    assert!(scene.invoke(&plan, 1).await.is_to_be_continued());
-    assert_eq!(scene.world().things.len(), 3);
+    let plan = fixture.plan(&(sharing_a_password(3) + last)).await;
+    let stop = fixture.context.stop.clone();
+    fixture.world().meanwhile = Some(Box::new(move || stop.hand_over()));
+    assert!(fixture.invoke(&plan, 1).await.is_to_be_continued());
+    assert_eq!(fixture.world().things.len(), 3);
 }
 
 #[tokio::test]
 async fn users_of_an_ephemeral_value_that_were_separated_fail_and_are_named() {
-    let mut scene = Scene::new(10);
-    let plan = scene.plan(&sharing_a_password(2)).await;
-    assert!(scene.invoke(&plan, INVOCATION - 30).await.is_to_be_continued());
-    scene.context.stop = Stop::new();
-    let errors = errors(&scene.invoke(&plan, 1).await);
+    let mut fixture = Fixture::new(10);
+    let plan = fixture.plan(&sharing_a_password(2)).await;
+    assert!(fixture.invoke(&plan, INVOCATION - 30).await.is_to_be_continued());
+    fixture.context.stop = Stop::new();
+    let errors = errors(&fixture.invoke(&plan, 1).await);
     let (received, refused) = errors.split_once("were not made").unwrap();
     assert!(received.contains("cloud_thing.t0") && refused.contains("cloud_thing.t1"), "{errors}");
-    assert_eq!(scene.world().things.len(), 1);
+    assert_eq!(fixture.world().things.len(), 1);
 }
 
 #[tokio::test]
 async fn a_file_that_is_gone_after_an_overrun_stops_what_may_read_it() {
-    let mut scene = Scene::new(10);
+    let mut fixture = Fixture::new(10);
     let file = "resource \"local_file\" \"f\" { name = \"f\" }\n";
-    let plan = scene.plan(&(chain(1, "depends_on = [local_file.f]") + file)).await;
-    assert!(scene.invoke(&plan, INVOCATION - 30).await.is_to_be_continued());
-    scene.context.stop = Stop::new();
-    let errors = errors(&scene.invoke(&plan, 1).await);
+    let plan = fixture.plan(&(chain(1, "depends_on = [local_file.f]") + file)).await;
+    assert!(fixture.invoke(&plan, INVOCATION - 30).await.is_to_be_continued());
+    fixture.context.stop = Stop::new();
+    let errors = errors(&fixture.invoke(&plan, 1).await);
     assert!(errors.contains("the file of local_file.f"), "{errors}");
-    assert!(scene.world().things.is_empty());
+    assert!(fixture.world().things.is_empty());
 }
 
 #[tokio::test]
 async fn a_run_that_has_committed_reports_the_same_result_again() {
     for (arguments, succeeds) in [("", true), ("file = \"missing\"", false)] {
-        let mut scene = Scene::new(10);
-        let plan = scene.plan(&chain(2, arguments)).await;
-        let first = scene.invoke(&plan, 1).await;
-        let calls = scene.world().calls;
+        let mut fixture = Fixture::new(10);
+        let plan = fixture.plan(&chain(2, arguments)).await;
+        let first = fixture.invoke(&plan, 1).await;
+        let calls = fixture.world().calls;
         // The plan has expired by now.
-        scene.cloud.clock.advance(engine_model::saved_plan::DEFAULT_EXPIRY);
-        let again = scene.invoke(&plan, 1).await;
+        fixture.cloud.clock.advance(engine_model::saved_plan::DEFAULT_EXPIRY);
+        let again = fixture.invoke(&plan, 1).await;
         assert_eq!(errors(&again).is_empty(), succeeds, "{}", errors(&again));
         assert_eq!(errors(&again).contains("cloud_thing.t0"), !succeeds);
         assert_eq!(again.applied.unwrap().summary, first.applied.unwrap().summary);
         assert_eq!(again.progress.members.len(), 2);
-        assert_eq!(scene.world().calls, calls);
+        assert_eq!(fixture.world().calls, calls);
     }
 }
 
@@ -219,30 +219,30 @@ async fn a_provider_counts_as_a_user_only_of_a_value_that_a_resource_gets_too() 
     let login = "ephemeral \"cloud_password\" \"p\" { name = \"p\" }\nprovider \"cloud\" {\nalias = \"b\"\ntoken = ephemeral.cloud_password.p.id\n}\n";
     let server = "resource \"cloud_thing\" \"server\" {\nname = \"server\"\npassword = ephemeral.cloud_password.p.id\n}\n";
     for (server, pauses) in [("", true), (server, false)] {
-        let mut scene = Scene::new(1);
-        let plan = scene.plan(&(chain(2, "provider = cloud.b") + login + server)).await;
-        assert_eq!(scene.invoke(&plan, PAST_THE_FIRST_THIRD).await.is_to_be_continued(), pauses);
+        let mut fixture = Fixture::new(1);
+        let plan = fixture.plan(&(chain(2, "provider = cloud.b") + login + server)).await;
+        assert_eq!(fixture.invoke(&plan, PAST_THE_FIRST_THIRD).await.is_to_be_continued(), pauses);
     }
 }
 
 #[tokio::test]
 async fn a_failure_before_a_call_does_not_hold_back_a_file_for_ever() {
-    let mut scene = Scene { estimate: 300, ..Scene::new(10) };
+    let mut fixture = Fixture { estimate: 300, ..Fixture::new(10) };
     let failing = "lifecycle {\nprecondition {\ncondition = uuid() == path.module\nerror_message = \"No.\"\n}\n}";
     let file = "resource \"local_file\" \"f\" { name = \"f\" }\noutput \"f\" { value = local_file.f.id }\n";
-    let plan = scene.plan(&(chain(4, failing) + file)).await;
-    assert!(scene.invoke(&plan, 1).await.is_to_be_continued());
-    assert!(!scene.invoke(&plan, 1).await.is_to_be_continued());
-    assert_eq!(scene.world().disk.len(), 1);
+    let plan = fixture.plan(&(chain(4, failing) + file)).await;
+    assert!(fixture.invoke(&plan, 1).await.is_to_be_continued());
+    assert!(!fixture.invoke(&plan, 1).await.is_to_be_continued());
+    assert_eq!(fixture.world().disk.len(), 1);
 }
 
 #[tokio::test]
 async fn a_generated_value_in_for_each_survives_a_pause() {
-    let mut scene = Scene::new(1);
+    let mut fixture = Fixture::new(1);
     let things = "resource \"cloud_thing\" \"t\" {\nfor_each = zipmap([\"a\", \"b\"], [for s in [timestamp()] : [s, s]][0])\nname = each.key\nstamp = each.value\n}";
-    let plan = scene.plan(things).await;
-    assert!(scene.invoke(&plan, PAST_THE_FIRST_THIRD).await.is_to_be_continued());
-    assert_eq!(errors(&scene.invoke(&plan, 1).await), "");
-    let things = &scene.world().things;
+    let plan = fixture.plan(things).await;
+    assert!(fixture.invoke(&plan, PAST_THE_FIRST_THIRD).await.is_to_be_continued());
+    assert_eq!(errors(&fixture.invoke(&plan, 1).await), "");
+    let things = &fixture.world().things;
     assert_eq!(things["a/"]["stamp"], things["b/"]["stamp"]);
 }

@@ -1,6 +1,6 @@
 //! Random changes, applied once straight through and once with a pause wherever one is allowed.
 
-use super::{PAST_THE_FIRST_THIRD, Scene, errors};
+use super::{Fixture, PAST_THE_FIRST_THIRD, errors};
 use std::collections::BTreeMap;
 use std::fmt::Write;
 
@@ -79,9 +79,9 @@ fn versions(dice: &mut Dice) -> [String; 2] {
 
 /// The objects, records and outputs as text. Generated values are replaced by numbers, so that two
 /// applies can be compared.
-async fn result(scene: &Scene) -> String {
-    let state = scene.context.estate.read().await.unwrap().state;
-    let mut text = format!("{:#?}\n", scene.world().things);
+async fn result(fixture: &Fixture) -> String {
+    let state = fixture.context.estate.read().await.unwrap().state;
+    let mut text = format!("{:#?}\n", fixture.world().things);
     for (address, instance) in &state.instances {
         let object = instance.current.as_ref().unwrap();
         let status = object.status;
@@ -103,8 +103,8 @@ async fn result(scene: &Scene) -> String {
 
 /// Whether no replacement is half done: each thing exists once, and its parent exists. `lasting`
 /// names the things that are in both versions.
-fn is_whole(scene: &Scene, lasting: &[String]) -> bool {
-    let things = &scene.world().things;
+fn is_whole(fixture: &Fixture, lasting: &[String]) -> bool {
+    let things = &fixture.world().things;
     let count = |name: &String| things.values().filter(|thing| thing["name"] == *name).count();
     let is_replaced = |id: &String| lasting.iter().any(|name| id.starts_with(&format!("{name}/")));
     let mut parents = things.values().filter_map(|thing| thing.get("parent"));
@@ -123,8 +123,8 @@ async fn an_apply_that_pauses_wherever_it_may_equals_one_that_runs_through() {
             |name: &String| [&old, &new].iter().all(|text| text.contains(&format!("\"{name}\"")));
         let lasting: Vec<_> = (0..THINGS).map(|n| format!("t{n}")).filter(in_both).collect();
         let parallelism = [1, 2, 10][dice.below(3)];
-        let mut straight = Scene::new(parallelism);
-        let mut paused = Scene::new(parallelism);
+        let mut straight = Fixture::new(parallelism);
+        let mut paused = Fixture::new(parallelism);
         straight.apply(&old).await;
         straight.apply(&new).await;
 

@@ -1,6 +1,6 @@
 //! The validation of a saved plan reads objects early, and its verdicts are the same.
 
-use super::Scene;
+use super::Fixture;
 use super::property::Dice;
 use crate::validate::validate;
 use engine_apply::context::Variables;
@@ -29,24 +29,24 @@ fn things(parents: &[usize], mut note: impl FnMut() -> usize) -> String {
 }
 
 /// Whether the plan passes, its verdicts, and the objects that were read.
-async fn validated(scene: &Scene, plan: &[u8]) -> (bool, String, Vec<String>) {
-    scene.world().read.clear();
+async fn validated(fixture: &Fixture, plan: &[u8]) -> (bool, String, Vec<String>) {
+    fixture.world().read.clear();
 
-    let outcome = Box::pin(validate(&scene.context, plan, &scene.key, Variables::new(), &[]));
+    let outcome = Box::pin(validate(&fixture.context, plan, &fixture.key, Variables::new(), &[]));
     let outcome = outcome.await.unwrap();
-    let mut read = scene.world().read.clone();
+    let mut read = fixture.world().read.clone();
     read.sort();
     (outcome.passes, format!("{:#?}", outcome.verdicts), read)
 }
 
 #[tokio::test]
 async fn a_chain_is_read_at_once() {
-    let mut scene = Scene::new(10);
+    let mut fixture = Fixture::new(10);
     let chain = Vec::from_iter(0..THINGS);
-    scene.apply(&things(&chain, || 0)).await;
-    let plan = scene.plan(&things(&chain, || 1)).await;
-    scene.world().read_barrier = Some(Arc::new(Barrier::new(THINGS)));
-    let result = tokio::time::timeout(Duration::from_secs(300), validated(&scene, &plan)).await;
+    fixture.apply(&things(&chain, || 0)).await;
+    let plan = fixture.plan(&things(&chain, || 1)).await;
+    fixture.world().read_barrier = Some(Arc::new(Barrier::new(THINGS)));
+    let result = tokio::time::timeout(Duration::from_secs(300), validated(&fixture, &plan)).await;
     assert!(result.expect("the reads wait for each other").0);
 }
 
@@ -56,18 +56,19 @@ async fn verdicts_and_reads_are_the_same_with_and_without_early_reads() {
     let mut results = Vec::new();
     for seed in 0..40 {
         let mut dice = Dice(seed);
-        let mut scene = Scene::new(1);
+        let mut fixture = Fixture::new(1);
         let parents: Vec<_> = (1..THINGS).map(|n| dice.below(n)).collect();
-        scene.apply(&things(&parents, || 0)).await;
-        let plan = scene.plan(&things(&parents, || usize::from(dice.below(3) == 0))).await;
+        fixture.apply(&things(&parents, || 0)).await;
+        let plan = fixture.plan(&things(&parents, || usize::from(dice.below(3) == 0))).await;
         // Someone deletes objects, which also changes the `children` of their parents.
-        scene.world().things.retain(|_, _| dice.below(8) > 0);
-        let without = validated(&scene, &plan).await;
+        fixture.world().things.retain(|_, _| dice.below(8) > 0);
+        let without = validated(&fixture, &plan).await;
         let refreshes = [RefreshConcurrency::Fixed, RefreshConcurrency::Adaptive][dice.below(2)];
         let limits = CallLimits { refreshes, ..CallLimits::default() };
-        scene.context.environment.providers = limited(Arc::new(scene.cloud.providers()), limits);
-        scene.context.environment.parallelism = 2 + dice.below(20);
-        assert_eq!(validated(&scene, &plan).await, without, "seed {seed}");
+        fixture.context.environment.providers =
+            limited(Arc::new(fixture.cloud.providers()), limits);
+        fixture.context.environment.parallelism = 2 + dice.below(20);
+        assert_eq!(validated(&fixture, &plan).await, without, "seed {seed}");
         results.push(without.0);
     }
     assert!(results.contains(&true) && results.contains(&false));
