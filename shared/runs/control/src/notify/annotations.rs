@@ -31,15 +31,18 @@ pub(crate) fn postscript(state: &Run, api: Option<&str>) -> String {
 
 /// What an approver must know that the plan does not show.
 fn warnings(state: &Run, api: Option<&str>) -> impl Iterator<Item = String> {
-    let waits = state.status() == Status::WaitingForApproval;
-    let options = options(state).map(|options| format!("This plan was requested with: {options}"));
-    let request =
-        options.into_iter().chain(state.request.options.resolution()).filter(move |_| waits);
-    request
-        .chain(rollback_warning(state))
-        .chain(remedy::with(audience(state, api), || hold_warning(state)))
-        .chain(destroy_warning(state))
-        .chain(stage_warning(state))
+    let mut warnings = Vec::new();
+    if state.status() == Status::WaitingForApproval {
+        if let Some(options) = options(state) {
+            warnings.push(format!("This plan was requested with: {options}"));
+        }
+        warnings.extend(state.request.options.resolution());
+    }
+    warnings.extend(rollback_warning(state));
+    warnings.extend(remedy::with(audience(state, api), || hold_warning(state)));
+    warnings.extend(destroy_warning(state));
+    warnings.extend(stage_warning(state));
+    warnings.into_iter()
 }
 
 /// Adds a run's options, cause and warnings to the report for a page or a comment.

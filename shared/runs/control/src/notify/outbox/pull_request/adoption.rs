@@ -39,7 +39,7 @@ impl Shared for Adoption<'_> {
         last: &Last<Posted>,
         _is_recheck: bool,
     ) -> Result<Option<()>, DeliveryError> {
-        Ok((!last.sent.is_signed && !last.sent.waiting.is_empty()).then_some(()))
+        if last.sent.is_signed || last.sent.waiting.is_empty() { Ok(None) } else { Ok(Some(())) }
     }
 
     async fn send(&self, _update: (), last: &Last<Posted>) -> Result<Posted, DeliveryError> {
