@@ -361,12 +361,10 @@ impl Deletion<'_> {
     /// The destroy-time provisioners of a current, untainted object, and the module in which they
     /// are evaluated.
     fn provisioners(&self, recorded: &StoredObject) -> Option<(ModuleInstance, Vec<Provisioner>)> {
-        let whole = self.deposed.is_none() && recorded.status != ObjectStatus::Tainted;
-        whole
-            .then(|| {
-                self.walk.removed.before_destroy(&self.walk.context.configuration, self.address)
-            })
-            .flatten()
+        if self.deposed.is_some() || recorded.status == ObjectStatus::Tainted {
+            return None;
+        }
+        self.walk.removed.before_destroy(&self.walk.context.configuration, self.address)
     }
 
     /// Runs the destroy-time provisioners. Then checks the lease again, since they may have taken
