@@ -8,7 +8,7 @@
 //! Times are in seconds since the epoch.
 
 use records::{Key, StoreError, Version};
-use run_store::document::encode;
+use run_store::json_record::encode;
 use run_store::states::RunStates;
 use serde::Serialize;
 

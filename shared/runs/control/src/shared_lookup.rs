@@ -7,7 +7,7 @@
 use crate::lease::{HeldLease, Leased};
 use engine_model::environment::identifiers::hexadecimal;
 use records::{Key, StoreError};
-use run_store::document::read_if_intact;
+use run_store::json_record::read_if_intact;
 use run_store::states::RunStates;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};

@@ -5,7 +5,7 @@
 //! MAC covers, so only the reviewed plan can be applied. The apply step reads this record and does
 //! not trust the run's status.
 
-use crate::document::encode;
+use crate::json_record::encode;
 use crate::keys;
 use crate::ledger::branch::Branch;
 use crate::states::{RunStateError, RunStates};

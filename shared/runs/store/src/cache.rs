@@ -2,13 +2,10 @@
 //!
 //! A cache holds a copy of every record with its version. One listing shows which copies are
 //! outdated, and only those are read. `read_all` and `read_some` do all of this.
-//!
-//! The caches behind the pages about all estates use [`SummaryCache`] instead. Each has its own
-//! rule for which entries are outdated, and reads those within a [`ReadBudget`].
 
 use crate::document::{self, Document, IfDamaged};
+use crate::json_record::encode;
 use crate::states::{RunStateError, RunStates};
-use crate::summary::{ReadBudget, stored};
 use futures::future::try_join;
 use futures::stream::{StreamExt, TryStreamExt, iter};
 use records::{Key, RecordStore, StoreError, Version};
@@ -28,35 +25,6 @@ pub(crate) async fn versions(
     prefix: &str,
 ) -> Result<BTreeMap<Key, Version>, StoreError> {
     Ok(store.list(prefix).await?.into_iter().map(|entry| (entry.key, entry.version)).collect())
-}
-
-/// One record, in the format of summaries, with a derived value for each estate.
-pub struct SummaryCache<T> {
-    key: Key,
-    version: Version,
-    pub entries: BTreeMap<EstateReference, T>,
-}
-
-impl<T: Serialize + DeserializeOwned + Sync> SummaryCache<T> {
-    /// A cache that is missing or cannot be decoded is empty.
-    pub async fn read(store: &dyn RecordStore, key: Key) -> Result<SummaryCache<T>, StoreError> {
-        let (entries, version) = stored::read(store, &key).await?;
-        Ok(SummaryCache { key, version, entries: entries.unwrap_or_default() })
-    }
-
-    /// Stores the entries if updating them took many `requests`, or if the budget ran out, so that
-    /// the next reader continues from here.
-    pub async fn save_if_worthwhile(
-        &self,
-        store: &dyn RecordStore,
-        requests: usize,
-        budget: &ReadBudget<'_>,
-    ) {
-        if requests >= WORTH_SAVING || budget.is_exhausted() {
-            // The next reader repeats the work if this fails.
-            let _ = stored::write(store, &self.key, &self.entries, &self.version).await;
-        }
-    }
 }
 
 /// A cache, and the records that it follows: one for each estate.
@@ -128,7 +96,7 @@ where
     cache.extend(fresh.into_iter().flatten());
     if is_worth_saving {
         // If another reader has written first, its copies are as good.
-        let _ = store.put_if_version(&source.cache, document::encode(&cache), &cache_version).await;
+        let _ = store.put_if_version(&source.cache, encode(&cache), &cache_version).await;
     }
     let found = estates.iter().filter_map(|estate| cache.remove_entry(estate));
     Ok(found.map(|(estate, (_, value))| (estate, value)).collect())

@@ -4,6 +4,7 @@
 //! [`RunStates::create_record`] for one that does not. A record with rules of its own, such as a
 //! ledger that is upgraded when it is read, passes its own attempt to `retry_conflicts`.
 
+use crate::json_record::encode;
 use crate::states::{RunStateError, RunStates, retry_conflicts};
 use bytes::Bytes;
 use records::{Key, RecordStore, StoreError, Version};
@@ -95,16 +96,6 @@ impl RunStates {
     }
 }
 
-/// Reads a record that can be rebuilt, and its version. One that cannot be decoded counts as
-/// missing, so that the next write replaces it.
-pub async fn read_if_intact<T: DeserializeOwned>(
-    store: &dyn RecordStore,
-    key: &Key,
-) -> Result<(Option<T>, Version), StoreError> {
-    let Some(record) = store.get(key).await? else { return Ok((None, Version::absent())) };
-    Ok((serde_json::from_slice(&record.body).ok(), record.version))
-}
-
 /// Reads a document and the version of its record from a store of runs.
 pub(crate) async fn read<T: Document>(
     store: &dyn RecordStore,
@@ -116,12 +107,6 @@ pub(crate) async fn read<T: Document>(
         IfDamaged::Replace => decode(key, &record.body).ok(),
     };
     Ok((document, record.version))
-}
-
-/// The body of a JSON record.
-pub fn encode(content: &impl Serialize) -> Bytes {
-    // Records hold only strings, numbers and maps with string keys, which always have a JSON form.
-    serde_json::to_vec(content).unwrap_or_default().into()
 }
 
 fn decode<T: DeserializeOwned>(key: &Key, body: &[u8]) -> Result<T, RunStateError> {

@@ -18,6 +18,7 @@ pub mod events;
 pub mod inventory;
 pub mod joint_approval;
 pub mod journal;
+pub mod json_record;
 pub mod keys;
 pub mod ledger;
 pub mod marked_artifacts;

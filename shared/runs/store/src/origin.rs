@@ -1,7 +1,7 @@
 //! Stores each run's [`Origin`], the trusted record of its request. Functions that run providers
 //! can read these records, but not write them.
 
-use crate::document::encode;
+use crate::json_record::encode;
 use crate::keys;
 use crate::states::{Begun, RunStateError, RunStates, retry_for_run};
 use engine_model::environment::identifiers::RunId;

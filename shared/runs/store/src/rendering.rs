@@ -1,7 +1,7 @@
 //! A run's plan as people see it. Only `report`, which runs no providers, can write these records
 //! and the artifacts that they name.
 
-use crate::document::encode;
+use crate::json_record::encode;
 use crate::states::{RunStateError, RunStates};
 use crate::{approval, keys};
 use engine_model::environment::identifiers::RunId;

@@ -3,7 +3,7 @@
 //! Run states have their own store (`runs/`, next to `records/`), so that `api` can write them
 //! without any access to resource records.
 
-use crate::document::encode;
+use crate::json_record::encode;
 use crate::keys;
 use crate::recent_keys::recent;
 use engine_model::environment::clock::Clock;

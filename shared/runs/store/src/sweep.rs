@@ -4,7 +4,7 @@
 //! The list of its runs is stored with the run states. The state machine reads it from there, so
 //! payloads do not grow with the number of estates.
 
-use crate::document::encode;
+use crate::json_record::encode;
 use crate::keys;
 use crate::states::{RunStateError, RunStates};
 use engine_model::environment::identifiers::RunId;

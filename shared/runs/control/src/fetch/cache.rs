@@ -14,7 +14,7 @@ use run_model::source::RevisionName;
 use run_step::error::StepError;
 use run_step::step::Step;
 use run_store::artifact::ArtifactError;
-use run_store::document::read_if_intact;
+use run_store::json_record::read_if_intact;
 use run_store::keys;
 use run_store::states::RunStateError;
 use serde::{Deserialize, Serialize};

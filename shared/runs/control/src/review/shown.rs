@@ -13,7 +13,7 @@ use records::{Key, StoreError};
 use run_model::reference::EstateReference;
 use run_model::source::Commit;
 use run_model::status::Status;
-use run_store::document::encode;
+use run_store::json_record::encode;
 use run_store::keys;
 use run_store::states::{RunStateError, RunStates};
 use serde::{Deserialize, Serialize};

@@ -4,7 +4,8 @@
 //! `report` writes this record next to the run's rendering. It decides only what is shown and what
 //! is checked.
 
-use crate::document::{Document, encode};
+use crate::document::Document;
+use crate::json_record::encode;
 use crate::keys;
 use crate::states::{RunStateError, RunStates};
 use engine_model::environment::identifiers::RunId;

@@ -1,7 +1,7 @@
 //! Stores the log of each branch. A push writes nothing for the estates that it does not affect.
 
 use super::branch::Branch;
-use crate::document::encode;
+use crate::json_record::encode;
 use crate::keys;
 use crate::states::{RunStateError, RunStates, retry_conflicts};
 use records::Version;

@@ -17,7 +17,7 @@ pub mod standing;
 mod upgrade;
 
 use crate::cache::{self, Source};
-use crate::document::encode;
+use crate::json_record::encode;
 use crate::keys;
 use crate::states::{RunStateError, RunStates, retry_conflicts};
 use engine_model::record_format::key::{Decoded, decode};

@@ -2,7 +2,8 @@
 //! differ from a cache.
 
 use super::budget::ReadBudget;
-use crate::cache::{self, AT_ONCE, SummaryCache};
+use super::cache::SummaryCache;
+use crate::cache::{self, AT_ONCE};
 use crate::drift::FindingsRecord;
 use crate::keys;
 use crate::states::{RunStateError, RunStates};

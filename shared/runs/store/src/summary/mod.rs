@@ -6,14 +6,16 @@
 //! approval may depend on it.
 
 mod budget;
+mod cache;
 mod estate_records;
 mod findings;
 pub mod overview;
 mod recovery;
 mod run_index;
-pub(crate) mod stored;
+mod stored;
 
 pub use budget::ReadBudget;
+pub use cache::SummaryCache;
 
 use engine_model::environment::identifiers::RunId;
 use run_model::author::{Author, short_name};

@@ -5,9 +5,10 @@
 //! reader that loses the race to write it does not try again.
 
 use super::budget::ReadBudget;
+use super::cache::SummaryCache;
 use super::estate_records::VersionedSummary;
 use super::{EstateSummary, RunSummary};
-use crate::cache::{self, AT_ONCE, SummaryCache};
+use crate::cache::{self, AT_ONCE};
 use crate::keys;
 use crate::states::{RunStateError, RunStates};
 use engine_model::environment::random::Random;

@@ -1,6 +1,6 @@
 //! The encoding of summary records.
 
-use crate::document::{encode, read_if_intact};
+use crate::json_record::{encode, read_if_intact};
 use records::{Key, RecordStore, StoreError, Version};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};

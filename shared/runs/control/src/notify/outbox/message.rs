@@ -12,7 +12,7 @@ use run_model::artifact::digest;
 use run_model::ids::derived_id;
 use run_model::reference::EstateReference;
 use run_model::source::Commit;
-use run_store::document::encode;
+use run_store::json_record::encode;
 use run_store::keys;
 use run_store::states::{RunStateError, RunStates};
 use run_store::tally::TallyId;

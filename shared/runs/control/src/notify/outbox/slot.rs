@@ -15,7 +15,7 @@ use run_model::host_error::HostError;
 use run_model::kind::RunKind;
 use run_model::run::Run;
 use run_model::source::Commit;
-use run_store::document::encode;
+use run_store::json_record::encode;
 use run_store::keys;
 use run_store::states::{RunStateError, RunStates, retry_for_run};
 use serde::de::DeserializeOwned;
