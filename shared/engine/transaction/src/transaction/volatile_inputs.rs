@@ -6,9 +6,8 @@ use engine_model::record_format::body::fields::{CHANGED_FILES, Field, VOLATILE_I
 use engine_model::waiver::Waiver;
 
 impl Transaction {
-    /// Stores
-    /// [`Replanning::volatile_provider_inputs`](engine_plan::validation::Replanning::volatile_provider_inputs),
-    /// before the decision. It costs a write only if there are any.
+    /// Stores the `volatile_provider_inputs` of a [`engine_plan::validation::Replanning`], before
+    /// the decision. It costs a write only if there are any.
     ///
     /// # Errors
     /// If another invocation took over, or the store fails.
