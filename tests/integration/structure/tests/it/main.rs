@@ -6,6 +6,7 @@
 mod cycles;
 mod dependencies;
 mod fields;
+mod idiom;
 mod modules;
 mod tokens;
 mod visibility;

@@ -50,7 +50,9 @@ impl<'a> Modules<'a> {
                     *tokens = &tokens[1..];
                     let imports = use_tree(Vec::new(), tokens);
                     module.paths.extend(imports.iter().map(|(_, path)| path.clone()));
-                    module.imports.extend(imports.into_iter().filter(|_| depth == 0));
+                    if depth == 0 {
+                        module.imports.extend(imports);
+                    }
                 }
                 [first, "::", ..] if is_word(first) => module.paths.push(segments(tokens)),
                 [] => break,
@@ -100,8 +102,10 @@ impl<'a> Modules<'a> {
 
     fn follow_import(&self, at: &Path<'a>, path: &[&'a str], followed: usize) -> Option<Path<'a>> {
         // Glob imports may lead in a circle.
-        let mut imports = self.0[at].imports.iter().filter(|_| followed < 5);
-        imports.find_map(|(name, source)| {
+        if followed >= 5 {
+            return None;
+        }
+        self.0[at].imports.iter().find_map(|(name, source)| {
             let path = match *name {
                 "*" => [&source[..source.len() - 1], path].concat(),
                 _ if *name == path[0] => [source, &path[1..]].concat(),
