@@ -23,10 +23,13 @@ pub(crate) fn from_event(event: ApiGatewayV2httpRequest) -> ApiRequest {
             .and_then(|token| Some(jwt(token.claims.get("iss")?, token.claims.get("sub")?)));
         signed.or(token)
     });
-    let headers = event.headers.iter().filter_map(|(name, value)| {
-        Some((name.as_str().to_owned(), value.to_str().ok()?.to_owned()))
-    });
-    let mut headers: BTreeMap<String, String> = headers.collect();
+    let mut headers: BTreeMap<String, String> = event
+        .headers
+        .iter()
+        .filter_map(|(name, value)| {
+            Some((name.as_str().to_owned(), value.to_str().ok()?.to_owned()))
+        })
+        .collect();
     // Payload format 2.0 moves cookies out of the headers.
     if let Some(cookies) = event.cookies.filter(|cookies| !cookies.is_empty()) {
         headers.insert("cookie".to_owned(), cookies.join("; "));

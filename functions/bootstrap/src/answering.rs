@@ -70,8 +70,9 @@ impl<'a> From<&'a Context> for Origin<'a> {
 /// time.
 pub fn deadline(context: &Context, clock: &dyn Clock) -> Deadline {
     let now = clock.now();
-    let given = i64::try_from(context.deadline).ok();
-    let given = given.and_then(|milliseconds| Timestamp::from_millisecond(milliseconds).ok());
+    let given = i64::try_from(context.deadline)
+        .ok()
+        .and_then(|milliseconds| Timestamp::from_millisecond(milliseconds).ok());
     let end = given.map_or(now, |given| given.saturating_sub(RESERVE).unwrap_or(given));
     let whole = Duration::try_from(end.duration_since(now)).unwrap_or_default();
     Deadline { end, threshold: whole.div_f64(2.0).min(Deadline::THRESHOLD) }

@@ -43,8 +43,13 @@ pub(crate) fn remaining(requested_minutes: u16, build: &str) -> (Duration, Build
     let Ok(Build { timeout_in_minutes: granted, phases }) = serde_json::from_str(build) else {
         return (expected(requested_minutes).unwrap_or_default(), BuildTimeout::Unknown);
     };
-    let phases = phases.iter().flatten().filter(|phase| !WAITING.contains(&&*phase.phase_type));
-    let used = phases.filter_map(|phase| phase.duration_in_seconds).map(u64::from).sum();
+    let used = phases
+        .iter()
+        .flatten()
+        .filter(|phase| !WAITING.contains(&&*phase.phase_type))
+        .filter_map(|phase| phase.duration_in_seconds)
+        .map(u64::from)
+        .sum();
     let time = minutes(granted).saturating_sub(OVERHEAD.max(Duration::from_secs(used) + RESERVE));
     if granted < requested_minutes {
         (time, BuildTimeout::Shortened { minutes: granted })

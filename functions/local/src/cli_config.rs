@@ -80,17 +80,21 @@ pub(crate) fn credentials_helper(
 ) -> CredentialsHelper {
     let plugins = environment.home().map(|home| home.join(SETTINGS).join("plugins"));
     let platform = Platform::current().to_string();
-    let directories = plugins.map(|plugins| [plugins.clone(), plugins.join(platform)]);
-    let directories = directories.into_iter().flatten().collect();
+    let directories = plugins
+        .map(|plugins| [plugins.clone(), plugins.join(platform)])
+        .into_iter()
+        .flatten()
+        .collect();
     CredentialsHelper::find(settings, directories, environment.inherited.clone())
 }
 
 /// The configuration file that the environment names. A relative path is resolved against the
 /// original working directory, before `-chdir`.
 fn named_file(environment: &ProcessEnvironment) -> Option<PathBuf> {
-    let named =
-        environment.get("TF_CLI_CONFIG_FILE").or_else(|| environment.get("TERRAFORM_CONFIG"));
-    named.map(|name| environment.started_in.join(name))
+    environment
+        .get("TF_CLI_CONFIG_FILE")
+        .or_else(|| environment.get("TERRAFORM_CONFIG"))
+        .map(|name| environment.started_in.join(name))
 }
 
 /// A warning if the environment names a configuration file that does not exist.
@@ -109,8 +113,10 @@ pub(crate) fn files(environment: &ProcessEnvironment, dialect: Dialect) -> Vec<P
         return vec![named];
     }
     let Some(home) = environment.home() else { return Vec::new() };
-    let entries = std::fs::read_dir(home.join(SETTINGS)).into_iter().flatten().flatten();
-    let mut files: Vec<PathBuf> = entries
+    let mut files: Vec<PathBuf> = std::fs::read_dir(home.join(SETTINGS))
+        .into_iter()
+        .flatten()
+        .flatten()
         .map(|entry| entry.path())
         .filter(|path| {
             let name = path.file_name().map(|name| name.to_string_lossy().into_owned());
@@ -120,9 +126,9 @@ pub(crate) fn files(environment: &ProcessEnvironment, dialect: Dialect) -> Vec<P
     files.sort();
     let terraform = home.join(".terraformrc");
     let configuration_home = environment.get("XDG_CONFIG_HOME").map(Path::new);
-    let opentofu = [home.join(".tofurc"), terraform.clone()].into_iter();
-    let mut opentofu =
-        opentofu.chain(configuration_home.map(|folder| folder.join("opentofu/tofurc")));
+    let mut opentofu = [home.join(".tofurc"), terraform.clone()]
+        .into_iter()
+        .chain(configuration_home.map(|folder| folder.join("opentofu/tofurc")));
     files.insert(
         0,
         opentofu.find(|file| dialect == Dialect::OpenTofu && file.exists()).unwrap_or(terraform),

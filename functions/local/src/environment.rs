@@ -22,8 +22,11 @@ pub(crate) struct ProcessEnvironment {
 impl ProcessEnvironment {
     pub(crate) fn read(program: OsString) -> ProcessEnvironment {
         let inherited: Vec<(OsString, OsString)> = std::env::vars_os().collect();
-        let text = inherited.iter().filter_map(|(k, v)| Some((k.to_str()?, v.to_str()?)));
-        let variables = text.map(|(k, v)| (k.to_owned(), v.to_owned())).collect();
+        let variables = inherited
+            .iter()
+            .filter_map(|(k, v)| Some((k.to_str()?, v.to_str()?)))
+            .map(|(k, v)| (k.to_owned(), v.to_owned()))
+            .collect();
         let invoked_as = Path::new(&program).file_name().unwrap_or_default().to_owned();
         // Not every system resolves a link, such as one named `terraform`.
         let resolved = std::env::current_exe().and_then(std::fs::canonicalize);
@@ -44,15 +47,22 @@ impl ProcessEnvironment {
 
     /// The `TF_VAR_*` variables, with their full names.
     pub(crate) fn input_variables(&self) -> BTreeMap<String, String> {
-        let given = self.variables.iter().filter(|(name, _)| name.starts_with("TF_VAR_"));
-        given.map(|(name, value)| (name.clone(), value.clone())).collect()
+        self.variables
+            .iter()
+            .filter(|(name, _)| name.starts_with("TF_VAR_"))
+            .map(|(name, value)| (name.clone(), value.clone()))
+            .collect()
     }
 
     /// Returns `$PWD`, which keeps the names of symbolic links, if it leads to the directory
     /// `resolved`, and otherwise `resolved`. Go's `os.Getwd` does the same for Terraform.
     pub(crate) fn as_entered(&self, resolved: &Path) -> PathBuf {
-        let named = self.get("PWD").map(Path::new).filter(|pwd| pwd.is_absolute()).map(normalize);
-        let named = named.filter(|pwd| pwd.canonicalize().is_ok_and(|path| path == resolved));
+        let named = self
+            .get("PWD")
+            .map(Path::new)
+            .filter(|pwd| pwd.is_absolute())
+            .map(normalize)
+            .filter(|pwd| pwd.canonicalize().is_ok_and(|path| path == resolved));
         named.unwrap_or_else(|| resolved.to_owned())
     }
 

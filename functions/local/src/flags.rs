@@ -170,8 +170,9 @@ impl Flags {
                     }
                 }
                 Flag::Value(name) | Flag::IgnoredValue(name) => {
-                    let value = value.or_else(|| arguments.next().cloned());
-                    let value = value.ok_or_else(|| UsageError::MissingValue { flag: flag() })?;
+                    let value = value
+                        .or_else(|| arguments.next().cloned())
+                        .ok_or_else(|| UsageError::MissingValue { flag: flag() })?;
                     match found {
                         Flag::IgnoredValue(_) => flags.ignored.push(name),
                         _ => flags.given.push((name, value)),
@@ -203,8 +204,10 @@ impl Flags {
         &'f self,
         names: &'f [&str],
     ) -> impl Iterator<Item = (&'static str, &'f str)> {
-        let wanted = self.given.iter().filter(|(name, _)| names.contains(name));
-        wanted.map(|(name, value)| (*name, value.as_str()))
+        self.given
+            .iter()
+            .filter(|(name, _)| names.contains(name))
+            .map(|(name, value)| (*name, value.as_str()))
     }
 
     /// Checks the number of positional arguments. `detail` explains the correct usage.
@@ -233,10 +236,10 @@ impl Flags {
 
 /// The supported flag that `name` may be a typo of.
 fn similar(name: &str, known: &[Flag]) -> Option<&'static str> {
-    let supported = known
+    let names = known
         .iter()
-        .filter(|flag| matches!(flag, Flag::Switch(_) | Flag::SwitchOr(..) | Flag::Value(_)));
-    let names = supported.map(|flag| flag.name());
+        .filter(|flag| matches!(flag, Flag::Switch(_) | Flag::SwitchOr(..) | Flag::Value(_)))
+        .map(|flag| flag.name());
     suggest(name, names.filter(|known| known.chars().next() == name.chars().next()))
 }
 

@@ -45,8 +45,13 @@ pub(crate) fn is_chosen(root: &Path, project: &Project) -> bool {
 pub(crate) fn principal(session: &Session) -> String {
     let uid = rustix::process::getuid().as_raw();
     let account = || operating_system::user_name(uid);
-    let named = session.environment.get("USER").or_else(|| session.environment.get("LOGNAME"));
-    named.map(str::to_owned).or_else(account).unwrap_or_else(|| format!("uid-{uid}"))
+    session
+        .environment
+        .get("USER")
+        .or_else(|| session.environment.get("LOGNAME"))
+        .map(str::to_owned)
+        .or_else(account)
+        .unwrap_or_else(|| format!("uid-{uid}"))
 }
 
 /// Publishes the server's address until the returned file is dropped.

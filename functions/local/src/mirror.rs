@@ -127,8 +127,9 @@ impl MirrorPlace for MirrorFile {
 
     async fn write(&self, content: Bytes, _: Option<Held>) -> Result<bool, MirrorError> {
         let folder = self.path.parent().map_or(Ok(()), std::fs::create_dir_all);
-        let written =
-            folder.and_then(|()| whole_file::write(&self.path, &content, Readers::Unchanged));
-        written.map(|()| true).map_err(|error| self.unreachable("written", &error))
+        folder
+            .and_then(|()| whole_file::write(&self.path, &content, Readers::Unchanged))
+            .map(|()| true)
+            .map_err(|error| self.unreachable("written", &error))
     }
 }

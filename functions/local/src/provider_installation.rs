@@ -71,9 +71,11 @@ pub(crate) async fn recorded(session: &Session) -> Result<BTreeSet<ProviderAddre
 /// If the records cannot be read.
 pub(crate) async fn providers_of(estate: &Estate) -> Result<BTreeSet<ProviderAddress>, Failure> {
     let reading = estate.read().await.map_err(RunError::from)?;
-    let objects = reading.state.instances.values();
-    let objects =
-        objects.flat_map(|instance| instance.current.iter().chain(instance.deposed.values()));
+    let objects = reading
+        .state
+        .instances
+        .values()
+        .flat_map(|instance| instance.current.iter().chain(instance.deposed.values()));
     Ok(objects.map(|object| object.provider.provider.clone()).collect())
 }
 
@@ -138,8 +140,10 @@ pub(crate) async fn install(
 const SIGNING: &str = "Partner and community providers are signed by their developers.\nIf you'd like to know more about provider signing, you can read about it here:\nhttps://developer.hashicorp.com/terraform/cli/plugins/signing";
 
 fn from_directories(session: &Session, directories: &[&str]) -> Vec<InstallationMethod> {
-    let paths = directories.iter().map(|directory| session.directory.path.join(directory));
-    let kinds = paths.map(|path: PathBuf| InstallationKind::FilesystemMirror(path));
+    let kinds = directories
+        .iter()
+        .map(|directory| session.directory.path.join(directory))
+        .map(|path: PathBuf| InstallationKind::FilesystemMirror(path));
     kinds.map(|kind| InstallationMethod { kind, include: vec![], exclude: vec![] }).collect()
 }
 
@@ -278,17 +282,19 @@ pub(crate) fn say(session: &Session, text: &str) {
 
 /// Converts installation errors to diagnostics.
 pub(crate) fn refused(errors: &[InstallError]) -> Diagnostics {
-    let diagnostics = errors.iter().map(|error| {
-        // If the message ends with a command, add no full stop, so that the command can be copied.
-        let text = error.to_string();
-        let detail = if text.lines().last().is_some_and(|last| last.starts_with(' ')) {
-            text
-        } else {
-            format!("{}.", text.trim_end_matches('.'))
-        };
-        Diagnostic::error(error.summary(), detail)
-    });
-    diagnostics.collect()
+    errors
+        .iter()
+        .map(|error| {
+            // If the message ends with a command, add no full stop, so that the command can be copied.
+            let text = error.to_string();
+            let detail = if text.lines().last().is_some_and(|last| last.starts_with(' ')) {
+                text
+            } else {
+                format!("{}.", text.trim_end_matches('.'))
+            };
+            Diagnostic::error(error.summary(), detail)
+        })
+        .collect()
 }
 
 /// Restricts a CLI configuration to one installation method, without overrides or a plugin cache.

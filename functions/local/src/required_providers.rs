@@ -84,8 +84,9 @@ pub(crate) fn development_overrides(packages: &ProviderPackages) -> Option<Diagn
     if packages.dev_overrides.is_empty() {
         return None;
     }
-    let list = packages.dev_overrides.iter();
-    let list: String = list
+    let list: String = packages
+        .dev_overrides
+        .iter()
         .map(|(provider, directory)| {
             format!("\n - {} in {}", provider.for_display(), directory.display())
         })

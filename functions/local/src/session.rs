@@ -254,8 +254,11 @@ impl Session {
 
     /// The file that `NETRC` names, or `.netrc` in the home directory.
     pub(crate) fn netrc(&self) -> Netrc {
-        let named = self.environment.get("NETRC").map(PathBuf::from);
-        let path = named.or_else(|| Some(self.directory.home()?.join(".netrc")));
+        let path = self
+            .environment
+            .get("NETRC")
+            .map(PathBuf::from)
+            .or_else(|| Some(self.directory.home()?.join(".netrc")));
         let Some(path) = path.filter(|path| path.is_file()) else { return Netrc::default() };
         match language::encoding::read_to_string(&path) {
             Ok(text) => Netrc::parse(&text),

@@ -172,9 +172,8 @@ impl StoredToken {
         let folder = path.parent().unwrap_or(path);
         let made = std::fs::DirBuilder::new().recursive(true).mode(0o700).create(folder);
         // As in Terraform, a link is replaced: it may lead into a repository of dotfiles.
-        let written =
-            made.and_then(|()| whole_file::replace(path, text.as_bytes(), Readers::Owner));
-        written.map_err(|error| failed(&error))
+        made.and_then(|()| whole_file::replace(path, text.as_bytes(), Readers::Owner))
+            .map_err(|error| failed(&error))
     }
 }
 

@@ -134,8 +134,11 @@ async fn ask(
     names.sort();
     for name in names {
         let variable = module.variables.get(&name);
-        let description = variable.and_then(|variable| variable.description.clone());
-        let description = description.as_deref().unwrap_or_default().to_owned();
+        let description = variable
+            .and_then(|variable| variable.description.clone())
+            .as_deref()
+            .unwrap_or_default()
+            .to_owned();
         let stop = &session.stop;
         let title = format!("var.{name}");
         let answer = if variable.is_some_and(|variable| variable.sensitive || variable.ephemeral)

@@ -84,8 +84,10 @@ impl WorkingDirectory {
         let home = environment.home();
         let mut implied_mirrors = vec![path.join("terraform.d/plugins")];
         implied_mirrors.extend(home.as_ref().map(|home| home.join(".terraform.d/plugins")));
-        let data_home = environment.get("XDG_DATA_HOME").map(PathBuf::from);
-        let data_home = data_home.or_else(|| home.as_ref().map(|home| home.join(".local/share")));
+        let data_home = environment
+            .get("XDG_DATA_HOME")
+            .map(PathBuf::from)
+            .or_else(|| home.as_ref().map(|home| home.join(".local/share")));
         implied_mirrors.extend(data_home.map(|data| data.join("terraform/plugins")));
         let shared = environment.get("XDG_DATA_DIRS").unwrap_or("/usr/local/share:/usr/share");
         let shared = std::env::split_paths(shared).filter(|data| data.is_absolute());
@@ -158,10 +160,15 @@ impl WorkingDirectory {
         &self,
         notes: Vec<BackendNote>,
     ) -> Result<Option<(BackendNote, Vec<u8>)>, Failure> {
-        let written = notes.into_iter().filter_map(|note| {
-            Some((self.backend_note_file(&note).metadata().ok()?.modified().ok(), note))
-        });
-        let Some((_, note)) = written.max_by_key(|(when, _)| *when) else { return Ok(None) };
+        let Some((_, note)) = notes
+            .into_iter()
+            .filter_map(|note| {
+                Some((self.backend_note_file(&note).metadata().ok()?.modified().ok(), note))
+            })
+            .max_by_key(|(when, _)| *when)
+        else {
+            return Ok(None);
+        };
         let path = self.backend_note_file(&note);
         match std::fs::read(&path) {
             Ok(text) => Ok(Some((note, text))),
@@ -353,8 +360,9 @@ pub(crate) fn ignore(store: &Path) {
 /// Writes a file, creating its directory if necessary.
 pub(crate) fn write(path: &Path, content: &[u8], readers: Readers) -> Result<(), Failure> {
     let parent = path.parent().map_or(Ok(()), std::fs::create_dir_all);
-    let written = parent.and_then(|()| whole_file::write(path, content, readers));
-    written.map_err(|error| unwritable(path, &error))
+    parent
+        .and_then(|()| whole_file::write(path, content, readers))
+        .map_err(|error| unwritable(path, &error))
 }
 
 fn unwritable(path: &Path, error: &io::Error) -> Failure {

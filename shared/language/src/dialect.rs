@@ -104,8 +104,12 @@ impl Dialect {
                 base.is_some_and(|base| present.contains(&*format!("{base}{opentofu}")))
             })
         };
-        let read = names.iter().filter(|name| self.reads(name, suffixes));
-        read.filter(|name| self == Dialect::Terraform || !is_replaced(name)).cloned().collect()
+        names
+            .iter()
+            .filter(|name| self.reads(name, suffixes))
+            .filter(|name| self == Dialect::Terraform || !is_replaced(name))
+            .cloned()
+            .collect()
     }
 }
 

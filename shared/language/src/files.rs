@@ -218,8 +218,12 @@ pub fn relative_path(folder: &Path, target: &Path) -> PathBuf {
         return PathBuf::from(".");
     }
     let shared = std::iter::zip(folder, target).take_while(|(a, b)| a == b).count();
-    let up = folder.components().skip(shared).map(|_| Component::ParentDir);
-    up.chain(target.components().skip(shared)).collect()
+    folder
+        .components()
+        .skip(shared)
+        .map(|_| Component::ParentDir)
+        .chain(target.components().skip(shared))
+        .collect()
 }
 
 impl FileSystem for Memory {

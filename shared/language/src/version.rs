@@ -38,13 +38,14 @@ pub(crate) fn newer_known_releases() -> impl Iterator<Item = Version> {
     let implemented = parse_version(COMPATIBLE_TERRAFORM_VERSION);
     let (minor, patch) =
         implemented.map_or((0, 0), |version| (version.segment(1), version.segment(2)));
-    let all = (minor..=NEWEST_KNOWN_MINOR)
-        .flat_map(|minor| (0..=MAX_PATCH).map(move |patch| (minor, patch)));
-    all.filter(move |release| *release > (minor, patch)).map(|(minor, patch)| Version {
-        segments: vec![1, minor, patch],
-        prerelease: String::new(),
-        metadata: String::new(),
-    })
+    (minor..=NEWEST_KNOWN_MINOR)
+        .flat_map(|minor| (0..=MAX_PATCH).map(move |patch| (minor, patch)))
+        .filter(move |release| *release > (minor, patch))
+        .map(|(minor, patch)| Version {
+            segments: vec![1, minor, patch],
+            prerelease: String::new(),
+            metadata: String::new(),
+        })
 }
 
 /// A version: numbers, a pre-release and build metadata.

@@ -164,8 +164,10 @@ impl PackageUrl {
 
     /// The parameters whose values must be hidden, as written in the URL.
     pub(super) fn hidden_parameters(&self) -> impl Iterator<Item = (&str, &str)> {
-        let hidden = self.query.iter().filter(|(name, _)| !SHOWN_PARAMETERS.contains(&&**name));
-        hidden.map(|(name, value)| (&**name, &**value))
+        self.query
+            .iter()
+            .filter(|(name, _)| !SHOWN_PARAMETERS.contains(&&**name))
+            .map(|(name, value)| (&**name, &**value))
     }
 
     /// Whether the host is the machine itself.

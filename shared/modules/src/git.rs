@@ -91,8 +91,11 @@ impl GitProgram {
             command.env("GIT_TERMINAL_PROMPT", "0");
         }
         if let Some(key) = key {
-            let given = self.environment.iter().find(|(name, _)| name == "GIT_SSH_COMMAND");
-            let mut ssh = given.map_or_else(|| OsString::from("ssh"), |(_, value)| value.clone());
+            let mut ssh = self
+                .environment
+                .iter()
+                .find(|(name, _)| name == "GIT_SSH_COMMAND")
+                .map_or_else(|| OsString::from("ssh"), |(_, value)| value.clone());
             ssh.push(format!(" -i '{}'", key.display().to_string().replace('\'', "'\\''")));
             command.env("GIT_SSH_COMMAND", ssh);
         }
@@ -226,8 +229,7 @@ impl KeyFile {
         let path = &kept.0;
         let _ = fs::remove_file(path);
         let file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(path);
-        let written = file.and_then(|mut file| file.write_all(&key));
-        written
+        file.and_then(|mut file| file.write_all(&key))
             .map_err(|source| PackageError::Files { path: path.display().to_string(), source })?;
         Ok(kept)
     }

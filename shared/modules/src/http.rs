@@ -51,8 +51,11 @@ pub(super) async fn redirect_address(
     if !(named.starts_with('/') || named.starts_with("./") || named.starts_with("../")) {
         return Ok(named);
     }
-    let from = answer.extensions().get::<AnsweredFrom>().map(|from| from.0.clone());
-    let from = from.or_else(|| url.without_user().parse().ok());
+    let from = answer
+        .extensions()
+        .get::<AnsweredFrom>()
+        .map(|from| from.0.clone())
+        .or_else(|| url.without_user().parse().ok());
     let absolute = from.and_then(|from| from.join(&named).ok());
     Ok(absolute.ok_or(PackageError::NoSource)?.to_string())
 }
@@ -92,8 +95,10 @@ fn address_in_page(page: &str) -> Option<String> {
         let (attributes, after) = attributes(after)?;
         rest = after;
         let value = |wanted: &str| {
-            let found = attributes.iter().find(|(name, _)| name.eq_ignore_ascii_case(wanted));
-            found.map(|(_, value)| value.as_str())
+            attributes
+                .iter()
+                .find(|(name, _)| name.eq_ignore_ascii_case(wanted))
+                .map(|(_, value)| value.as_str())
         };
         if name.eq_ignore_ascii_case("meta")
             && value("name") == Some("terraform-get")

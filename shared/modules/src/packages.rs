@@ -226,8 +226,11 @@ impl PackageSources<'_> {
     /// Fetches one address, without following `X-Terraform-Get` redirects.
     async fn fetch_one(&self, address: PackageAddress, to: &Path) -> Result<Fetched, PackageError> {
         let PackageAddress { way, mut url } = address;
-        let checksum = url.take("checksum").filter(|text| !text.is_empty());
-        let checksum = checksum.map(|text| Checksum::parse(&text)).transpose()?;
+        let checksum = url
+            .take("checksum")
+            .filter(|text| !text.is_empty())
+            .map(|text| Checksum::parse(&text))
+            .transpose()?;
         let format = match way {
             DownloadMethod::Git => {
                 url.take("archive");
@@ -298,15 +301,15 @@ impl PackageSources<'_> {
             DownloadMethod::File => {
                 let path = url.unescaped_path();
                 let length = fs::metadata(&path).map(|metadata| metadata.len());
-                let content = length.and_then(|length| {
-                    if length > MAX_ARCHIVE_BYTES {
-                        Err(std::io::ErrorKind::FileTooLarge.into())
-                    } else {
-                        fs::read(&path)
-                    }
-                });
-                let content =
-                    content.map_err(|e| PackageError::SourcePath(format!("{path}: {e}")))?;
+                let content = length
+                    .and_then(|length| {
+                        if length > MAX_ARCHIVE_BYTES {
+                            Err(std::io::ErrorKind::FileTooLarge.into())
+                        } else {
+                            fs::read(&path)
+                        }
+                    })
+                    .map_err(|e| PackageError::SourcePath(format!("{path}: {e}")))?;
                 Ok(content.into())
             }
             DownloadMethod::Http | DownloadMethod::Git => {

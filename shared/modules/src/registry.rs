@@ -117,10 +117,13 @@ impl Offered {
     /// that version.
     pub(super) fn choose(&self, wanted: Option<&VersionConstraints>) -> Choice {
         let exactly = wanted.and_then(VersionConstraints::exactly);
-        let considered = self.versions.iter().filter(|version| {
-            version.prerelease.is_empty() || exactly.is_some_and(|exactly| exactly == *version)
-        });
-        let considered: Vec<&Version> = considered.collect();
+        let considered: Vec<&Version> = self
+            .versions
+            .iter()
+            .filter(|version| {
+                version.prerelease.is_empty() || exactly.is_some_and(|exactly| exactly == *version)
+            })
+            .collect();
         let matches = |version: &&&Version| wanted.is_none_or(|wanted| wanted.matches(version));
         // Among builds of one version, take the first that is listed, as Terraform does.
         let newest = considered.iter().rev().filter(matches).max_by(|a, b| a.precedence(b));
@@ -176,8 +179,12 @@ impl PackageSources<'_> {
         let host: HostName = module.host.parse()?;
         let path = format!("{}/{version}/download", module.path());
         let answer = self.get_from_registry(&host, &path).await?;
-        let header = answer.headers.get(HEADER).and_then(|value| value.to_str().ok());
-        let header = header.unwrap_or_default().to_owned();
+        let header = answer
+            .headers
+            .get(HEADER)
+            .and_then(|value| value.to_str().ok())
+            .unwrap_or_default()
+            .to_owned();
         let named = match answer.status {
             StatusCode::NO_CONTENT => header,
             StatusCode::OK => match serde_json::from_slice::<Location>(&answer.body) {

@@ -265,8 +265,8 @@ impl<'a> Walk<'a> {
         if let Some(escaped) = escapes_package(caller, relative, self.installer.directory) {
             return Err(escaped_error(&caller.path.child(call.name.clone()), &escaped).into());
         }
-        let here = self.manifest.get(&caller.path);
-        let here = here.map_or(Path::new("."), |record| &record.directory);
+        let here =
+            self.manifest.get(&caller.path).map_or(Path::new("."), |record| &record.directory);
         let joined = clean_join(here, relative);
         let directory = follow_links(self.installer.root, &joined);
         if let Err(cause) = &directory {

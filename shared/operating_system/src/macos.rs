@@ -86,8 +86,12 @@ pub(crate) fn raise_open_file_limit() {
 
 pub(crate) fn file_system(folder: &Path) -> Option<FileSystem> {
     let file_system = statfs(folder).ok()?;
-    let name = file_system.f_fstypename.iter().take_while(|byte| **byte != 0);
-    let name: String = name.map(|byte| char::from(byte.cast_unsigned())).collect();
+    let name: String = file_system
+        .f_fstypename
+        .iter()
+        .take_while(|byte| **byte != 0)
+        .map(|byte| char::from(byte.cast_unsigned()))
+        .collect();
     Some(if file_system.f_flags & MNT_LOCAL == 0 {
         FileSystem::Network(name)
     } else if name.contains("fuse") {

@@ -86,8 +86,10 @@ impl FromStr for Account {
     type Err = AccountError;
 
     fn from_str(log: &str) -> Result<Self, AccountError> {
-        let calls = log.split_terminator('\n').enumerate();
-        let calls = calls.map(|(index, line)| call(line).ok_or(AccountError { line: index + 1 }));
+        let calls = log
+            .split_terminator('\n')
+            .enumerate()
+            .map(|(index, line)| call(line).ok_or(AccountError { line: index + 1 }));
         Ok(Self { calls: calls.collect::<Result<_, _>>()? })
     }
 }

@@ -170,8 +170,11 @@ impl Execution {
                     })
                 }
                 Some(State::Wait(wait)) => {
-                    let moment = wait.timestamp_path.find(&data, &Value::Null);
-                    let moment = moment.and_then(Value::as_str).and_then(|text| text.parse().ok());
+                    let moment = wait
+                        .timestamp_path
+                        .find(&data, &Value::Null)
+                        .and_then(Value::as_str)
+                        .and_then(|text| text.parse().ok());
                     moment.ok_or_else(|| wait.timestamp_path.text.clone()).map(|at: Timestamp| {
                         self.standing = Phase::Due { at: at.as_second() };
                         String::new()
@@ -459,8 +462,8 @@ impl Execution {
     fn use_retry(&mut self, step: &Step<'_>, error: &str) -> Option<i64> {
         let work = self.work(step.definition)?;
         self.retries.resize(work.retry.len(), 0);
-        let mut retriers = work.retry.iter().zip(&mut self.retries);
-        let (retrier, used) = retriers.find(|(retrier, _)| retrier.covers(error))?;
+        let (retrier, used) =
+            work.retry.iter().zip(&mut self.retries).find(|(retrier, _)| retrier.covers(error))?;
         if *used >= retrier.max_attempts {
             return None;
         }

@@ -264,11 +264,14 @@ impl Inner {
             }
             Need::Children { map, inputs, at_once, tolerated } => {
                 let all = u64::try_from(inputs.len()).unwrap_or(u64::MAX);
-                let children = inputs.into_iter().enumerate().map(|(index, input)| {
-                    let of = Parent { execution: name.to_owned(), map: Some(map.clone()) };
-                    self.clone().child(format!("{name}~{index}"), of, input)
-                });
-                let children: Vec<_> = children.collect();
+                let children: Vec<_> = inputs
+                    .into_iter()
+                    .enumerate()
+                    .map(|(index, input)| {
+                        let of = Parent { execution: name.to_owned(), map: Some(map.clone()) };
+                        self.clone().child(format!("{name}~{index}"), of, input)
+                    })
+                    .collect();
                 let mut ends = iter(children).buffer_unordered(at_once);
                 let mut failed = 0_u64;
                 let mut result = Ok(());

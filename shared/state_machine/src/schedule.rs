@@ -125,8 +125,11 @@ fn values(text: &str, range: (i64, i64), names: &[&str]) -> Result<Vec<i64>, Str
         )
     };
     let number = |text: &str| {
-        let named = names.iter().position(|name| name.eq_ignore_ascii_case(text));
-        let named = named.and_then(|index| i64::try_from(index).ok()).map(|index| index + least);
+        let named = names
+            .iter()
+            .position(|name| name.eq_ignore_ascii_case(text))
+            .and_then(|index| i64::try_from(index).ok())
+            .map(|index| index + least);
         let number = named.or_else(|| text.parse().ok());
         number.filter(|number| (least..=most).contains(number)).ok_or_else(|| unknown(text))
     };
@@ -190,8 +193,11 @@ impl Cron {
     fn time(&self, earliest: Time) -> Option<Time> {
         let hour = i64::from(earliest.hour());
         let minute = i64::from(earliest.minute());
-        let mut times = self.hours.iter().flat_map(|h| self.minutes.iter().map(move |m| (*h, *m)));
-        let (h, m) = times.find(|time| *time >= (hour, minute))?;
+        let (h, m) = self
+            .hours
+            .iter()
+            .flat_map(|h| self.minutes.iter().map(move |m| (*h, *m)))
+            .find(|time| *time >= (hour, minute))?;
         let seconds = SignedDuration::from_secs(h * 60 * 60 + m * 60);
         Time::midnight().checked_add(seconds).ok()
     }

@@ -33,19 +33,21 @@ pub fn declared_modules(
 fn below(node: &ModuleNode, manifest: &ModuleManifest) -> Vec<DeclaredModule> {
     let mut children: Vec<_> = node.children.iter().collect();
     children.sort_by_key(|(name, _)| *name);
-    let declared = children.into_iter().filter_map(|(name, child)| {
-        let record = manifest.get(&child.path)?;
-        let call = node.module.module_calls.get(name);
-        let wanted = call.and_then(|call| call.version.as_ref());
-        Some(DeclaredModule {
-            name: name.clone(),
-            source: record.source.clone(),
-            version: record.version.clone(),
-            constraint: wanted.map(|wanted| wanted.text.clone()),
-            children: below(child, manifest),
+    children
+        .into_iter()
+        .filter_map(|(name, child)| {
+            let record = manifest.get(&child.path)?;
+            let call = node.module.module_calls.get(name);
+            let wanted = call.and_then(|call| call.version.as_ref());
+            Some(DeclaredModule {
+                name: name.clone(),
+                source: record.source.clone(),
+                version: record.version.clone(),
+                constraint: wanted.map(|wanted| wanted.text.clone()),
+                children: below(child, manifest),
+            })
         })
-    });
-    declared.collect()
+        .collect()
 }
 
 /// Renders the modules as a tree.

@@ -259,8 +259,11 @@ impl EstateDrift {
 
     /// Explains why `drifted` lists fewer objects than the last successful check found, if it does.
     pub(crate) fn unlisted_note(&self) -> Option<String> {
-        let last = self.looks.iter().find(|look| look.is_checked());
-        let last = last.filter(|look| look.outcome == DriftOutcome::Drifted)?;
+        let last = self
+            .looks
+            .iter()
+            .find(|look| look.is_checked())
+            .filter(|look| look.outcome == DriftOutcome::Drifted)?;
         match (self.drifted.len(), last.objects) {
             (0, 0 | 1) => Some(NO_DETAILS_NOTE.to_owned()),
             (0, _) => Some(format!("No drifted objects are listed here. See run {}.", last.run)),
@@ -289,8 +292,10 @@ impl EstateDrift {
         if !self.findings.is_empty() {
             return self.findings.iter().any(Finding::needs_attention);
         }
-        let last = self.looks.iter().find(|look| look.is_checked());
-        last.is_some_and(|look| look.outcome == DriftOutcome::Drifted)
+        self.looks
+            .iter()
+            .find(|look| look.is_checked())
+            .is_some_and(|look| look.outcome == DriftOutcome::Drifted)
     }
 }
 

@@ -11,10 +11,10 @@ const CONSOLE_ONLY: &str = "type";
 
 /// The signatures of all functions, in both spellings.
 pub fn function_signatures() -> Json {
-    let listed = functions::all().filter(|function| function.name != CONSOLE_ONLY);
-    let both = listed.flat_map(|function| {
-        ["", PREFIX].map(|prefix| (format!("{prefix}{}", function.name), signature(function)))
-    });
+    let both =
+        functions::all().filter(|function| function.name != CONSOLE_ONLY).flat_map(|function| {
+            ["", PREFIX].map(|prefix| (format!("{prefix}{}", function.name), signature(function)))
+        });
     Json::object([
         ("format_version", Json::string("1.0")),
         ("function_signatures", Json::object(both)),

@@ -77,8 +77,11 @@ impl Json {
     /// Parses the JSON value at the start of a text, or returns `None`. Anything after it is
     /// ignored, as Terraform does when it looks for JSON in strings.
     pub fn parse_prefix(text: &str) -> Option<Json> {
-        let mut values = serde_json::Deserializer::from_str(text).into_iter::<serde_json::Value>();
-        values.next()?.ok().map(Json::from)
+        serde_json::Deserializer::from_str(text)
+            .into_iter::<serde_json::Value>()
+            .next()?
+            .ok()
+            .map(Json::from)
     }
 
     /// Writes it compactly.

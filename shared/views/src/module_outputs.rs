@@ -38,8 +38,12 @@ pub(crate) fn changed<'a>(
 
 /// The resource instances that exist once the plan is applied.
 fn instances_after(plan: &Plan) -> BTreeSet<&ResourceInstance> {
-    let read = plan.refreshed.iter().filter(|(_, refreshed)| refreshed.current.is_some());
-    let mut instances: BTreeSet<_> = read.map(|(address, _)| address).collect();
+    let mut instances: BTreeSet<_> = plan
+        .refreshed
+        .iter()
+        .filter(|(_, refreshed)| refreshed.current.is_some())
+        .map(|(address, _)| address)
+        .collect();
     for change in plan.changes.resources.iter().filter(|change| change.deposed.is_none()) {
         if change.after.is_null() {
             instances.remove(&change.address)
@@ -66,8 +70,11 @@ fn module_instances(
         }
         pending.extend(module.parent());
         let Some(node) = configuration.get(&module.path()) else { continue };
-        let calls = node.module.module_calls.iter();
-        let single = calls.filter(|(_, call)| call.count().or(call.for_each()).is_none());
+        let single = node
+            .module
+            .module_calls
+            .iter()
+            .filter(|(_, call)| call.count().or(call.for_each()).is_none());
         pending.extend(single.map(|(name, _)| module.child(name.clone(), InstanceKey::None)));
     }
     found

@@ -108,12 +108,15 @@ impl<'a> PlanView<'a> {
     /// have affected the plan.
     pub(crate) fn shown_drift(&self) -> Vec<(&'a ResourceInstanceChange, Diff)> {
         let refresh_only = self.plan.mode == PlanMode::RefreshOnly;
-        let shown = self.drift().into_iter().filter_map(|change| {
-            let relevant = Some(self.relevant_paths(&change.address)).filter(Paths::leads_here)?;
-            let diff = self.diff(change, relevant);
-            (refresh_only || diff.action != Action::NoOp).then_some((change, diff))
-        });
-        shown.collect()
+        self.drift()
+            .into_iter()
+            .filter_map(|change| {
+                let relevant =
+                    Some(self.relevant_paths(&change.address)).filter(Paths::leads_here)?;
+                let diff = self.diff(change, relevant);
+                (refresh_only || diff.action != Action::NoOp).then_some((change, diff))
+            })
+            .collect()
     }
 
     pub(crate) fn diff(&self, change: &ResourceInstanceChange, relevant: Paths) -> Diff {

@@ -37,8 +37,10 @@ fn push_module(node: &ModuleNode, before: &str, text: &mut String) {
         if left == 0 { LAST } else { BRANCH }
     };
     for (provider, wanted) in &requirements {
-        let parsed = wanted.iter().filter_map(|wanted| wanted.text.parse().ok());
-        let all = parsed.fold(VersionConstraints::default(), |all, one| all.and(&one));
+        let all = wanted
+            .iter()
+            .filter_map(|wanted| wanted.text.parse().ok())
+            .fold(VersionConstraints::default(), |all, one| all.and(&one));
         let (begin, _) = entry();
         let _ = write!(text, "{before}{begin}provider[{provider}]");
         if !all.is_empty() {

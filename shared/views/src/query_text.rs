@@ -34,8 +34,11 @@ pub fn write_listings(listings: &[Listing], colour: Colour, out: &mut dyn Write)
 
 /// Formats an identity, for example as `id=i-1,region=eu`.
 fn identity_text(identity: &Value) -> String {
-    let attributes = identity.as_map().into_iter().flatten();
-    let shown = attributes.map(|(name, value)| format!("{name}={}", value_text(value)));
+    let shown = identity
+        .as_map()
+        .into_iter()
+        .flatten()
+        .map(|(name, value)| format!("{name}={}", value_text(value)));
     one_line(&shown.collect::<Vec<_>>().join(","))
 }
 

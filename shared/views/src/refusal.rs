@@ -47,13 +47,17 @@ impl<'a> Refusal<'a> {
                 causes.push(Cause { stage, message, subjects: Vec::new() });
                 causes.len() - 1
             });
-            let shown = rewritten_record(verdict).and_then(|address| differences.remove(address));
-            let shown = shown.unwrap_or_else(|| vec![verdict]);
+            let shown = rewritten_record(verdict)
+                .and_then(|address| differences.remove(address))
+                .unwrap_or_else(|| vec![verdict]);
             causes[position].subjects.extend(shown.into_iter().map(Subject::from_verdict));
         }
         let mut seen = HashSet::new();
-        let remedies = others.iter().filter_map(|verdict| verdict.remedy.as_deref());
-        let remedies = remedies.filter(|remedy| seen.insert(*remedy)).collect();
+        let remedies = others
+            .iter()
+            .filter_map(|verdict| verdict.remedy.as_deref())
+            .filter(|remedy| seen.insert(*remedy))
+            .collect();
         (!causes.is_empty()).then_some(Refusal { causes, remedies })
     }
 
@@ -69,8 +73,10 @@ impl<'a> Refusal<'a> {
 /// The warnings to show. Beside a rejection, the warning that other runs wrote adds nothing.
 pub fn warnings(verdicts: &[Verdict]) -> impl Iterator<Item = &Verdict> {
     let is_rejected = verdicts.iter().any(Verdict::is_reject);
-    let warnings = verdicts.iter().filter(|verdict| verdict.outcome == Outcome::Warn);
-    warnings.filter(move |verdict| !is_rejected || verdict.stage != Stage::Serial)
+    verdicts
+        .iter()
+        .filter(|verdict| verdict.outcome == Outcome::Warn)
+        .filter(move |verdict| !is_rejected || verdict.stage != Stage::Serial)
 }
 
 /// The address of a record that has another revision than the planned one.

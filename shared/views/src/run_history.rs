@@ -21,12 +21,13 @@ pub fn listed(run: &RunHistory) -> ListedRun {
     let changes = match &run.decision {
         Some(decision) => decided(&decision.decision, &decision.address),
         None => {
-            let entries = run.attempts.iter().flat_map(|attempt| &attempt.entries);
-            let (recorded, other) =
-                entries.fold((0, 0), |(recorded, other), entry| match entry.outcome {
+            let (recorded, other) = run.attempts.iter().flat_map(|attempt| &attempt.entries).fold(
+                (0, 0),
+                |(recorded, other), entry| match entry.outcome {
                     JournalOutcome::Recorded => (recorded + 1, other),
                     _ => (recorded, other + 1),
-                });
+                },
+            );
             match other {
                 0 => format!("{recorded} recorded"),
                 _ => format!("{recorded} recorded, {other} not recorded"),
@@ -59,8 +60,9 @@ pub fn write_run(run: &RunHistory, out: &mut dyn Write) -> io::Result<()> {
         writeln!(out, "plan         {plan}")?;
     }
     let transaction = run.transaction.as_ref();
-    let approved = transaction.and_then(|t| t.approved_by.as_ref());
-    let approved = approved.or_else(|| run.attempts.iter().find_map(|a| a.approved_by.as_ref()));
+    let approved = transaction
+        .and_then(|t| t.approved_by.as_ref())
+        .or_else(|| run.attempts.iter().find_map(|a| a.approved_by.as_ref()));
     if let Some(approved) = approved {
         writeln!(out, "approved by  {approved}")?;
     }
@@ -171,8 +173,7 @@ fn principal(run: &RunHistory) -> String {
     let transaction = run.transaction.as_ref().map(|t| &t.principal);
     let attempt = run.attempts.first().map(|attempt| &attempt.principal);
     let decision = run.decision.as_ref().map(|decision| &decision.principal);
-    let known = transaction.or(attempt).or(decision);
-    known.map_or_else(String::new, ToString::to_string)
+    transaction.or(attempt).or(decision).map_or_else(String::new, ToString::to_string)
 }
 
 fn commit(run: &RunHistory) -> Option<&str> {

@@ -73,8 +73,11 @@ fn write_member(
                 out,
                 "  {address}  {record}: for a provider or an ephemeral value, evaluated again"
             )?;
-            let parts = paths.iter().filter(|path| !path.is_root());
-            parts.into_iter().try_for_each(|path| writeln!(out, "    {path}"))
+            paths
+                .iter()
+                .filter(|path| !path.is_root())
+                .into_iter()
+                .try_for_each(|path| writeln!(out, "    {path}"))
         }
     }
 }

@@ -61,14 +61,18 @@ impl ShownState {
         });
         // Use the records for instances that a partial plan has not read, and for data sources in a
         // destroy plan.
-        let left = plan.prior.instances.iter().filter(|(address, _)| {
-            let unread =
-                plan.mode == PlanMode::Destroy && address.resource.mode == ResourceMode::Data;
-            (plan.is_partial() || unread) && !plan.refreshed.contains_key(*address)
-        });
-        let left = left.filter_map(|(address, instance)| recorded(address, instance, plan));
-        let previous = plan.previous.outputs.iter().map(|(k, o)| (k.clone(), o.value.clone()));
-        let mut outputs: BTreeMap<Arc<str>, Value> = previous.collect();
+        let left = plan
+            .prior
+            .instances
+            .iter()
+            .filter(|(address, _)| {
+                let unread =
+                    plan.mode == PlanMode::Destroy && address.resource.mode == ResourceMode::Data;
+                (plan.is_partial() || unread) && !plan.refreshed.contains_key(*address)
+            })
+            .filter_map(|(address, instance)| recorded(address, instance, plan));
+        let mut outputs: BTreeMap<Arc<str>, Value> =
+            plan.previous.outputs.iter().map(|(k, o)| (k.clone(), o.value.clone())).collect();
         if plan.mode == PlanMode::Destroy && !plan.is_partial() {
             // An output that is now null has no change, and is left out.
             outputs.retain(|name, _| plan.changes.outputs.contains_key(name));

@@ -138,8 +138,13 @@ pub(super) async fn apply(session: &Session, flags: &Flags, kind: Kind) -> Resul
         }
         let applyable = PlanView::new(planned.outcome.plan()).is_applyable();
         // A refresh-only apply also completes the outputs that its plan does not know.
-        let mut outputs = planned.outcome.plan().changes.outputs.values();
-        let completes = outputs.any(|output| !output.after.is_wholly_known());
+        let completes = planned
+            .outcome
+            .plan()
+            .changes
+            .outputs
+            .values()
+            .any(|output| !output.after.is_wholly_known());
         let asked = !auto_approve && (applyable || completes);
         if asked && !approved(session, &operation, flags).await? {
             return Ok(1);

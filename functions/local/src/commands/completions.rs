@@ -115,8 +115,11 @@ fn startup_line(shell: &str) -> String {
 fn startup_files(environment: &ProcessEnvironment) -> Vec<(PathBuf, &'static str)> {
     let Some(home) = environment.home() else { return Vec::new() };
     let files = [(".bashrc", "bash"), (".zshrc", "zsh")];
-    let files = files.into_iter().map(|(name, shell)| (home.join(name), shell));
-    files.filter(|(path, _)| path.is_file()).collect()
+    files
+        .into_iter()
+        .map(|(name, shell)| (home.join(name), shell))
+        .filter(|(path, _)| path.is_file())
+        .collect()
 }
 
 /// The path for fish's completion script, if the user has a fish configuration.

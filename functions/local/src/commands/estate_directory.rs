@@ -76,8 +76,11 @@ pub(super) fn find(
     let (root, project) = project::locate(&here, environment).ok()?;
     let there = root.join(&project.estates.get(name)?.directory).canonicalize().ok()?;
     let is_in_estate = || {
-        let mut directories = project.estates.values().map(|table| root.join(&table.directory));
-        directories.any(|directory| directory.canonicalize().is_ok_and(|path| path == here))
+        project
+            .estates
+            .values()
+            .map(|table| root.join(&table.directory))
+            .any(|directory| directory.canonicalize().is_ok_and(|path| path == here))
     };
     // The two options then name different estates, and either may be the mistake.
     let is_contradicted = invocation.directory.is_some() && is_in_estate();

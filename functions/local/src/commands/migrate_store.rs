@@ -147,8 +147,10 @@ fn source(module: &RootModule, from: &str, name: Option<&str>) -> Result<Locatio
             UsageError::other("Invalid -from option", detail).into()
         });
     }
-    let name = name.map(EstateName::new).transpose();
-    let name = name.map_err(|error| Failure::error("Invalid estate name", format!("{error}.")))?;
+    let name = name
+        .map(EstateName::new)
+        .transpose()
+        .map_err(|error| Failure::error("Invalid estate name", format!("{error}.")))?;
     let path = module.checkout.join(from);
     let location = if Path::new(from).extension().is_some_and(|extension| extension == "toml") {
         let project = project::of_file(&path)?;

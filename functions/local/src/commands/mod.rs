@@ -175,8 +175,12 @@ pub(crate) fn run(invocation: &Invocation, environment: ProcessEnvironment) -> u
             }
             ["version"] => version::run(invocation, environment),
             ["help"] => {
-                let words = invocation.arguments.iter().map(String::as_str);
-                let words: Vec<_> = words.filter(|word| !word.starts_with('-')).collect();
+                let words: Vec<_> = invocation
+                    .arguments
+                    .iter()
+                    .map(String::as_str)
+                    .filter(|word| !word.starts_with('-'))
+                    .collect();
                 help::run(if words.is_empty() { &["help"] } else { &words })
             }
             ["completions"] => completions::run(invocation),

@@ -179,12 +179,14 @@ fn targets(flags: &Flags, flag: &str, file_flag: &str) -> Result<Vec<Target>, Us
             return Err(invalid("has no addresses".to_owned()));
         }
     }
-    let targets = texts.iter().map(|text| {
-        text.parse().map_err(|e: AddressError| {
-            UsageError::other(&format!("Invalid {flag} {text:?}"), format!("{}.", e.reason))
+    texts
+        .iter()
+        .map(|text| {
+            text.parse().map_err(|e: AddressError| {
+                UsageError::other(&format!("Invalid {flag} {text:?}"), format!("{}.", e.reason))
+            })
         })
-    });
-    targets.collect()
+        .collect()
 }
 
 /// A plan, with everything that is needed to apply it.
@@ -402,21 +404,25 @@ pub(super) fn warning(verdict: &Verdict) -> Option<Diagnostic> {
 
 /// Warnings about differences that do not stop the apply: volatile values and accepted drift.
 pub(super) fn tolerated_drift(verdicts: &[Verdict]) -> impl Iterator<Item = Diagnostic> {
-    let drift = verdicts.iter().filter(|v| matches!(v.stage, Stage::Resources | Stage::Upstream));
-    drift.filter(|verdict| verdict.outcome == Outcome::Warn).map(|verdict| {
-        let place =
-            [&verdict.address, &verdict.path].map(|part| part.as_deref().unwrap_or_default());
-        let detail = format!("{}: {}.", place.concat(), verdict.message);
-        Diagnostic::warning("A value differs from the plan", detail)
-    })
+    verdicts
+        .iter()
+        .filter(|v| matches!(v.stage, Stage::Resources | Stage::Upstream))
+        .filter(|verdict| verdict.outcome == Outcome::Warn)
+        .map(|verdict| {
+            let place =
+                [&verdict.address, &verdict.path].map(|part| part.as_deref().unwrap_or_default());
+            let detail = format!("{}: {}.", place.concat(), verdict.message);
+            Diagnostic::warning("A value differs from the plan", detail)
+        })
 }
 
 /// A note that lists the values that changed since the plan without affecting any planned change.
 pub(super) fn harmless_drift(verdicts: &[Verdict]) -> Option<String> {
-    let notes = verdicts.iter().filter(|verdict| verdict.outcome == Outcome::Pass);
-    let places = notes
-        .filter_map(|note| Some(format!("  {}{}\n", note.address.as_ref()?, note.path.as_ref()?)));
-    let places: String = places.collect();
+    let places: String = verdicts
+        .iter()
+        .filter(|verdict| verdict.outcome == Outcome::Pass)
+        .filter_map(|note| Some(format!("  {}{}\n", note.address.as_ref()?, note.path.as_ref()?)))
+        .collect();
     if places.is_empty() {
         return None;
     }

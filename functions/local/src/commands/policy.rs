@@ -62,8 +62,8 @@ pub(super) fn tell(session: &Session, plan: &str, verdicts: &[Verdict]) {
     }
     let warnings = verdicts.iter().filter(|verdict| verdict.outcome == Outcome::Warn);
     let warnings = warnings.map(|verdict| {
-        let place = verdict.address.as_deref().map(|address| format!("{address}: "));
-        let place = place.unwrap_or_default();
+        let place =
+            verdict.address.as_deref().map(|address| format!("{address}: ")).unwrap_or_default();
         Diagnostic::warning("Policy check failed", format!("{place}{}.", verdict.message))
     });
     session.reporter.report(warnings);

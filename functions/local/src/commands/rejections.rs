@@ -13,9 +13,11 @@ pub(super) fn rejections(verdicts: &[Verdict]) -> Diagnostics {
         let code = verdict.code.map(|code| format!(" ({})", code.as_str())).unwrap_or_default();
         kinds.entry((verdict.stage, code)).or_default().push(without_repeated_offer(verdict));
     }
-    let errors = kinds.iter().filter_map(|((stage, code), verdicts)| {
-        let detail = Refusal::from_verdicts(verdicts)?.text("Nothing was changed.");
-        Some(Diagnostic::error(format!("Plan rejected by the {stage} check{code}"), detail))
-    });
-    errors.collect()
+    kinds
+        .iter()
+        .filter_map(|((stage, code), verdicts)| {
+            let detail = Refusal::from_verdicts(verdicts)?.text("Nothing was changed.");
+            Some(Diagnostic::error(format!("Plan rejected by the {stage} check{code}"), detail))
+        })
+        .collect()
 }

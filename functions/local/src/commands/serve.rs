@@ -87,8 +87,8 @@ async fn serve(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     let environments = environments(session, &local, &api);
     let environment = Arc::new(environments("api"));
     let slots = Slots::new(move |number| environments(&number.to_string()));
-    let estates = local.project.estates.iter();
-    let directories = estates.map(|(name, estate)| (name.clone(), estate.directory.clone()));
+    let directories =
+        local.project.estates.iter().map(|(name, estate)| (name.clone(), estate.directory.clone()));
     let steps = Steps {
         secrets: local.secrets(),
         https: Arc::new(session.https(REQUEST_TIMEOUT)),
@@ -261,8 +261,8 @@ fn tokens(
     local: &LocalDeployment,
     settings: &Deployment,
 ) -> Result<(AccessTokens, Vec<NewToken>), Failure> {
-    let principals = settings.principals.keys().map(String::as_str);
-    let principals = principals.filter(|name| !settings.is_group(name));
+    let principals =
+        settings.principals.keys().map(String::as_str).filter(|name| !settings.is_group(name));
     let tokens = AccessTokens::open(&local.tokens(), principals, &*session.random);
     ignore(local);
     tokens.map_err(|error| Failure::from_error("Failed to load the tokens", &error))
@@ -316,9 +316,11 @@ fn environments(
     let store_environment = session.store_environment();
     let clock = session.clock.clone();
     let random = session.random.clone();
-    let variables = environment.variables().chain([(API_VARIABLE, api)]);
-    let variables: BTreeMap<String, String> =
-        variables.map(|(k, v)| (k.to_owned(), v.to_owned())).collect();
+    let variables: BTreeMap<String, String> = environment
+        .variables()
+        .chain([(API_VARIABLE, api)])
+        .map(|(k, v)| (k.to_owned(), v.to_owned()))
+        .collect();
     let package_checksums = UnpackedChecksums::default();
     move |scratch: &str| FunctionEnvironment {
         variables: variables.clone(),
@@ -351,11 +353,15 @@ fn schedules(
 ) -> Result<JoinSet<()>, Failure> {
     // Estates with the same schedule share one scan.
     let mut together = BTreeMap::<&str, (Schedule, Vec<String>)>::new();
-    let of_project = local.project.estates.iter();
-    let of_project = of_project.filter_map(|(name, table)| Some((name, table.schedule.as_ref()?)));
-    let deployed = settings.estates.iter();
-    let deployed =
-        deployed.filter_map(|(name, estate)| Some((name, &estate.schedule.as_ref()?.text)));
+    let of_project = local
+        .project
+        .estates
+        .iter()
+        .filter_map(|(name, table)| Some((name, table.schedule.as_ref()?)));
+    let deployed = settings
+        .estates
+        .iter()
+        .filter_map(|(name, estate)| Some((name, &estate.schedule.as_ref()?.text)));
     for (name, text) in of_project.chain(deployed).collect::<BTreeMap<_, _>>() {
         let schedule = Schedule::parse(text).map_err(|error| {
             Failure::error(format!("Invalid {FILE}"), format!("[estates.{name}]: {error}."))

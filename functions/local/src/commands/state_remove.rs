@@ -24,8 +24,11 @@ async fn remove(session: &Session, flags: &Flags) -> Result<u8, Failure> {
         );
         return Err(UsageError::other("At least one address is required.", detail).into());
     }
-    let targets = flags.positional.iter().map(|text| record_edit::target(text));
-    let targets = targets.collect::<Result<Vec<Target>, Failure>>()?;
+    let targets = flags
+        .positional
+        .iter()
+        .map(|text| record_edit::target(text))
+        .collect::<Result<Vec<Target>, Failure>>()?;
     let editable = Editable::open(session).await?;
     let print_instances = |instances: &[ResourceInstance], word: &str| {
         for address in instances {

@@ -53,8 +53,8 @@ async fn restore(session: &Session, flags: &Flags) -> Result<u8, Failure> {
         "\nRestored. Run \"{PLUMB} plan\" to compare the records with real infrastructure.\n"
     ));
     if let Some(run) = run {
-        let addresses = flags.positional.iter().map(|text| format!(" {}", shell_quoted(text)));
-        let addresses: String = addresses.collect();
+        let addresses: String =
+            flags.positional.iter().map(|text| format!(" {}", shell_quoted(text))).collect();
         session
             .reporter
             .print(&format!("To undo: {PLUMB} state restore -to=before-{run}{addresses}\n"));

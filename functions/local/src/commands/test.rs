@@ -56,12 +56,12 @@ async fn test(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     }
     if let Some(path) = flags.value("junit-xml") {
         let mut document = Vec::new();
-        let written = junit::write(&observer.tested(), &sources, &mut document)
-            .and_then(|()| whole_file::write(Path::new(path), &document, Readers::Everybody));
-        written.map_err(|error| {
-            let detail = format!("The report could not be written to {path}: {error}.");
-            Failure::error("Failed to write the JUnit report", detail)
-        })?;
+        junit::write(&observer.tested(), &sources, &mut document)
+            .and_then(|()| whole_file::write(Path::new(path), &document, Readers::Everybody))
+            .map_err(|error| {
+                let detail = format!("The report could not be written to {path}: {error}.");
+                Failure::error("Failed to write the JUnit report", detail)
+            })?;
     }
     Ok(match summary.status {
         TestStatus::Fail | TestStatus::Error => 1,

@@ -49,13 +49,18 @@ fn subcommands(group: &str) -> impl Iterator<Item = &'static str> {
 /// The commands that have `word` as their subcommand, or else those with a similar first word.
 fn similar_commands(word: &str) -> BTreeSet<String> {
     let names = || commands().map(|command| command.name);
-    let in_groups = names().filter(|name| name.split_once(' ').is_some_and(|(_, sub)| sub == word));
-    let in_groups: BTreeSet<String> = in_groups.map(str::to_owned).collect();
+    let in_groups: BTreeSet<String> = names()
+        .filter(|name| name.split_once(' ').is_some_and(|(_, sub)| sub == word))
+        .map(str::to_owned)
+        .collect();
     if !in_groups.is_empty() {
         return in_groups;
     }
-    let first_words = names().filter_map(|name| name.split(' ').next());
-    first_words.filter(|first| is_similar(word, first)).map(str::to_owned).collect()
+    names()
+        .filter_map(|name| name.split(' ').next())
+        .filter(|first| is_similar(word, first))
+        .map(str::to_owned)
+        .collect()
 }
 
 /// Whether `word` abbreviates `candidate` or is a typo of it. Many unrelated short words are within

@@ -244,13 +244,14 @@ fn not_empty(workspace: &WorkspaceName, reading: &EstateReading) -> Failure {
 
 /// The display names of a state's objects. With `managed`, data sources are left out.
 fn objects(state: &State, managed: bool) -> impl Iterator<Item = String> {
-    let instances = state.instances.iter();
-    let wanted = instances
+    let wanted = state
+        .instances
+        .iter()
         .filter(move |(address, _)| !managed || address.resource.mode == ResourceMode::Managed);
     wanted.flat_map(|(address, instance)| {
         let current = instance.current.iter().map(|_| address.to_string());
-        let deposed = instance.deposed.keys();
-        let deposed = deposed.map(|key| format!("{address} (deposed object {key})"));
+        let deposed =
+            instance.deposed.keys().map(|key| format!("{address} (deposed object {key})"));
         current.chain(deposed).collect::<Vec<_>>()
     })
 }

@@ -74,12 +74,16 @@ async fn store_directory(session: &Session) -> Option<PathBuf> {
 
 /// The planned values of the archives that the apply builds or deletes.
 fn pending_archives(plan: &Plan) -> BTreeMap<&ResourceInstance, &Value> {
-    let changes = plan.changes.resources.iter().filter(|change| {
-        &*change.address.resource.ty == ARCHIVE
-            && change.action != Action::NoOp
-            && change.deposed.is_none()
-    });
-    changes.map(|change| (&change.address, &change.after)).collect()
+    plan.changes
+        .resources
+        .iter()
+        .filter(|change| {
+            &*change.address.resource.ty == ARCHIVE
+                && change.action != Action::NoOp
+                && change.deposed.is_none()
+        })
+        .map(|change| (&change.address, &change.after))
+        .collect()
 }
 
 fn archive_warning(

@@ -146,8 +146,10 @@ impl Backend {
     }
 
     fn merged(&self) -> BackendSettings {
-        let noted = self.noted.iter().map(|(_, noted)| noted.clone());
-        noted.fold(self.block.clone(), BackendSettings::overridden_by)
+        self.noted
+            .iter()
+            .map(|(_, noted)| noted.clone())
+            .fold(self.block.clone(), BackendSettings::overridden_by)
     }
 
     /// Where a Terraform state may exist. `settings` belong to the module that has the backend

@@ -143,6 +143,8 @@ impl Session {
 }
 
 fn are_missing_values(errors: &Diagnostics) -> bool {
-    let mut errors = errors.iter().filter(|error| error.is_error());
-    errors.all(|error| error.summary == "No value for required variable")
+    errors
+        .iter()
+        .filter(|error| error.is_error())
+        .all(|error| error.summary == "No value for required variable")
 }

@@ -326,8 +326,10 @@ fn named(payload: &Value) -> (String, String) {
         let estate = payload["window"]["estate"].as_str().unwrap_or_default();
         return (estate.to_owned(), window.to_owned());
     }
-    let run = ["render", "render_early", "announce"].into_iter().find_map(|key| payload.get(key));
-    let run = run.unwrap_or(&payload["run"]);
+    let run = ["render", "render_early", "announce"]
+        .into_iter()
+        .find_map(|key| payload.get(key))
+        .unwrap_or(&payload["run"]);
     let text = |name: &str| run[name].as_str().unwrap_or_default().to_owned();
     (text("estate"), text("run"))
 }

@@ -41,8 +41,12 @@ fn follow(given: &str, github_responds: Page) -> (CommandOutput, Vec<String>, us
     assert!(
         asked.iter().all(|request| request.authorization.as_deref() == Some("Bearer canary-job"))
     );
-    let seen = api.take_visits().into_iter().map(|visit| visit.authorization.unwrap());
-    let mut seen: Vec<_> = seen.map(|header| header.replace("Bearer ", "")).collect();
+    let mut seen: Vec<_> = api
+        .take_visits()
+        .into_iter()
+        .map(|visit| visit.authorization.unwrap())
+        .map(|header| header.replace("Bearer ", ""))
+        .collect();
     seen.dedup();
     (ran, seen, asked.len())
 }

@@ -68,8 +68,10 @@ fn applied() -> Scene {
 
 fn changes(ran: &CommandOutput) -> Vec<String> {
     let runs = ran.json()["runs"].as_array().unwrap().clone();
-    let decided = runs.iter().filter(|run| run["state"] == "decided");
-    decided.map(|run| run["decision"].to_string()).collect()
+    runs.iter()
+        .filter(|run| run["state"] == "decided")
+        .map(|run| run["decision"].to_string())
+        .collect()
 }
 
 #[test]

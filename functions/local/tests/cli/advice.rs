@@ -39,10 +39,14 @@ fn run(scene: &Scene, arguments: &[&str]) -> CommandOutput {
 /// line.
 #[track_caller]
 pub(crate) fn printed_command(output: &str, words: &str) -> String {
-    let commands = output.lines().flat_map(|line| line.split('`'));
-    let mut commands = commands.filter_map(|part| Some(&part[part.find("plumb ")?..]));
-    let found = commands.find(|command| command.contains(words));
-    found.unwrap_or_else(|| panic!("no command with {words:?} in\n{output}")).to_owned()
+    let mut commands = output
+        .lines()
+        .flat_map(|line| line.split('`'))
+        .filter_map(|part| Some(&part[part.find("plumb ")?..]));
+    commands
+        .find(|command| command.contains(words))
+        .unwrap_or_else(|| panic!("no command with {words:?} in\n{output}"))
+        .to_owned()
 }
 
 /// Pastes a command into a shell in the scene's top directory.

@@ -17,8 +17,8 @@ fn conditions_are_told_of_as_terraform_tells_of_them() {
     let steps: Vec<Value> = serde_json::from_str(STEPS).unwrap();
     for step in steps {
         let name = step["name"].as_str().unwrap();
-        let arguments = step["arguments"].as_array().unwrap().iter();
-        let arguments = arguments.map(|argument| argument.as_str().unwrap());
+        let arguments =
+            step["arguments"].as_array().unwrap().iter().map(|argument| argument.as_str().unwrap());
         let plan: Vec<&str> = ["plan", "-out=plan.bin"].into_iter().chain(arguments).collect();
         scene.succeed(&plan);
         let planned = scene.succeed(&["show", "-json", "plan.bin"]).json();

@@ -23,8 +23,11 @@ fn assert_failures(scene: &Scene, environment: &[(&str, &str)], expected: &[&str
     let ran = scene.run_with(&["doctor", "-json"], &[&ada()[..], environment].concat(), "");
     assert!(!ran.stdout.contains("canary"), "{}", ran.stdout);
     let report = ran.json();
-    let findings = report["findings"].as_array().unwrap().iter();
-    let failed = findings.filter(|finding| finding["outcome"] == "failed");
+    let failed = report["findings"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .filter(|finding| finding["outcome"] == "failed");
     let failed: Vec<String> = failed
         .map(|finding| {
             format!("{} {}", finding["message"].as_str().unwrap(), finding["fix"].as_str().unwrap())
@@ -225,8 +228,11 @@ fn paths_and_variables_are_compared_with_the_commit() {
     scene.write(SETTINGS, settings.as_bytes());
     let report = scene.run_with(&["doctor", "-json"], &ada(), "").json();
     let named = |outcome: &str| {
-        let findings = report["findings"].as_array().unwrap().iter();
-        let found = findings.filter(|finding| finding["outcome"] == outcome);
+        let found = report["findings"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .filter(|finding| finding["outcome"] == outcome);
         found
             .map(|finding| finding["message"].as_str().unwrap().split('"').nth(1).unwrap())
             .collect::<Vec<_>>()

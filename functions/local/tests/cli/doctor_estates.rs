@@ -98,8 +98,10 @@ pub(crate) fn doctor(scene: &Scene, environment: &[(&str, &str)]) -> Report {
 impl Report {
     /// The findings with this outcome that are about estates: their names, and the text.
     fn with(&self, outcome: &str) -> Vec<(String, String)> {
-        let found =
-            self.0.iter().filter(|finding| finding["outcome"] == outcome).filter_map(|finding| {
+        self.0
+            .iter()
+            .filter(|finding| finding["outcome"] == outcome)
+            .filter_map(|finding| {
                 let names =
                     finding["estates"].as_array()?.iter().map(|name| name.as_str().unwrap());
                 let text = format!(
@@ -108,8 +110,9 @@ impl Report {
                     finding["fix"].as_str().unwrap_or("")
                 );
                 Some((names.collect::<Vec<_>>().join(" "), text))
-            });
-        found.filter(|(names, _)| !names.is_empty() || outcome == "failed").collect()
+            })
+            .filter(|(names, _)| !names.is_empty() || outcome == "failed")
+            .collect()
     }
 
     /// Asserts that the findings with this outcome are for exactly these estates, and contain these
@@ -277,8 +280,11 @@ fn a_mute_rule_must_match_something() {
 
     let report = doctor(&scene, &[]);
     for (number, (_, expected)) in (1..).zip(rules) {
-        let mut messages = report.0.iter().map(|finding| finding["message"].as_str().unwrap());
-        let found = messages.find(|message| message.starts_with(&format!("Mute rule {number} ")));
+        let found = report
+            .0
+            .iter()
+            .map(|finding| finding["message"].as_str().unwrap())
+            .find(|message| message.starts_with(&format!("Mute rule {number} ")));
         assert_eq!(found.is_some(), expected.is_some(), "{number}: {found:?}");
         assert!(found.unwrap_or("").contains(expected.unwrap_or("")), "{found:?}");
     }

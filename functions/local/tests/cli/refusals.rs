@@ -162,8 +162,12 @@ variable "v" {
 }
 "#;
     let ran = Scene::new(&[("main.tf", text)]).run(&["plan", "-json", "-var=v=SECRET"]);
-    let errors = ran.messages().into_iter().filter(|message| message["@level"] == "error");
-    let errors: Vec<_> = errors.map(|error| error["diagnostic"]["summary"].clone()).collect();
+    let errors: Vec<_> = ran
+        .messages()
+        .into_iter()
+        .filter(|message| message["@level"] == "error")
+        .map(|error| error["diagnostic"]["summary"].clone())
+        .collect();
     assert_eq!(errors, ["Invalid value for variable"]);
     assert!(!ran.stdout.contains("SECRET"));
 }

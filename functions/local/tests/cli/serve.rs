@@ -154,8 +154,11 @@ git_logins = ["ada"]
     /// The state and description of each commit status sent to GitHub since the last call, in
     /// order.
     fn statuses(&self) -> Vec<(String, String)> {
-        let requests = self.github.take_visits().into_iter();
-        let statuses = requests.filter(|request| request.path.contains("/statuses/"));
+        let statuses = self
+            .github
+            .take_visits()
+            .into_iter()
+            .filter(|request| request.path.contains("/statuses/"));
         let bodies = statuses.map(|request| {
             assert_eq!(request.method, "POST");
             assert_eq!(request.authorization.as_deref(), Some("Bearer github_pat_1"));
@@ -319,8 +322,11 @@ fn the_files_of_new_tokens_are_named_and_what_is_in_them_is_not_printed() {
     let laptop = Laptop::new(CONFIGURATION);
     let mut child = laptop.scene.command(&["serve", "-listen=127.0.0.1:0"]);
     let mut child = child.stderr(Stdio::inherit()).spawn().unwrap();
-    let lines = BufReader::new(child.stdout.take().unwrap()).lines().map_while(Result::ok);
-    let said: Vec<String> = lines.take_while(|line| !line.starts_with("Listening on")).collect();
+    let said: Vec<String> = BufReader::new(child.stdout.take().unwrap())
+        .lines()
+        .map_while(Result::ok)
+        .take_while(|line| !line.starts_with("Listening on"))
+        .collect();
     let _ = (child.kill(), child.wait());
     let said = said.join("\n");
     assert!(said.contains(".plumb/serve/tokens/grace"), "{said}");

@@ -73,8 +73,12 @@ impl RemovedProvisioners {
                 ModuleInstance(address.module.0.iter().take(declaring.0.len()).cloned().collect());
             return Some((scope, provisioners.clone()));
         };
-        let wanted = block.provisioners.iter().filter(|p| p.when == ProvisionerWhen::Destroy);
-        let wanted: Vec<Provisioner> = wanted.cloned().collect();
+        let wanted: Vec<Provisioner> = block
+            .provisioners
+            .iter()
+            .filter(|p| p.when == ProvisionerWhen::Destroy)
+            .cloned()
+            .collect();
         (!wanted.is_empty()).then(|| (address.module.clone(), wanted))
     }
 }

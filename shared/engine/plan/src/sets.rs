@@ -20,8 +20,8 @@ pub fn write_set(plan: &Plan, reading: &EstateReading) -> BTreeMap<ResourceInsta
         .chain(plan.moves.iter().flat_map(|(now, was)| [now, was]))
         .chain(plan.imports.keys())
         .map(|address| {
-            let looked_at = plan.reads.instances.get(address).cloned();
-            let looked_at = looked_at.unwrap_or(LookedAt::Paths(Vec::new()));
+            let looked_at =
+                plan.reads.instances.get(address).cloned().unwrap_or(LookedAt::Paths(Vec::new()));
             (address.clone(), member(address, looked_at, reading))
         })
         .collect()

@@ -142,8 +142,12 @@ fn check_block(
         check_labels(evaluator, block, if keyed { &["key"] } else { &[] });
         return;
     }
-    let types = schema.blocks.keys().chain(forms.as_blocks.iter().copied());
-    let types = types.map(|name| &**name).chain(["dynamic"]);
+    let types = schema
+        .blocks
+        .keys()
+        .chain(forms.as_blocks.iter().copied())
+        .map(|name| &**name)
+        .chain(["dynamic"]);
     let mut hint = did_you_mean(name, types);
     if hint.is_empty() && schema.attributes.contains_key(name) {
         hint = format!(

@@ -65,8 +65,12 @@ impl Interpreter<'_> {
                 let found = unpack(attribute, &["type"], &mut self.schema_errors.malformed);
                 blocks.extend(found.into_iter().map(|block| self.generator(block, schema)));
             } else {
-                let unused = schema.attributes.keys().filter(|name| body.attribute(name).is_none());
-                let candidates = unused.chain(schema.blocks.keys()).map(|name| &**name);
+                let candidates = schema
+                    .attributes
+                    .keys()
+                    .filter(|name| body.attribute(name).is_none())
+                    .chain(schema.blocks.keys())
+                    .map(|name| &**name);
                 let error = extraneous_property(attribute, candidates.chain(["dynamic"]));
                 self.schema_errors.extraneous.push(body.extraneous(error));
             }

@@ -99,15 +99,18 @@ fn block(
     with_stack(|| {
         let forms = content::Forms::from_body(body, schema);
         content::check(evaluator, body, schema, &forms);
-        let attributes = schema.attributes.iter().map(|(name, attribute)| {
-            let value = if forms.as_blocks(name) {
-                attributes::from_blocks(evaluator, body, name, attribute, context)
-            } else {
-                attributes::value(evaluator, body, name, attribute, context)
-            };
-            (name.clone(), value)
-        });
-        let attributes: Vec<_> = attributes.collect();
+        let attributes: Vec<_> = schema
+            .attributes
+            .iter()
+            .map(|(name, attribute)| {
+                let value = if forms.as_blocks(name) {
+                    attributes::from_blocks(evaluator, body, name, attribute, context)
+                } else {
+                    attributes::value(evaluator, body, name, attribute, context)
+                };
+                (name.clone(), value)
+            })
+            .collect();
         let blocks = schema.blocks.iter().map(|(name, nested)| {
             (name.clone(), blocks::value(evaluator, body, name, nested, context))
         });

@@ -49,8 +49,9 @@ impl Evaluator<'_> {
         let maybe_absent = !is_sequence && !source.is_known() && !source.is_definitely_not_null();
         // For a single value, the steps after `[*]` extend the path of the value's own read.
         let alone = if !is_sequence && source.is_known() { open } else { None };
-        let alone = alone.and_then(|open| self.reads.narrow_to_keys(open).cloned());
-        let alone = alone.map(|read| Origin(Read { extent: Extent::Value, ..read }));
+        let alone = alone
+            .and_then(|open| self.reads.narrow_to_keys(open).cloned())
+            .map(|read| Origin(Read { extent: Extent::Value, ..read }));
         let source = if is_sequence { source } else { Value::tuple([source]).with_marks(marks) };
         let ty = source.ty();
         let Some(items) = source.as_slice() else {
@@ -66,8 +67,8 @@ impl Evaluator<'_> {
         let mut results = Vec::with_capacity(items.len());
         let reads = self.reads.mark();
         let start = self.diagnostics.len();
-        let elements = items.iter().enumerate();
-        let elements = elements.map(|(at, item)| (Value::number(at), item.clone())).collect();
+        let elements =
+            items.iter().enumerate().map(|(at, item)| (Value::number(at), item.clone())).collect();
         let open = if is_sequence { open } else { None };
         for (_, item, origin) in self.with_origins(elements, &source, open) {
             if !self.may_add_element(expression.span) {

@@ -12,8 +12,9 @@ pub fn withheld_error(value: &Value) -> Option<Diagnostic> {
     if !value.deep_marks().contains(Marks::WITHHELD) {
         return None;
     }
-    let marked = value.marked_paths().into_iter();
-    let parts: Vec<Value> = marked
+    let parts: Vec<Value> = value
+        .marked_paths()
+        .into_iter()
         .filter(|(_, marks)| marks.contains(Marks::WITHHELD))
         .filter_map(|(path, _)| path.get(value))
         .collect();

@@ -92,8 +92,10 @@ fn parent(path: &Path) -> PathBuf {
 /// Makes `path` relative to `base`, without accessing the file system.
 fn relative(path: &Path, base: &Path) -> PathBuf {
     let normal = |p: &Path| -> Vec<PathBuf> {
-        let kept = p.components().filter(|c| !matches!(c, Component::CurDir));
-        kept.map(|c| PathBuf::from(c.as_os_str())).collect()
+        p.components()
+            .filter(|c| !matches!(c, Component::CurDir))
+            .map(|c| PathBuf::from(c.as_os_str()))
+            .collect()
     };
     let path = normal(path);
     let base = normal(base);
@@ -233,8 +235,10 @@ fn match_lengths(items: &[Item], name: &[char], mut ends: Vec<usize>) -> Vec<usi
     for item in items {
         let Some(&shortest) = ends.first() else { break };
         let one = |fits: &dyn Fn(char) -> bool| {
-            let fitting = ends.iter().filter(|end| name.get(**end).copied().is_some_and(fits));
-            fitting.map(|end| end + 1).collect()
+            ends.iter()
+                .filter(|end| name.get(**end).copied().is_some_and(fits))
+                .map(|end| end + 1)
+                .collect()
         };
         ends = match item {
             Item::Star => (shortest..=name.len()).collect(),
@@ -243,11 +247,12 @@ fn match_lengths(items: &[Item], name: &[char], mut ends: Vec<usize>) -> Vec<usi
             Item::Class { negative, ranges } => {
                 one(&|c| ranges.iter().any(|(l, h)| (*l..=*h).contains(&c)) != *negative)
             }
-            Item::Choice(choices) => {
-                let all =
-                    choices.iter().flat_map(|choice| match_lengths(choice, name, ends.clone()));
-                all.collect::<BTreeSet<usize>>().into_iter().collect()
-            }
+            Item::Choice(choices) => choices
+                .iter()
+                .flat_map(|choice| match_lengths(choice, name, ends.clone()))
+                .collect::<BTreeSet<usize>>()
+                .into_iter()
+                .collect(),
         };
     }
     ends
@@ -266,8 +271,10 @@ pub fn pattern_covers(pattern: &str, path: &Path) -> Option<bool> {
     for segment in pattern.split('/') {
         let Some(&shortest) = ends.first() else { break };
         let one = |fits: &dyn Fn(&str) -> bool| -> Vec<usize> {
-            let fitting = ends.iter().filter(|end| names.get(**end).is_some_and(|name| fits(name)));
-            fitting.map(|end| end + 1).collect()
+            ends.iter()
+                .filter(|end| names.get(**end).is_some_and(|name| fits(name)))
+                .map(|end| end + 1)
+                .collect()
         };
         ends = match Segment::parse(segment).ok()? {
             Segment::Directories => (shortest..=names.len()).collect(),

@@ -123,8 +123,8 @@ fn merge_type(a: &[Value]) -> Result<Type, Failure> {
 
 fn merge(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, Failure> {
     let marks = a.iter().filter(|v| !v.is_null()).fold(Marks::NONE, |m, v| m | v.marks());
-    let items = a.iter().filter_map(Value::as_map).flatten();
-    let merged: BTreeMap<Arc<str>, Value> = items.map(|(k, v)| (k.clone(), v.clone())).collect();
+    let merged: BTreeMap<Arc<str>, Value> =
+        a.iter().filter_map(Value::as_map).flatten().map(|(k, v)| (k.clone(), v.clone())).collect();
     Ok(match ty {
         Type::Map(element) => Value::map((**element).clone(), merged),
         _ => Value::object(merged),

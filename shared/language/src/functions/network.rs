@@ -143,12 +143,17 @@ fn parse_v4(text: &str) -> Option<u32> {
 
 /// Unlike Rust, Terraform accepts any number of leading zeros in each part.
 fn parse_v6(text: &str) -> Option<u128> {
-    let parts = text.split(':').map(|part| match parse_v4(part) {
-        Some(v4) => Ipv4Addr::from(v4).to_string(),
-        None if part.len() > 4 => format!("{:0>4}", part.trim_start_matches('0')),
-        None => part.to_owned(),
-    });
-    parts.collect::<Vec<_>>().join(":").parse::<Ipv6Addr>().ok().map(u128::from)
+    text.split(':')
+        .map(|part| match parse_v4(part) {
+            Some(v4) => Ipv4Addr::from(v4).to_string(),
+            None if part.len() > 4 => format!("{:0>4}", part.trim_start_matches('0')),
+            None => part.to_owned(),
+        })
+        .collect::<Vec<_>>()
+        .join(":")
+        .parse::<Ipv6Addr>()
+        .ok()
+        .map(u128::from)
 }
 
 /// Formats an IPv6 address. A mapped one is shown as plain IPv4, without the `::ffff:` that Rust
@@ -294,8 +299,10 @@ pub(super) fn cidrcontains(
     let given = text(a, 1);
     let host =
         || Network::parse(&format!("{given}/{}", if given.contains(':') { 128 } else { 32 }));
-    let inner = Network::parse(given).or_else(host).map(Network::unmapped);
-    let inner = inner.ok_or_else(|| Failure::argument(1, "invalid IP address or prefix"))?;
+    let inner = Network::parse(given)
+        .or_else(host)
+        .map(Network::unmapped)
+        .ok_or_else(|| Failure::argument(1, "invalid IP address or prefix"))?;
     if inner.width != outer.width {
         return Err(Failure::other("address family mismatch: one is IPv4 and the other IPv6"));
     }

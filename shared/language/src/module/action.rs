@@ -208,8 +208,10 @@ impl Decoder<'_> {
             );
         }
         let names_itself = condition.as_ref().and_then(|condition| {
-            let mut references = references_in(condition).into_iter().flatten();
-            references.find(|reference| reference.subject == Subject::SelfObject)
+            references_in(condition)
+                .into_iter()
+                .flatten()
+                .find(|reference| reference.subject == Subject::SelfObject)
         });
         if let Some(reference) = names_itself {
             self.error(

@@ -81,8 +81,9 @@ impl EarlyScope<'_> {
                 Err(found) => errors.extend(found),
             }
         }
-        let blocks = body.blocks.iter();
-        let blocks = blocks
+        let blocks = body
+            .blocks
+            .iter()
             .map(|block| Block { body: self.resolve_body(&block.body, errors), ..block.clone() });
         body.with_content(attributes, blocks.collect())
     }

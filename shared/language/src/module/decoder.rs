@@ -127,11 +127,14 @@ impl<'s> Decoder<'s> {
         for attribute in &rest.attributes {
             let name = &*attribute.name;
             if attribute.syntax == Syntax::Json {
-                let unused =
-                    schema.attributes.iter().map(|argument| argument.name).filter(|name| {
+                let candidates = schema
+                    .attributes
+                    .iter()
+                    .map(|argument| argument.name)
+                    .filter(|name| {
                         !content.attributes.iter().any(|attribute| &*attribute.name == *name)
-                    });
-                let candidates = unused.chain(schema.blocks.iter().map(|block| block.name));
+                    })
+                    .chain(schema.blocks.iter().map(|block| block.name));
                 self.diagnostics.push(extraneous_property(attribute, candidates));
                 continue;
             }

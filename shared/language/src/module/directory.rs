@@ -5,8 +5,11 @@ use std::path::Path;
 
 /// The names of the files in a directory; `None` if it cannot be read.
 pub(super) fn file_names(files: &dyn FileSystem, directory: &Path) -> Option<Vec<String>> {
-    let entries = files.read_directory(shown_directory(directory)).ok()?.into_iter();
-    let entries = entries.filter(|entry| entry.kind != FileKind::Directory);
+    let entries = files
+        .read_directory(shown_directory(directory))
+        .ok()?
+        .into_iter()
+        .filter(|entry| entry.kind != FileKind::Directory);
     Some(entries.filter_map(|entry| entry.name.into_string().ok()).collect())
 }
 

@@ -422,8 +422,9 @@ fn changed_since(
 }
 
 fn is_override(name: &str) -> bool {
-    let suffixes = MODULE_FILES.iter().flat_map(|(terraform, opentofu)| [terraform, opentofu]);
-    suffixes
+    MODULE_FILES
+        .iter()
+        .flat_map(|(terraform, opentofu)| [terraform, opentofu])
         .filter_map(|suffix| name.strip_suffix(*suffix))
         .any(|base| base == "override" || base.ends_with("_override"))
 }

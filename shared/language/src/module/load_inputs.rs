@@ -80,13 +80,14 @@ impl ComputedSources {
     /// Collects the computed sources of a loaded configuration.
     pub fn of(configuration: &Configuration) -> ComputedSources {
         let sources = configuration.modules().flat_map(|node| {
-            let calls = node.module.module_calls.values();
-            calls.filter(|call| call.expressions.computed).filter_map(|call| {
-                let source = call.written_source.as_deref()?.to_owned();
-                let version = call.version.as_ref().map(|version| version.text.to_string());
-                let key = module_key(&node.path.child(Arc::clone(&call.name)));
-                Some((key, ComputedSource { source, version }))
-            })
+            node.module.module_calls.values().filter(|call| call.expressions.computed).filter_map(
+                |call| {
+                    let source = call.written_source.as_deref()?.to_owned();
+                    let version = call.version.as_ref().map(|version| version.text.to_string());
+                    let key = module_key(&node.path.child(Arc::clone(&call.name)));
+                    Some((key, ComputedSource { source, version }))
+                },
+            )
         });
         ComputedSources(sources.collect())
     }

@@ -91,8 +91,8 @@ impl Decoder<'_> {
             self.content(block.body, &SCHEMA)
         };
         self.check_identifier(&label.text, "Invalid output name", label.span);
-        let description = content.take("description");
-        let description = description.and_then(|a| self.literal_string(&a.expression));
+        let description =
+            content.take("description").and_then(|a| self.literal_string(&a.expression));
         let expression = content.take("value").map(|attribute| attribute.expression);
         let constraint = content.take("type").map(|attribute| {
             let (constraint, errors) =

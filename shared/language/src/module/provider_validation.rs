@@ -30,8 +30,12 @@ pub fn validate_passed_providers(configuration: &Configuration) -> Diagnostics {
         provider: node.module.provider_for_local_name(&config.local_name),
         alias: config.alias.clone(),
     };
-    let required = root.module.settings.required_providers.keys();
-    let implied = required.map(|name| address(root, &LocalProviderConfig::default_of(&**name)));
+    let implied = root
+        .module
+        .settings
+        .required_providers
+        .keys()
+        .map(|name| address(root, &LocalProviderConfig::default_of(&**name)));
     let mut present: BTreeSet<ProviderConfigAddress> =
         configuration.provider_configs().map(|(address, _)| address).chain(implied).collect();
     for node in configuration.modules() {

@@ -378,8 +378,10 @@ impl Decoder<'_> {
     }
 
     fn import_target(&mut self, to: &Attribute) -> Option<ConfigResource> {
-        let traversal = with_computed_keys(&to.expression).map(Arc::new);
-        let Some(traversal) = traversal.or_else(|| self.traversal(&to.expression)) else {
+        let Some(traversal) = with_computed_keys(&to.expression)
+            .map(Arc::new)
+            .or_else(|| self.traversal(&to.expression))
+        else {
             self.refuse_import_target(to.span);
             return None;
         };

@@ -30,8 +30,10 @@ pub(super) fn unread(files: &dyn FileSystem, root: &ModuleNode) -> Diagnostics {
                 base.is_some_and(|base| !names.contains(&format!("{base}{terraform}")))
             })
         };
-        let mut visible = names.iter().filter(|name| !name.starts_with('.'));
-        let Some(name) = visible.find(replaces_nothing) else { continue };
+        let Some(name) = names.iter().filter(|name| !name.starts_with('.')).find(replaces_nothing)
+        else {
+            continue;
+        };
         let summary = "Module has files that only OpenTofu reads";
         let detail = format!(
             "{} is not read, because the root module has neither .tofu files nor a lock file from OpenTofu. {HOW_TO_SELECT_OPENTOFU} To skip such files as Terraform does, set dialect = \"terraform\".",

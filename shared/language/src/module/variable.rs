@@ -122,8 +122,8 @@ impl Decoder<'_> {
                 label.span,
             );
         }
-        let description = content.take("description");
-        let description = description.and_then(|a| self.literal_string(&a.expression));
+        let description =
+            content.take("description").and_then(|a| self.literal_string(&a.expression));
         let constraint = content.take("type").map(|a| self.variable_type(&a.expression));
         let mut flag = |decoder: &mut Self, name| {
             let attribute = content.take(name)?;

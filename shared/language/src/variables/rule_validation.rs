@@ -63,8 +63,7 @@ fn unbound_names(
     together: &[&Expression],
     expression: &Expression,
 ) -> Diagnostics {
-    let mut references = together.iter().flat_map(|one| references_in(one)).flatten();
-    let all = references.any(|reference| {
+    let all = together.iter().flat_map(|one| references_in(one)).flatten().any(|reference| {
         matches!(
             reference.subject,
             Subject::Resource(_) | Subject::ModuleCall(_) | Subject::SelfObject

@@ -69,8 +69,8 @@ fn files_are_laid_out_as_terraform_does() {
     for case in &all {
         let sources = Sources::new();
         let file = sources.add("main.tf", case.input.as_bytes());
-        let output = formatting::format(&sources, file).ok();
-        let output = output.map(|text| String::from_utf8(text).unwrap());
+        let output =
+            formatting::format(&sources, file).ok().map(|text| String::from_utf8(text).unwrap());
         assert_eq!(output, case.output, "{}", case.name);
     }
 }
@@ -92,8 +92,11 @@ impl EmptyConsole {
     /// The output for a line, or the summaries of its errors.
     fn line(&self, line: &str) -> Result<String, Vec<String>> {
         let summaries = |found: &Diagnostics| {
-            let errors = found.iter().filter(|diagnostic| diagnostic.is_error());
-            errors.map(|diagnostic| diagnostic.summary.clone()).collect::<Vec<_>>()
+            found
+                .iter()
+                .filter(|diagnostic| diagnostic.is_error())
+                .map(|diagnostic| diagnostic.summary.clone())
+                .collect::<Vec<_>>()
         };
         let file = self.sources().add("<console-input>", line.as_bytes());
         let (expression, errors) = parse_expression(self.sources(), file, line.as_bytes(), 0);

@@ -91,11 +91,13 @@ impl Entries {
 
     /// The texts of the symbolic links that stay within the archive.
     pub(super) fn link_texts(&self) -> BTreeMap<String, String> {
-        let texts = self.links.iter().filter_map(|(path, link)| match link {
-            Link::Relative(text) => link.target(path).map(|_| (path.clone(), text.clone())),
-            Link::Entry(_) | Link::Nowhere => None,
-        });
-        texts.collect()
+        self.links
+            .iter()
+            .filter_map(|(path, link)| match link {
+                Link::Relative(text) => link.target(path).map(|_| (path.clone(), text.clone())),
+                Link::Entry(_) | Link::Nowhere => None,
+            })
+            .collect()
     }
 }
 
@@ -280,12 +282,14 @@ impl BundleFiles {
         let gzip: GzEncoder<Vec<u8>> =
             GzBuilder::new().mtime(0).write(Vec::new(), Compression::default());
         let mut archive = tar::Builder::new(gzip);
-        let files = self.files.iter();
-        let files =
-            files.map(|(path, file)| (path, EntryType::Regular, file.executable, &*file.content));
-        let markers = self.markers.iter();
-        let markers =
-            markers.map(|(path, kind)| (path, MARKER, *kind == FileKind::Directory, &[][..]));
+        let files = self
+            .files
+            .iter()
+            .map(|(path, file)| (path, EntryType::Regular, file.executable, &*file.content));
+        let markers = self
+            .markers
+            .iter()
+            .map(|(path, kind)| (path, MARKER, *kind == FileKind::Directory, &[][..]));
         for (path, kind, executable, content) in files.chain(markers) {
             let mut header = Header::new_ustar();
             header.set_entry_type(kind);

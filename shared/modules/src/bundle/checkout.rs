@@ -52,8 +52,12 @@ impl BundleFiles {
     #[doc(hidden)]
     pub fn finish_checkout(&mut self, copied: &BTreeSet<String>) -> Vec<Gap> {
         let mut gaps = self.take_gaps();
-        let missing = gaps.iter().map(|gap| &gap.path).chain(self.markers.keys());
-        let missing: BTreeSet<&str> = missing.map(String::as_str).collect();
+        let missing: BTreeSet<&str> = gaps
+            .iter()
+            .map(|gap| &gap.path)
+            .chain(self.markers.keys())
+            .map(String::as_str)
+            .collect();
         let mut texts = Texts::new();
         let mut targets = BTreeMap::new();
         for (link, text) in &self.link_texts {

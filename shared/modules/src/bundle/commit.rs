@@ -94,11 +94,14 @@ impl CommitFiles {
     /// The path of a `.gitattributes` file that uses `export-ignore`. A file that applies the rule
     /// to itself is not in the archive, so it is not found.
     pub fn export_rules(&self) -> Option<&str> {
-        let mut files = self.entries.files.iter();
-        let found = files.find(|(path, file)| {
-            path.rsplit('/').next() == Some(".gitattributes") && uses_export_ignore(&file.content)
-        });
-        found.map(|(path, _)| path.as_str())
+        self.entries
+            .files
+            .iter()
+            .find(|(path, file)| {
+                path.rsplit('/').next() == Some(".gitattributes")
+                    && uses_export_ignore(&file.content)
+            })
+            .map(|(path, _)| path.as_str())
     }
 
     /// Adds a placeholder for everything in the commit's tree that the archive lacks. Returns the
@@ -161,8 +164,9 @@ impl CommitFiles {
 /// Whether the text of a `.gitattributes` file sets `export-ignore`.
 pub(crate) fn uses_export_ignore(attributes: &[u8]) -> bool {
     let text = String::from_utf8_lossy(attributes);
-    let mut rules = text.lines().filter(|line| !line.trim_start().starts_with('#'));
-    rules.any(|rule| rule.split_whitespace().any(|word| word == "export-ignore"))
+    text.lines()
+        .filter(|line| !line.trim_start().starts_with('#'))
+        .any(|rule| rule.split_whitespace().any(|word| word == "export-ignore"))
 }
 
 impl BundleFiles {

@@ -33,8 +33,9 @@ impl BundleFiles {
         skips: &dyn Fn(&Path) -> bool,
     ) -> Result<BundleFiles, BundleError> {
         let skips = |path: &Path| skips(path) || self.has_intact_link(folder, path);
-        let found = files_except(folder, Bounds::default(), &skips)?.into_iter();
-        let found = found.map(|(path, file)| (path.to_string_lossy().into_owned(), file));
+        let found = files_except(folder, Bounds::default(), &skips)?
+            .into_iter()
+            .map(|(path, file)| (path.to_string_lossy().into_owned(), file));
         let files = found.filter(|(path, file)| self.get(path) != Some(file)).collect();
         Ok(BundleFiles { files, ..BundleFiles::default() })
     }
@@ -68,12 +69,17 @@ impl BundleFiles {
                 }
                 fs::remove_file(&to).map_err(|e| failed(&to, e))?;
             }
-            let written = to.parent().map_or(Ok(()), fs::create_dir_all).and_then(|()| {
-                let mut out =
-                    OpenOptions::new().write(true).create_new(true).mode(file.mode()).open(&to)?;
-                out.write_all(&file.content)
-            });
-            written.map_err(|e| failed(&to, e))?;
+            to.parent()
+                .map_or(Ok(()), fs::create_dir_all)
+                .and_then(|()| {
+                    let mut out = OpenOptions::new()
+                        .write(true)
+                        .create_new(true)
+                        .mode(file.mode())
+                        .open(&to)?;
+                    out.write_all(&file.content)
+                })
+                .map_err(|e| failed(&to, e))?;
         }
         for (path, kind) in self.markers() {
             let to = folder.join(path);

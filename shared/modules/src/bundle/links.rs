@@ -114,8 +114,11 @@ fn below<'a, T>(
 pub(super) fn resolve(path: &str, links: &BTreeMap<String, Link>) -> Option<String> {
     let mut at = path.to_owned();
     for _ in 0..CHAIN {
-        let mut ends = at.match_indices('/').map(|(end, _)| end).chain([at.len()]);
-        let outermost = ends.find_map(|end| links.get_key_value(&at[..end]));
+        let outermost = at
+            .match_indices('/')
+            .map(|(end, _)| end)
+            .chain([at.len()])
+            .find_map(|end| links.get_key_value(&at[..end]));
         let Some((name, link)) = outermost else { return Some(at) };
         // The target is empty if it is the archive's root.
         at = (link.target(name)? + &at[name.len()..]).trim_start_matches('/').to_owned();

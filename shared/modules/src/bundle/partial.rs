@@ -22,8 +22,11 @@ impl BundleFiles {
             .files
             .range(prefix.clone()..)
             .take_while(move |(path, _)| path.starts_with(&prefix));
-        let all = self.files.get_key_value(path).into_iter().chain(inside);
-        all.map(|(path, file)| (path.as_str(), file))
+        self.files
+            .get_key_value(path)
+            .into_iter()
+            .chain(inside)
+            .map(|(path, file)| (path.as_str(), file))
     }
 
     /// Keeps the files with these paths, and replaces the rest with markers that make reading them

@@ -199,9 +199,10 @@ async fn temporary_failures_are_distinguished_from_permanent_ones() {
         (Vec::new(), false),
     ];
     for (sources, may_pass) in cases {
-        let calls = sources.iter().enumerate();
-        let calls =
-            calls.map(|(at, source)| format!("module \"m{at}\" {{\n  source = \"{source}\"\n}}\n"));
+        let calls = sources
+            .iter()
+            .enumerate()
+            .map(|(at, source)| format!("module \"m{at}\" {{\n  source = \"{source}\"\n}}\n"));
         let outcome = Fixture::new(&calls.collect::<String>()).install().await;
         assert_eq!(outcome.errors.len(), sources.len(), "{:?}", outcome.errors);
         assert_eq!(outcome.may_pass, may_pass, "{sources:?}");

@@ -162,8 +162,12 @@ impl ModuleInstallObserver for RecordedProgress {
 
 /// A `.tar.gz` of files.
 pub(super) fn tar_gz(files: &[(&str, &str)]) -> Bytes {
-    let files = files.iter().map(|(path, text)| ((*path).to_owned(), (*text).to_owned()));
-    files.collect::<BundleFiles>().to_archive().unwrap()
+    files
+        .iter()
+        .map(|(path, text)| ((*path).to_owned(), (*text).to_owned()))
+        .collect::<BundleFiles>()
+        .to_archive()
+        .unwrap()
 }
 
 /// A `.zip` of files; those whose names end with `@` are links.

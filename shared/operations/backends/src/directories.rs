@@ -54,7 +54,10 @@ impl Directories for OnDisk {
 /// The folder names of the estates in a directory store. A folder that cannot be read holds none
 /// that could be copied.
 pub fn estates_in(store: &Path) -> Vec<String> {
-    let folders = std::fs::read_dir(store.join("records")).into_iter().flatten().flatten();
-    let estates = folders.filter(|folder| folder.path().join("estate.record").is_file());
+    let estates = std::fs::read_dir(store.join("records"))
+        .into_iter()
+        .flatten()
+        .flatten()
+        .filter(|folder| folder.path().join("estate.record").is_file());
     estates.map(|folder| folder.file_name().to_string_lossy().into_owned()).collect()
 }

@@ -29,9 +29,13 @@ impl OtherWorkspaces {
 
 impl fmt::Display for OtherWorkspaces {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let named =
-            self.0.iter().take(MAX_NAMES_SHOWN).map(|name| name.replace(char::is_control, " "));
-        let named = named.collect::<Vec<_>>().join(", ");
+        let named = self
+            .0
+            .iter()
+            .take(MAX_NAMES_SHOWN)
+            .map(|name| name.replace(char::is_control, " "))
+            .collect::<Vec<_>>()
+            .join(", ");
         write!(f, "These workspaces have a Terraform state: {named}")?;
         if self.0.len() > MAX_NAMES_SHOWN {
             write!(f, " and {} more", self.0.len() - MAX_NAMES_SHOWN)?;

@@ -334,9 +334,9 @@ impl StateFile {
         let mut outputs = BTreeMap::new();
         for (name, output) in self.outputs {
             let ty = values::json::type_from_json(output.ty.get().as_bytes());
-            let value =
-                ty.and_then(|ty| values::json::from_json(output.value.get().as_bytes(), &ty));
-            let value = value.map_err(|e| format!("the output {name} in {place}: {e}"))?;
+            let value = ty
+                .and_then(|ty| values::json::from_json(output.value.get().as_bytes(), &ty))
+                .map_err(|e| format!("the output {name} in {place}: {e}"))?;
             let marks = if output.sensitive { Marks::SENSITIVE } else { Marks::NONE };
             outputs.insert(name, value.with_marks(marks));
         }

@@ -49,8 +49,10 @@ fn is_same_path(one: &str, other: &str) -> bool {
     let parts = |name: &str| -> Vec<String> {
         let path = name.split_once('/').map_or(name, |(_, path)| path).to_lowercase();
         // Azure DevOps has these in only some of a repository's addresses.
-        let parts = path.split('/').filter(|part| !matches!(*part, "_git" | "defaultcollection"));
-        parts.map(str::to_owned).collect()
+        path.split('/')
+            .filter(|part| !matches!(*part, "_git" | "defaultcollection"))
+            .map(str::to_owned)
+            .collect()
     };
     let one = parts(one);
     let other = parts(other);

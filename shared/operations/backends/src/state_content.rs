@@ -43,13 +43,15 @@ impl Content {
     /// One line for each managed object and output, in an order and form that do not depend on the
     /// program that wrote the file.
     fn lines(&self) -> Vec<String> {
-        let managed = self.resources.iter().filter(|resource| resource.mode == "managed");
-        let objects = managed.flat_map(|resource| {
-            resource.instances.iter().map(move |StoredJson(object)| {
-                let fields = ["index_key", "deposed", "status", "attributes"].map(|f| &object[f]);
-                json!([resource.module, resource.ty, resource.name, fields])
-            })
-        });
+        let objects = self.resources.iter().filter(|resource| resource.mode == "managed").flat_map(
+            |resource| {
+                resource.instances.iter().map(move |StoredJson(object)| {
+                    let fields =
+                        ["index_key", "deposed", "status", "attributes"].map(|f| &object[f]);
+                    json!([resource.module, resource.ty, resource.name, fields])
+                })
+            },
+        );
         let outputs = self.outputs.iter().map(|(name, output)| json!([name, output.0["value"]]));
         let line = |mut entry: Json| {
             entry.sort_all_objects();

@@ -132,8 +132,12 @@ pub async fn keep(
         }
         // Record the old and new fingerprints first, so that either file is recognized if the write
         // fails or the process dies.
-        let files = present.into_iter().map(|file| &file[..]).chain([&content[..]]);
-        let fingerprints: Vec<String> = files.filter_map(fingerprint).collect();
+        let fingerprints: Vec<String> = present
+            .into_iter()
+            .map(|file| &file[..])
+            .chain([&content[..]])
+            .filter_map(fingerprint)
+            .collect();
         let noted = estate.note_states(header, KnownState::Mirrored, &fingerprints).await;
         noted.map_err(RunError::from)?;
         place.write(content.into(), held).await?;

@@ -452,9 +452,11 @@ impl TerraformState {
     fn local_workspaces(&self) -> BTreeSet<String> {
         let folder = self.backend.string("workspace_dir").unwrap_or(WORKSPACES_BESIDE);
         let entries = self.files.read_directory(Path::new(folder)).unwrap_or_default();
-        let names =
-            entries.iter().filter_map(|entry| WorkspaceName::new(entry.name.to_str()?).ok());
-        names.map(|workspace| workspace.to_string()).collect()
+        entries
+            .iter()
+            .filter_map(|entry| WorkspaceName::new(entry.name.to_str()?).ok())
+            .map(|workspace| workspace.to_string())
+            .collect()
     }
 
     /// An empty in-memory estate.

@@ -85,8 +85,8 @@ impl Tfe {
         {
             Ok(Successor::Records(outputs, warning)) => {
                 let all = |with_secrets: bool| {
-                    let shown = outputs.iter();
-                    let shown = shown.filter(|(_, output)| with_secrets || !is_sensitive(output));
+                    let shown =
+                        outputs.iter().filter(|(_, output)| with_secrets || !is_sensitive(output));
                     Value::object(
                         shown
                             .map(|(name, output)| (name.clone(), as_served(&output.unmark_deep()))),

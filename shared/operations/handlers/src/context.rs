@@ -30,11 +30,14 @@ pub struct OperationContext {
 
 /// Converts a lock file's selections to the form that saved plans store.
 pub fn locked_providers(locks: &Locks) -> BTreeMap<ProviderAddress, LockedProvider> {
-    let locked = locks.0.iter().map(|(address, lock)| {
-        let hashes = lock.hashes.iter().map(ToString::to_string).collect();
-        (address.clone(), LockedProvider { version: lock.version.to_string(), hashes })
-    });
-    locked.collect()
+    locks
+        .0
+        .iter()
+        .map(|(address, lock)| {
+            let hashes = lock.hashes.iter().map(ToString::to_string).collect();
+            (address.clone(), LockedProvider { version: lock.version.to_string(), hashes })
+        })
+        .collect()
 }
 
 impl OperationContext {

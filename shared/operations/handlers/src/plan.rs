@@ -97,8 +97,10 @@ pub async fn plan_with_upstream(
 /// time.
 async fn start_providers(context: &OperationContext, configuration: &Configuration) {
     let used = configuration.modules().flat_map(|node| {
-        let blocks = node.module.resources.values();
-        blocks.map(|block| node.module.provider_for_local_name(&block.provider_config().local_name))
+        node.module
+            .resources
+            .values()
+            .map(|block| node.module.provider_for_local_name(&block.provider_config().local_name))
     });
     let used: BTreeSet<_> = used.collect();
     let providers = &context.environment.providers;
@@ -216,11 +218,14 @@ async fn cut_off(
 ) -> Result<Vec<Diagnostic>, RunError> {
     let in_flight =
         |claim: &Claim| matches!(claim.state, ClaimState::Applying | ClaimState::Unfinished);
-    let claims = reading.records.iter().filter_map(|(address, facts)| {
-        let claim = facts.claim.as_ref().filter(|claim| in_flight(claim))?;
-        Some((address, claim))
-    });
-    let claims: Vec<_> = claims.collect();
+    let claims: Vec<_> = reading
+        .records
+        .iter()
+        .filter_map(|(address, facts)| {
+            let claim = facts.claim.as_ref().filter(|claim| in_flight(claim))?;
+            Some((address, claim))
+        })
+        .collect();
     if claims.is_empty() {
         return Ok(Vec::new());
     }

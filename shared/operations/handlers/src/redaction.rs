@@ -252,8 +252,12 @@ impl Redactor {
     /// A detector of the secrets that are known now.
     pub fn detector(&self) -> SecretDetector {
         let observed = self.observed.words();
-        let marked = self.marked.iter().chain(&observed.results).chain(&observed.arguments);
-        let marked = marked.filter(|word| !is_public(word, [&self.names, &observed.names]));
+        let marked = self
+            .marked
+            .iter()
+            .chain(&observed.results)
+            .chain(&observed.arguments)
+            .filter(|word| !is_public(word, [&self.names, &observed.names]));
         let all: BTreeSet<&String> = self.words.iter().chain(marked).collect();
         let mut words: Vec<String> = all.into_iter().cloned().collect();
         words.dedup_by(|longer, kept| longer.starts_with(kept.as_str()));
@@ -319,9 +323,11 @@ impl Redactor {
             diagnostic.detail = self.conceal(&diagnostic.detail);
             if diagnostic.summary == PROVISIONER_ERROR {
                 let mut unfinished = Unfinished::default();
-                let lines = diagnostic.detail.split('\n');
-                let lines: Vec<_> =
-                    lines.map(|line| self.conceal_output(&mut unfinished, line)).collect();
+                let lines: Vec<_> = diagnostic
+                    .detail
+                    .split('\n')
+                    .map(|line| self.conceal_output(&mut unfinished, line))
+                    .collect();
                 diagnostic.detail = lines.join("\n");
             }
         }

@@ -27,8 +27,13 @@ pub fn write_json(saved: &SavedPlan, reads: bool, out: &mut dyn Write) -> io::Re
     let (source, _) = source::from_bundle(&saved.bundle);
     let mut view = PlanView::new(&saved.plan);
     view.relevant = Some(relevant_attributes(&source.configuration, &saved.plan));
-    let variables = source.configuration.root.module.variables.values();
-    let defaults = variables.filter_map(|v| Some((v.name.clone(), v.default.clone()?)));
+    let defaults = source
+        .configuration
+        .root
+        .module
+        .variables
+        .values()
+        .filter_map(|v| Some((v.name.clone(), v.default.clone()?)));
     let configuration =
         configuration_json::configuration(&source.configuration, &saved.plan.schemas);
     let document = PlanDocument {

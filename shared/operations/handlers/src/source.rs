@@ -109,8 +109,11 @@ pub fn read_into(
 /// Loads a configuration that was fetched together with its remote modules. If it has any, a module
 /// manifest lists them.
 pub fn from_fetched(inputs: &LoadInputs<'_>) -> (Source, Diagnostics) {
-    let manifest = inputs.files.read(Path::new(ModuleManifest::PATH)).ok();
-    let manifest = manifest.and_then(|text| ModuleManifest::parse(&text).ok());
+    let manifest = inputs
+        .files
+        .read(Path::new(ModuleManifest::PATH))
+        .ok()
+        .and_then(|text| ModuleManifest::parse(&text).ok());
     read(inputs, manifest.as_ref().map_or(Modules::All, Modules::Installed), Queries::Ignored)
 }
 
@@ -151,8 +154,11 @@ pub fn configured_backend(settings: &Settings) -> ConfiguredBackend {
         Some(Storage::Cloud(_)) => ConfiguredBackend::Cloud,
         Some(Storage::Backend(backend)) if &*backend.kind == "local" => {
             let text = |name, otherwise: &str| {
-                let written = backend.config.attribute(name).and_then(|a| a.expression.as_text());
-                written.map_or_else(|| otherwise.to_owned(), ToString::to_string)
+                backend
+                    .config
+                    .attribute(name)
+                    .and_then(|a| a.expression.as_text())
+                    .map_or_else(|| otherwise.to_owned(), ToString::to_string)
             };
             ConfiguredBackend::Local {
                 path: text("path", "terraform.tfstate"),

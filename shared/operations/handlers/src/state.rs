@@ -20,8 +20,15 @@ pub async fn shown_state(providers: &dyn Providers, state: &State) -> (ShownStat
     let mut schemas = BTreeMap::<(ProviderAddress, ResourceMode, Arc<str>), Arc<Schema>>::new();
     let mut decoders = BTreeMap::<ProviderAddress, Option<Decoder>>::new();
     for (address, instance) in &state.instances {
-        let objects = instance.current.iter().chain(instance.deposed.values());
-        let Some(provider) = objects.map(|object| &object.provider).next() else { continue };
+        let Some(provider) = instance
+            .current
+            .iter()
+            .chain(instance.deposed.values())
+            .map(|object| &object.provider)
+            .next()
+        else {
+            continue;
+        };
         let decoder = match decoders.get(&provider.provider) {
             Some(decoder) => decoder,
             None => {
@@ -84,13 +91,17 @@ pub async fn mark_sensitive_by_schema(providers: &dyn Providers, state: &mut Sta
         let Some(instance) = state.instances.get_mut(&decoded.address) else { continue };
         let instance = Arc::make_mut(instance);
         let current = instance.current.as_mut().zip(decoded.current.as_ref());
-        let deposed = instance.deposed.iter_mut();
-        let deposed = deposed.filter_map(|(key, stored)| Some((stored, decoded.deposed.get(key)?)));
+        let deposed = instance
+            .deposed
+            .iter_mut()
+            .filter_map(|(key, stored)| Some((stored, decoded.deposed.get(key)?)));
         for (stored, object) in current.into_iter().chain(deposed) {
             let known: HashSet<Path> = stored.sensitive_paths.iter().cloned().collect();
-            let marked = object.value.marked_paths().into_iter();
-            let missing =
-                marked.filter(|(path, marks)| marks.is_sensitive() && !known.contains(path));
+            let missing = object
+                .value
+                .marked_paths()
+                .into_iter()
+                .filter(|(path, marks)| marks.is_sensitive() && !known.contains(path));
             stored.sensitive_paths.extend(missing.map(|(path, _)| path));
         }
     }

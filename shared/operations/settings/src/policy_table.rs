@@ -86,8 +86,11 @@ impl PolicyTable {
     /// a commit supply its own policy.
     pub fn check_absolute(&self) -> Result<(), String> {
         self.check()?;
-        let paths = self.program().map(Path::new).into_iter();
-        let mut paths = paths.chain(self.opa.as_ref().map(|opa| opa.bundle.as_path()));
+        let mut paths = self
+            .program()
+            .map(Path::new)
+            .into_iter()
+            .chain(self.opa.as_ref().map(|opa| opa.bundle.as_path()));
         match paths.find(|path| !path.is_absolute()) {
             None => Ok(()),
             Some(path) => Err(format!(

@@ -103,11 +103,14 @@ fn valid(name: &str) -> Result<EstateName, ProjectError> {
 
 /// A directory in the form that `plumb.toml` uses, with `.` for the file's own directory.
 fn shown(directory: &Path) -> String {
-    let parts = directory.components().filter_map(|part| match part {
-        Component::Normal(part) => Some(part.to_string_lossy().into_owned()),
-        _ => None,
-    });
-    let text = parts.collect::<Vec<_>>().join("/");
+    let text = directory
+        .components()
+        .filter_map(|part| match part {
+            Component::Normal(part) => Some(part.to_string_lossy().into_owned()),
+            _ => None,
+        })
+        .collect::<Vec<_>>()
+        .join("/");
     if text.is_empty() { ".".to_owned() } else { text }
 }
 

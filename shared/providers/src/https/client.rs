@@ -108,8 +108,9 @@ impl HttpsClient {
     /// This client, with the request's [`ConnectionSettings`].
     fn adapted_to(&self, request: &Request<Bytes>) -> HttpsClient {
         let mut adapted = self.clone();
-        let settings = request.extensions().get::<ConnectionSettings>();
-        let Some(settings) = settings.cloned() else { return adapted };
+        let Some(settings) = request.extensions().get::<ConnectionSettings>().cloned() else {
+            return adapted;
+        };
         if settings.allows_plain_http && request.uri().scheme_str() == Some("http") {
             adapted.plain = Plain::Anywhere;
         }
@@ -194,8 +195,8 @@ impl HttpsClient {
                 answer.extensions_mut().insert(AnsweredFrom(at));
                 return Ok((answer, host));
             };
-            let next = location.to_str().ok().and_then(|text| at.join(text).ok());
-            let next = next.ok_or_else(lost)?;
+            let next =
+                location.to_str().ok().and_then(|text| at.join(text).ok()).ok_or_else(lost)?;
             if next.origin() != at.origin() {
                 headers = harmless(&headers);
             }
@@ -245,8 +246,11 @@ fn is_harmless(name: &HeaderName) -> bool {
 }
 
 fn harmless(headers: &HeaderMap) -> HeaderMap {
-    let kept = headers.iter().filter(|(name, _)| is_harmless(name));
-    kept.map(|(name, value)| (name.clone(), value.clone())).collect()
+    headers
+        .iter()
+        .filter(|(name, _)| is_harmless(name))
+        .map(|(name, value)| (name.clone(), value.clone()))
+        .collect()
 }
 
 /// The request's host and port, for messages. The rest of the URL may hold secrets.

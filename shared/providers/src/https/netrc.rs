@@ -54,8 +54,11 @@ impl Netrc {
         }
         let host = &url[Position::BeforeHost..Position::AfterPort];
         let is_host = |machine: &str| machine.eq_ignore_ascii_case(host);
-        let own = self.entries.iter().find(|entry| entry.machine.as_deref().is_some_and(is_host));
-        let entry = own.or_else(|| self.entries.iter().find(|entry| entry.machine.is_none()))?;
+        let entry = self
+            .entries
+            .iter()
+            .find(|entry| entry.machine.as_deref().is_some_and(is_host))
+            .or_else(|| self.entries.iter().find(|entry| entry.machine.is_none()))?;
         Some((entry.login.clone(), entry.password.clone()))
     }
 }

@@ -149,14 +149,15 @@ impl CliConfig {
             },
             detail: error.to_string(),
         })?;
-        let read = hcl1::parse(&text).and_then(|items| {
-            items.iter().try_for_each(|item| config.read(item, context, registry))
-        });
-        read.map_err(|ParseError { line, detail }| InvalidSettings {
-            file: name.into(),
-            line,
-            detail,
-        })?;
+        hcl1::parse(&text)
+            .and_then(|items| {
+                items.iter().try_for_each(|item| config.read(item, context, registry))
+            })
+            .map_err(|ParseError { line, detail }| InvalidSettings {
+                file: name.into(),
+                line,
+                detail,
+            })?;
         Ok(config)
     }
 
@@ -316,8 +317,11 @@ fn credentials_helper(block: &Item) -> Result<HelperSettings, ParseError> {
 /// is skipped.
 fn services(host: &Item) -> Result<BTreeMap<String, String>, ParseError> {
     let services = host.member("services")?.map(Item::members).transpose()?.unwrap_or_default();
-    let addressed = services.into_iter().filter(|service| service.members().is_err());
-    addressed.map(|service| Ok((service.name.clone(), service.string()?.to_owned()))).collect()
+    services
+        .into_iter()
+        .filter(|service| service.members().is_err())
+        .map(|service| Ok((service.name.clone(), service.string()?.to_owned())))
+        .collect()
 }
 
 fn installation_method(

@@ -25,8 +25,11 @@ impl PackageHash {
     /// If a file cannot be read.
     pub fn of_directory(directory: &Path) -> io::Result<PackageHash> {
         let files = package_files(directory)?;
-        let digests = files.into_iter().map(|(name, path)| Ok((name, sha256(File::open(path)?)?)));
-        digests.collect::<io::Result<_>>().map(PackageHash::of_digests)
+        files
+            .into_iter()
+            .map(|(name, path)| Ok((name, sha256(File::open(path)?)?)))
+            .collect::<io::Result<_>>()
+            .map(PackageHash::of_digests)
     }
 
     /// `h1:` of an archive. It equals that of the unpacked files, unless the archive has directory

@@ -239,8 +239,11 @@ impl Installer {
         observer: &mut dyn InstallObserver,
     ) -> Result<ProviderLock, InstallError> {
         let Chosen { provider, constraints, version, lock } = choice;
-        let locked = lock.map(|lock| &lock.hashes).filter(|hashes| !hashes.is_empty());
-        let locked = locked.cloned().unwrap_or_default();
+        let locked = lock
+            .map(|lock| &lock.hashes)
+            .filter(|hashes| !hashes.is_empty())
+            .cloned()
+            .unwrap_or_default();
         let with = |hashes: BTreeSet<PackageHash>| ProviderLock {
             version: version.clone(),
             constraints: (*constraints).clone(),
@@ -329,8 +332,8 @@ pub(super) fn no_version(
 ) -> InstallError {
     /// How many versions the message lists. Large providers have hundreds.
     const NAMED: usize = 10;
-    let newest = available.versions.iter().rev().take(NAMED).map(Version::to_string);
-    let mut newest: Vec<String> = newest.collect();
+    let mut newest: Vec<String> =
+        available.versions.iter().rev().take(NAMED).map(Version::to_string).collect();
     if available.versions.len() > NAMED {
         newest.push("older versions".to_owned());
     }

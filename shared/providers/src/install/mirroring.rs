@@ -140,8 +140,9 @@ fn at(path: &Path) -> impl FnOnce(io::Error) -> IndexError {
 }
 
 fn directories(parent: &Path) -> Result<Vec<PathBuf>, IndexError> {
-    let entries = std::fs::read_dir(parent).and_then(|all| all.collect::<io::Result<Vec<_>>>());
-    let entries = entries.map_err(at(parent))?;
+    let entries = std::fs::read_dir(parent)
+        .and_then(|all| all.collect::<io::Result<Vec<_>>>())
+        .map_err(at(parent))?;
     let mut directories: Vec<PathBuf> = entries.into_iter().map(|entry| entry.path()).collect();
     directories.retain(|path| path.is_dir());
     directories.sort();
@@ -171,8 +172,9 @@ fn index(mirror: &Path, directory: &Path) -> Result<(), IndexError> {
     let write = |name: &str, content: &Value| {
         let staged = staging.path().join(name);
         let target = directory.join(name);
-        let written = serde_json::to_string_pretty(content).map_err(io::Error::from);
-        let written = written.and_then(|text| std::fs::write(&staged, text));
+        let written = serde_json::to_string_pretty(content)
+            .map_err(io::Error::from)
+            .and_then(|text| std::fs::write(&staged, text));
         written.and_then(|()| std::fs::rename(&staged, &target)).map_err(at(&target))
     };
     let versions: Map<String, Value> =

@@ -63,8 +63,11 @@ pub(super) async fn run(
     gate.current_dir(&command.directory).stdout(writer.try_clone().map_err(failed)?).stderr(writer);
     // This drops the `Command`, which closes our copies of the pipe's write end.
     let mut child = Command::from(gate).kill_on_drop(true).spawn().map_err(failed)?;
-    let id = child.id().and_then(|id| i32::try_from(id).ok()).and_then(Pid::from_raw);
-    let id = id.ok_or_else(|| CommandError::Spawn { detail: "it has no process id".into() })?;
+    let id = child
+        .id()
+        .and_then(|id| i32::try_from(id).ok())
+        .and_then(Pid::from_raw)
+        .ok_or_else(|| CommandError::Spawn { detail: "it has no process id".into() })?;
     let family = placement.family(id);
     let mut running = Running { family, watchdog, ended: false };
     watchdog.register(family).map_err(|e| CommandError::Spawn {

@@ -20,12 +20,15 @@ pub(super) const DEFAULT_ARGUMENTS: &[&str] =
 
 /// A digest of the variables whose names contain one of `parts`.
 pub(super) fn digest(environment: &[(OsString, OsString)], parts: &[&str]) -> String {
-    let named = environment.iter().filter(|(name, _)| {
-        let name = name.to_string_lossy();
-        let is_for_us = ["TF_VAR_", "TF_LOG", "PLUMB_"].iter().any(|own| name.starts_with(own));
-        !is_for_us && parts.iter().any(|part| name.contains(part))
-    });
-    let sorted: BTreeMap<_, _> = named.map(|(name, value)| (name, value)).collect();
+    let sorted: BTreeMap<_, _> = environment
+        .iter()
+        .filter(|(name, _)| {
+            let name = name.to_string_lossy();
+            let is_for_us = ["TF_VAR_", "TF_LOG", "PLUMB_"].iter().any(|own| name.starts_with(own));
+            !is_for_us && parts.iter().any(|part| name.contains(part))
+        })
+        .map(|(name, value)| (name, value))
+        .collect();
     let mut digest = Context::new(&SHA256);
     for text in sorted.into_iter().flat_map(|(name, value)| [name, value]) {
         digest.update(text.as_encoded_bytes());

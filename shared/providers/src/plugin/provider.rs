@@ -554,8 +554,11 @@ impl Provider for PluginProvider {
             name: request.name.to_string(),
         };
         let signature = schema.functions.get(&request.name).ok_or_else(unknown)?;
-        let parameters = signature.parameters.iter().map(Some);
-        let parameters = parameters.chain(std::iter::repeat(signature.variadic.as_ref()));
+        let parameters = signature
+            .parameters
+            .iter()
+            .map(Some)
+            .chain(std::iter::repeat(signature.variadic.as_ref()));
         let mut arguments = Vec::with_capacity(request.arguments.len());
         for (argument, parameter) in request.arguments.iter().zip(parameters) {
             let parameter = parameter.ok_or_else(|| ProviderError::Encode {

@@ -18,8 +18,7 @@ fn client(certificates: &[&str], environment: &[(&str, &str)]) -> HttpsClient {
         roots.add(CertificateDer::from_pem_slice(certificate.as_bytes()).unwrap()).unwrap();
     }
     let proxies = Proxies::of_environment(|name| {
-        let found = environment.iter().find(|(known, _)| *known == name);
-        found.map(|(_, value)| (*value).to_owned())
+        environment.iter().find(|(known, _)| *known == name).map(|(_, value)| (*value).to_owned())
     });
     HttpsClient::new(PATIENCE).with_roots(roots).with_proxies(proxies)
 }

@@ -36,8 +36,8 @@ fn go_archive(files: &[(&str, u16, &[u8])]) -> Vec<u8> {
         }
         let mut crc = Crc::new();
         crc.update(content);
-        let sizes = [crc.sum() as usize, compressed.len(), content.len()].map(|n| number(n, 4));
-        let sizes = sizes.concat();
+        let sizes =
+            [crc.sum() as usize, compressed.len(), content.len()].map(|n| number(n, 4)).concat();
         let offset = number(archive.len(), 4);
         let start = [20, 0, 8, 0, method as u8, 0, 0, 0, 0, 0];
         let name_length = number(name.len(), 4);

@@ -370,8 +370,9 @@ async fn list_by_plain_prefix(subject: Subject<Store>) -> Outcome {
     let keys = in_order(keys);
     let prefixes = KEYS.into_iter().flat_map(|text| {
         // Every prefix that ends at a character boundary, and the whole key followed by `/`.
-        let cuts = text.char_indices().map(move |(index, _)| text.split_at(index).0.to_owned());
-        cuts.chain([text.to_owned(), format!("{text}/")])
+        text.char_indices()
+            .map(move |(index, _)| text.split_at(index).0.to_owned())
+            .chain([text.to_owned(), format!("{text}/")])
     });
     for prefix in prefixes.map(|prefix| subject.below(&prefix)) {
         let matching: Vec<_> =

@@ -51,8 +51,9 @@ impl Report {
         let findings = settings
             .into_iter()
             .map(|setting| {
-                let of_setting = findings.iter().filter(|finding| finding.setting == setting);
-                let finding = of_setting
+                let finding = findings
+                    .iter()
+                    .filter(|finding| finding.setting == setting)
                     .cloned()
                     .reduce(Finding::or_more_severe)
                     .unwrap_or_else(|| Finding::unfilled(setting));

@@ -162,9 +162,11 @@ impl Commit<'_> {
     }
 
     fn create_folders(&mut self, file: &Path) -> Result<(), StoreError> {
-        let above = file.ancestors().skip(1);
-        let missing: Vec<_> =
-            above.take_while(|folder| folder.starts_with(self.top) && !folder.is_dir()).collect();
+        let missing: Vec<_> = file
+            .ancestors()
+            .skip(1)
+            .take_while(|folder| folder.starts_with(self.top) && !folder.is_dir())
+            .collect();
         for folder in missing.into_iter().rev() {
             match DirBuilder::new().mode(FOLDER_MODE).create(folder) {
                 Ok(()) => self.folders.extend(folder.parent().map(Path::to_owned)),

@@ -15,8 +15,12 @@ use tower::{BoxError, ServiceBuilder};
 /// A client without retries or a timeout for responses, because those depend on the operation.
 pub(super) fn build(config: &Config, connect_timeout: Duration) -> Result<Client, Error> {
     let authentication = config.auth_layer()?;
-    let server_name = config.tls_server_name.clone().map(ServerName::try_from).transpose();
-    let server_name = server_name.map_err(RustlsTlsError::InvalidServerName);
+    let server_name = config
+        .tls_server_name
+        .clone()
+        .map(ServerName::try_from)
+        .transpose()
+        .map_err(RustlsTlsError::InvalidServerName);
     let connector = Connector {
         tls: Arc::new(tls(config)?),
         server_name: server_name.map_err(Error::RustlsTls)?,

@@ -17,13 +17,20 @@ pub(super) fn client_config(
     kubeconfig: Kubeconfig,
     context: Option<&str>,
 ) -> Result<Config, KubeconfigError> {
-    let name = context.or(kubeconfig.current_context.as_deref());
-    let name = name.ok_or(KubeconfigError::CurrentContextNotSet)?;
-    let context = kubeconfig.contexts.into_iter().find(|named| named.name == name);
-    let context = context.and_then(|named| named.context);
+    let name = context
+        .or(kubeconfig.current_context.as_deref())
+        .ok_or(KubeconfigError::CurrentContextNotSet)?;
+    let context = kubeconfig
+        .contexts
+        .into_iter()
+        .find(|named| named.name == name)
+        .and_then(|named| named.context);
     let context = context.ok_or_else(|| KubeconfigError::LoadContext(name.to_owned()))?;
-    let cluster = kubeconfig.clusters.into_iter().find(|named| named.name == context.cluster);
-    let cluster = cluster.and_then(|named| named.cluster);
+    let cluster = kubeconfig
+        .clusters
+        .into_iter()
+        .find(|named| named.name == context.cluster)
+        .and_then(|named| named.cluster);
     let cluster = cluster.ok_or(KubeconfigError::LoadClusterOfContext(context.cluster))?;
     let mut users = kubeconfig.auth_infos.into_iter();
     // As in kubectl, a context without a user is anonymous.
@@ -50,14 +57,16 @@ pub(super) fn client_config(
 }
 
 fn certificates(pem: &[u8], cluster: &Cluster) -> Result<Vec<Vec<u8>>, KubeconfigError> {
-    let parsed =
-        CertificateDer::pem_slice_iter(pem).map(|certificate| certificate.map(|der| der.to_vec()));
-    parsed.collect::<Result<_, _>>().map_err(|error| {
-        let origin = match (&cluster.certificate_authority_data, &cluster.certificate_authority) {
-            (None, Some(file)) => file,
-            _ => "certificate-authority-data",
-        };
-        let cause = io::Error::new(io::ErrorKind::InvalidData, error);
-        KubeconfigError::LoadCertificateAuthority(LoadDataError::ReadFile(cause, origin.into()))
-    })
+    CertificateDer::pem_slice_iter(pem)
+        .map(|certificate| certificate.map(|der| der.to_vec()))
+        .collect::<Result<_, _>>()
+        .map_err(|error| {
+            let origin = match (&cluster.certificate_authority_data, &cluster.certificate_authority)
+            {
+                (None, Some(file)) => file,
+                _ => "certificate-authority-data",
+            };
+            let cause = io::Error::new(io::ErrorKind::InvalidData, error);
+            KubeconfigError::LoadCertificateAuthority(LoadDataError::ReadFile(cause, origin.into()))
+        })
 }

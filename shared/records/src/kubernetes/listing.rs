@@ -50,8 +50,9 @@ async fn from_the_start(
     let mut progress = Progress::default();
     loop {
         let page = requests.page(page_size, progress.token()).await?;
-        let more = progress.take(&page.metadata, page.items.len());
-        let more = more.map_err(|problem| PageFailure::Store(untrusted(requests, problem)))?;
+        let more = progress
+            .take(&page.metadata, page.items.len())
+            .map_err(|problem| PageFailure::Store(untrusted(requests, problem)))?;
         listing.count += page.items.len();
         listing.kept.extend(page.items.into_iter().filter_map(keep));
         if !more {

@@ -206,8 +206,8 @@ impl Requests {
             Failure::NoAnswer(source) => return self.transient(verb, source),
             Failure::Status(status) => status,
         };
-        let causes = status.details.as_ref().map(|details| details.causes.as_slice());
-        let causes = causes.unwrap_or_default();
+        let causes =
+            status.details.as_ref().map(|details| details.causes.as_slice()).unwrap_or_default();
         match status.code {
             401 => self.unauthenticated(status.message.clone()).into(),
             403 if causes.iter().any(|cause| cause.reason == "NamespaceTerminating") => {

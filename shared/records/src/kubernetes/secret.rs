@@ -26,8 +26,12 @@ impl Cluster {
         let requests = Requests { cluster: self.clone(), place, time_out: REQUEST_TIMEOUT };
         let secret = requests.get(name).await?;
         Ok(secret.map(|secret| {
-            let values = secret.data.unwrap_or_default().into_iter();
-            values.map(|(name, value)| (name, Bytes::from(value.0))).collect()
+            secret
+                .data
+                .unwrap_or_default()
+                .into_iter()
+                .map(|(name, value)| (name, Bytes::from(value.0)))
+                .collect()
         }))
     }
 }

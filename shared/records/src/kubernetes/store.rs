@@ -521,8 +521,12 @@ impl RecordStore for KubernetesStore {
     async fn sweep_leftovers(&self, before: i64) -> Result<usize, StoreError> {
         let old: Vec<String> = {
             let leftovers = self.leftovers();
-            let old = leftovers.iter().filter(|(_, made)| **made < before);
-            old.map(|(name, _)| name.clone()).take(MAX_LEFTOVERS_REMOVED).collect()
+            leftovers
+                .iter()
+                .filter(|(_, made)| **made < before)
+                .map(|(name, _)| name.clone())
+                .take(MAX_LEFTOVERS_REMOVED)
+                .collect()
         };
         for name in &old {
             self.requests.delete_part(name).await?;

@@ -61,8 +61,10 @@ fn endpoint_of(sdk: &SdkConfig, service: &str) -> Option<String> {
         .profile("endpoint_url")
         .build()
         .ok();
-    let own = sdk.service_config().zip(key).and_then(|(config, key)| config.load_config(key));
-    own.or_else(every_service)
+    sdk.service_config()
+        .zip(key)
+        .and_then(|(config, key)| config.load_config(key))
+        .or_else(every_service)
 }
 
 impl S3Connection {

@@ -201,8 +201,12 @@ fn two_buckets_give_one_finding_for_each_setting() {
     findings.push(Finding::passed(Setting::Versioning, "The other bucket needs none."));
     let report = report(findings, &Waivers::none());
     let finding = |setting| {
-        let mut findings = report.findings().iter().map(|reported| &reported.finding);
-        findings.find(|finding| finding.setting == setting).unwrap()
+        report
+            .findings()
+            .iter()
+            .map(|reported| &reported.finding)
+            .find(|finding| finding.setting == setting)
+            .unwrap()
     };
     assert_eq!(finding(Setting::PublicAccessBlock).outcome, Outcome::Failed);
     assert_eq!(

@@ -10,8 +10,8 @@ pub(crate) fn table(heading: &str) -> Vec<Vec<String>> {
     let text = std::fs::read_to_string(path).unwrap();
     let mut lines = text.lines().skip_while(|line| line.trim_start_matches('#').trim() != heading);
     assert!(lines.next().is_some(), "store-messages.md has no heading {heading:?}");
-    let in_section = lines.take_while(|line| !line.starts_with('#'));
-    let table = in_section.skip_while(|line| !line.starts_with('|'));
+    let table =
+        lines.take_while(|line| !line.starts_with('#')).skip_while(|line| !line.starts_with('|'));
     let rows: Vec<_> = table.take_while(|line| line.starts_with('|')).skip(2).map(cells).collect();
     assert!(!rows.is_empty(), "store-messages.md has no table below {heading:?}");
     rows
@@ -26,8 +26,10 @@ fn cells(line: &str) -> Vec<String> {
 
 /// The lines of a cell, code without its backticks.
 pub(crate) fn lines(cell: &str) -> Vec<String> {
-    let lines = cell.split("<br>").filter(|line| !line.is_empty());
-    lines.map(|line| line.trim_matches('`').to_owned()).collect()
+    cell.split("<br>")
+        .filter(|line| !line.is_empty())
+        .map(|line| line.trim_matches('`').to_owned())
+        .collect()
 }
 
 /// Whether a text matches a template. Each `{…}` must match at least one character.

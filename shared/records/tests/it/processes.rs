@@ -28,8 +28,8 @@ fn child(root: &Path, work: &str) -> Child {
 
 /// The lines that a child prints with a prefix, which distinguishes them from the test runner's.
 fn child_output(child: &mut Child) -> impl Iterator<Item = String> + use<> {
-    let lines = BufReader::new(child.stdout.take().unwrap()).lines();
-    lines
+    BufReader::new(child.stdout.take().unwrap())
+        .lines()
         .map_while(Result::ok)
         .filter_map(|line| line.split_once("child: ").map(|(_, rest)| rest.to_owned()))
 }

@@ -147,9 +147,11 @@ impl Shared {
         let mut words = first.split(' ');
         let method = words.next()?.to_owned();
         let target = words.next()?.to_owned();
-        let lines = rest.split("\r\n").filter_map(|line| line.split_once(": "));
-        let headers: BTreeMap<_, _> =
-            lines.map(|(name, value)| (name.to_ascii_lowercase(), value.to_owned())).collect();
+        let headers: BTreeMap<_, _> = rest
+            .split("\r\n")
+            .filter_map(|line| line.split_once(": "))
+            .map(|(name, value)| (name.to_ascii_lowercase(), value.to_owned()))
+            .collect();
         if headers.contains_key("expect") {
             client.write_all(b"HTTP/1.1 100 Continue\r\n\r\n").await.ok()?;
         }

@@ -96,8 +96,10 @@ impl Api<'_> {
 fn limit_checks(report: &mut DriftReport, max_checks: usize) {
     for estate in &mut report.estates {
         let last_successful = estate.looks.iter().position(|check| check.is_checked());
-        let checks = std::mem::take(&mut estate.looks).into_iter().enumerate();
-        let kept = checks.filter(|(at, _)| *at < max_checks.max(1) || Some(*at) == last_successful);
+        let kept = std::mem::take(&mut estate.looks)
+            .into_iter()
+            .enumerate()
+            .filter(|(at, _)| *at < max_checks.max(1) || Some(*at) == last_successful);
         estate.looks = kept.map(|(_, check)| check).collect();
     }
 }

@@ -143,9 +143,12 @@ async fn mark(
 ) -> Result<Vec<usize>, ApiError> {
     let states = windows.states;
     let Some(index) = ResourceIndex::read(states, estate).await? else { return Ok(Vec::new()) };
-    let hits = calls.iter().map(|call| Hit { call, instances: instances(&index, call) });
-    let (positions, hits): (Vec<usize>, Vec<Hit<'_>>) =
-        hits.enumerate().filter(|(_, hit)| !hit.instances.is_empty()).unzip();
+    let (positions, hits): (Vec<usize>, Vec<Hit<'_>>) = calls
+        .iter()
+        .map(|call| Hit { call, instances: instances(&index, call) })
+        .enumerate()
+        .filter(|(_, hit)| !hit.instances.is_empty())
+        .unzip();
     if !hits.is_empty() {
         let now = states.clock().seconds();
         windows.change_marks::<ApiError>(estate, |marks: &mut Marks| marks.add(&hits, now)).await?;

@@ -183,11 +183,16 @@ fn text_part(text: String, offset: Option<&String>) -> Result<(String, Option<us
         return Ok(response_size::shortened_text(&text)
             .map_or((text, None), |shortened| (shortened, Some(0))));
     };
-    let part = offset.parse::<usize>().ok().and_then(|offset| {
-        response_size::text_from(&text, offset).map(|part| (part, offset + part.len()))
-    });
-    let (part, next) = part.ok_or_else(|| {
-        ApiError::Body("`text_offset` must be a `text_next_offset` of this run; start at 0".into())
-    })?;
+    let (part, next) = offset
+        .parse::<usize>()
+        .ok()
+        .and_then(|offset| {
+            response_size::text_from(&text, offset).map(|part| (part, offset + part.len()))
+        })
+        .ok_or_else(|| {
+            ApiError::Body(
+                "`text_offset` must be a `text_next_offset` of this run; start at 0".into(),
+            )
+        })?;
     Ok((part.to_owned(), (next < text.len()).then_some(next)))
 }

@@ -28,11 +28,12 @@ fn twice_escaped(character: char) -> usize {
 
 /// The length in bytes of the longest run of `characters` that fits into `room`.
 fn fitting_length(characters: impl Iterator<Item = char>, mut room: usize) -> usize {
-    let fitting = characters.map_while(|character| {
-        room = room.checked_sub(twice_escaped(character))?;
-        Some(character.len_utf8())
-    });
-    fitting.sum()
+    characters
+        .map_while(|character| {
+            room = room.checked_sub(twice_escaped(character))?;
+            Some(character.len_utf8())
+        })
+        .sum()
 }
 
 /// The part of a run's text that starts at `offset` and fits into a response. `None` if no

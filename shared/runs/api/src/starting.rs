@@ -302,12 +302,15 @@ impl Api<'_> {
         }
         let made =
             self.states.read_with_rendering(&estate, &RunId::from_stored(&*body.run)).await?;
-        let origin = made.origin().cloned();
-        let mut origin = origin.ok_or_else(|| ApiError::NoOrigin { run: body.run.clone() })?;
-        let reference = made.progress.plan.clone().filter(|reference| {
-            reference.id.as_str() == plan && reference.plan_digest == body.plan_digest
-        });
-        let reference = reference
+        let mut origin =
+            made.origin().cloned().ok_or_else(|| ApiError::NoOrigin { run: body.run.clone() })?;
+        let reference = made
+            .progress
+            .plan
+            .clone()
+            .filter(|reference| {
+                reference.id.as_str() == plan && reference.plan_digest == body.plan_digest
+            })
             .ok_or_else(|| ApiError::NoPlan { run: body.run.clone(), plan: plan.to_owned() })?;
         let facts = RunFacts { trigger: Trigger::SavedPlan, ..made.facts() };
         origin.rollback = self.states.ledger(&made).await?.rollback_of(&facts).or(origin.rollback);

@@ -47,8 +47,10 @@ impl Api<'_> {
         let repository =
             self.deployment.repository_name(repository).ok_or(WebhookError::Unknown)?;
         let table = self.deployment.repositories.get(repository).ok_or(WebhookError::Unknown)?;
-        let name = table.webhook_secret.as_ref();
-        let name = name.ok_or(WebhookError::Unauthentic("the repository has no webhook_secret"))?;
+        let name = table
+            .webhook_secret
+            .as_ref()
+            .ok_or(WebhookError::Unauthentic("the repository has no webhook_secret"))?;
         Ok((repository, self.secrets.read(name).await?))
     }
 

@@ -131,8 +131,11 @@ fn json_size(value: &impl Serialize) -> usize {
 
 /// The runs of the checks that found drift, newest first.
 fn drifted_runs(summary: &EstateSummary) -> impl Iterator<Item = &str> {
-    let drifted = summary.checks.iter().filter(|check| check.outcome == DriftOutcome::Drifted);
-    drifted.map(|check| check.run.as_str())
+    summary
+        .checks
+        .iter()
+        .filter(|check| check.outcome == DriftOutcome::Drifted)
+        .map(|check| check.run.as_str())
 }
 
 /// The drift results of the requested estates, for the drift report. The caller has to add the
@@ -159,14 +162,17 @@ impl DriftReader<'_> {
         let cache = self.findings(&overview).await?;
         let none = Findings::default();
         let mut current = self.states.findings_of_all(estates, &self.budget).await?;
-        let complete = overview.estates.iter().filter_map(|(estate, summary)| {
-            let current = current.remove(estate)?;
-            let findings = cache.get(estate).unwrap_or(&none);
-            let is_complete = drifted_runs(summary).all(|run| findings.has(run));
-            is_complete
-                .then(|| EstateDrift { findings: current, ..findings.report(estate, summary) })
-        });
-        let complete: Vec<EstateDrift> = complete.collect();
+        let complete: Vec<EstateDrift> = overview
+            .estates
+            .iter()
+            .filter_map(|(estate, summary)| {
+                let current = current.remove(estate)?;
+                let findings = cache.get(estate).unwrap_or(&none);
+                let is_complete = drifted_runs(summary).all(|run| findings.has(run));
+                is_complete
+                    .then(|| EstateDrift { findings: current, ..findings.report(estate, summary) })
+            })
+            .collect();
         Ok(DriftOverview { loading: estates.len() - complete.len(), estates: complete })
     }
 

@@ -172,9 +172,12 @@ impl Examiner<'_> {
         if stops.len() < 2 || !matters(&whole) {
             return Ok(Some(vec![whole]));
         }
-        let bases = [base].into_iter().chain(stops.iter().map(String::as_str));
-        let ranges: Vec<_> =
-            bases.zip(&stops).map(|(base, stop)| self.compare(base, stop)).collect();
+        let ranges: Vec<_> = [base]
+            .into_iter()
+            .chain(stops.iter().map(String::as_str))
+            .zip(&stops)
+            .map(|(base, stop)| self.compare(base, stop))
+            .collect();
         let ranges: Vec<_> = iter(ranges).buffered(AT_ONCE).try_collect().await?;
         let mut moves = Vec::<Move>::new();
         let mut before = base;

@@ -194,9 +194,10 @@ async fn make_bundle(
         Box::pin(module_installation::add(step, network, &unpacked, settings, &mut files)).await?;
     let added = Box::pin(pinned.add(step, &unpacked, settings, &mut files)).await?;
     install_result.diagnostics.extend(added);
-    let skipped = gaps::describe(&gaps).into_iter().chain(notes);
-    let step_output =
-        skipped.fold(StepOutput::default(), |step_output, line| step_output.line(&line));
+    let step_output = gaps::describe(&gaps)
+        .into_iter()
+        .chain(notes)
+        .fold(StepOutput::default(), |step_output, line| step_output.line(&line));
     let mut step_output = step_output.diagnostics(
         &install_result.diagnostics,
         &install_result.sources,

@@ -46,8 +46,8 @@ pub async fn report_sweep(
     let id = invocation.drift.id;
     let runs = states.sweep(&id).await?;
     let estates: BTreeSet<_> = runs.iter().map(|run| run.estate.clone()).collect();
-    let transitions = runs.iter().map(|run| states.drift_transitions(&run.estate, &run.run));
-    let transitions: Vec<_> = transitions.collect();
+    let transitions: Vec<_> =
+        runs.iter().map(|run| states.drift_transitions(&run.estate, &run.run)).collect();
     let mut new_findings = 0;
     let mut resolved_findings = 0;
     let mut transitions = iter(transitions).buffer_unordered(AT_ONCE);
@@ -65,8 +65,10 @@ pub async fn report_sweep(
     let reader = DriftReader { environment, states: &states, budget };
     let _ = reader.read(&Vec::from_iter(estates)).await;
     // A failed scan raises an alarm. A check that gave way to an apply or a person is no failure.
-    let mut codes = looks.iter().filter_map(|estate| estate.look.code.as_deref());
-    let has_failed = codes.any(|code| code != SUPERSEDED && code != CANCELLED);
+    let has_failed = looks
+        .iter()
+        .filter_map(|estate| estate.look.code.as_deref())
+        .any(|code| code != SUPERSEDED && code != CANCELLED);
     let report = SweepReport {
         new_findings,
         resolved_findings,

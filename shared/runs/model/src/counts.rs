@@ -37,8 +37,12 @@ impl PlanCounts {
 
     /// The counts that are not zero: `1 to add, 2 to move`. Empty if all are.
     pub fn line(&self) -> String {
-        let parts = self.by_verb().into_iter().filter(|(count, _)| *count > 0);
-        parts.map(|(count, verb)| format!("{count} to {verb}")).collect::<Vec<_>>().join(", ")
+        self.by_verb()
+            .into_iter()
+            .filter(|(count, _)| *count > 0)
+            .map(|(count, verb)| format!("{count} to {verb}"))
+            .collect::<Vec<_>>()
+            .join(", ")
     }
 
     fn by_verb(&self) -> [(u64, &'static str); 6] {

@@ -31,8 +31,8 @@ pub fn headline(origin: &Origin) -> Headline {
 
 fn rollback(origin: &Origin) -> Option<String> {
     let from = origin.rollback.as_ref()?;
-    let to = origin.commit.as_ref();
-    let to = to.map(|commit| format!(" to {:.7}", commit.sha)).unwrap_or_default();
+    let to =
+        origin.commit.as_ref().map(|commit| format!(" to {:.7}", commit.sha)).unwrap_or_default();
     let title = origin.rollback_title.as_ref().map(|title| plain_line(title.as_str(), SHORT_TITLE));
     let title = title.map(|title| format!(" ({title})")).unwrap_or_default();
     Some(format!("Rollback from {from:.7}{title}{to}"))

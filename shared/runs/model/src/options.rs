@@ -112,8 +112,10 @@ impl RunOptions {
 
     /// Whether one of the targets is this instance, or a resource or module that contains it.
     pub fn targets_contain(&self, address: &str) -> bool {
-        let rests = self.planned_targets().filter_map(|target| address.strip_prefix(&**target));
-        rests.into_iter().any(|rest| rest.is_empty() || rest.starts_with(['.', '[']))
+        self.planned_targets()
+            .filter_map(|target| address.strip_prefix(&**target))
+            .into_iter()
+            .any(|rest| rest.is_empty() || rest.starts_with(['.', '[']))
     }
 
     pub fn destroys_estate(&self) -> bool {
@@ -161,9 +163,11 @@ impl RunOptions {
     }
 
     fn contradiction(&self) -> Option<&'static str> {
-        let texts = self.variables.iter().flat_map(|(name, value)| [name, value]);
-        let mut texts =
-            texts.chain(self.unresolved().and_then(|resolution| resolution.id.as_ref()));
+        let mut texts = self
+            .variables
+            .iter()
+            .flat_map(|(name, value)| [name, value])
+            .chain(self.unresolved().and_then(|resolution| resolution.id.as_ref()));
         let runs = self.unresolved().and_then(|resolution| resolution.run.as_ref());
         let has_control = |text: &str| text.contains(char::is_control);
         if texts.any(|text| has_control(text)) || runs.is_some_and(|run| has_control(run.as_str()))

@@ -104,8 +104,11 @@ impl Gap {
         commits: Vec<String>,
     ) -> Gap {
         let older_commits = commits.len().saturating_sub(MAX_COMMITS);
-        let newest = commits.into_iter().skip(older_commits);
-        let commits = newest.map(|sha| LackedCommit { sha, title: None }).collect();
+        let commits = commits
+            .into_iter()
+            .skip(older_commits)
+            .map(|sha| LackedCommit { sha, title: None })
+            .collect();
         Gap { estate, stage, reason, commits, older_commits }
     }
 

@@ -72,8 +72,11 @@ impl ProtectedEstates {
 
     /// Reads the policy of a stack's bucket, which is all that the CLI can see of the stack.
     pub fn from_bucket_policy(policy: &serde_json::Value) -> ProtectedEstates {
-        let statements = policy["Statement"].as_array().into_iter().flatten();
-        let own = statements.filter(|statement| statement["Sid"] == "ProtectedEstatesOnly");
+        let own = policy["Statement"]
+            .as_array()
+            .into_iter()
+            .flatten()
+            .filter(|statement| statement["Sid"] == "ProtectedEstatesOnly");
         let resources = own.filter_map(|statement| statement["NotResource"].as_array()).flatten();
         let (before, after) = DOCUMENT.split_once("{estate}").unwrap_or_default();
         let entries = resources

@@ -42,8 +42,11 @@ impl UsedOutputs {
             let parse = if name.ends_with(".json") { parse_json_body } else { parse_body };
             traversals.extend(all_traversals(&parse(&sources, file).0));
         }
-        let names = traversals.iter().filter(|traversal| is_remote_state(traversal));
-        let names: Option<BTreeSet<String>> = names.map(|name| output_name(name)).collect();
+        let names: Option<BTreeSet<String>> = traversals
+            .iter()
+            .filter(|traversal| is_remote_state(traversal))
+            .map(|name| output_name(name))
+            .collect();
         names.map_or(UsedOutputs::All, UsedOutputs::Named)
     }
 

@@ -146,7 +146,8 @@ impl Links {
         &'l self,
         directory: &'l Path,
     ) -> impl Iterator<Item = (&'l PathBuf, &'l PathBuf)> {
-        let later = self.0.range::<Path, _>((Included(directory), Unbounded));
-        later.take_while(move |(link, _)| link.starts_with(directory))
+        self.0
+            .range::<Path, _>((Included(directory), Unbounded))
+            .take_while(move |(link, _)| link.starts_with(directory))
     }
 }

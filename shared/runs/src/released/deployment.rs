@@ -79,8 +79,10 @@ impl Deployment {
 
     /// The approval rules of an estate.
     pub fn approvals(&self, estate: &EstateName) -> &Approvals {
-        let own = self.estate(estate).ok().and_then(|estate| estate.approvals.as_ref());
-        own.unwrap_or(&self.approvals)
+        self.estate(estate)
+            .ok()
+            .and_then(|estate| estate.approvals.as_ref())
+            .unwrap_or(&self.approvals)
     }
 
     /// The address that links to pages start with, if it is not the API's.
@@ -100,10 +102,13 @@ impl Deployment {
 
     /// The estates that follow this branch of a repository.
     pub fn following(&self, repository: &str, branch: &str) -> Vec<(&str, &DeployedEstate)> {
-        let following = self.estates.iter().filter(|(_, estate)| {
-            estate.repository.as_deref() == Some(repository) && estate.branch == branch
-        });
-        following.map(|(name, estate)| (name.as_str(), estate)).collect()
+        self.estates
+            .iter()
+            .filter(|(_, estate)| {
+                estate.repository.as_deref() == Some(repository) && estate.branch == branch
+            })
+            .map(|(name, estate)| (name.as_str(), estate))
+            .collect()
     }
 
     /// Whether a `[principals]` entry stands for a group instead of one caller.

@@ -39,8 +39,10 @@ impl OpenBundle {
 
     pub(super) fn from_working_type(bundle: function::OpenBundle) -> OpenBundle {
         let function::OpenBundle { root, directory, estates, settings, locks } = bundle;
-        let estates = Arc::unwrap_or_clone(estates).into_iter();
-        let estates = estates.map(|(name, table)| (name, table.into())).collect();
+        let estates = Arc::unwrap_or_clone(estates)
+            .into_iter()
+            .map(|(name, table)| (name, table.into()))
+            .collect();
         OpenBundle { root, directory, estates, settings: settings.into(), locks }
     }
 

@@ -54,8 +54,11 @@ fn reserved_words() -> BTreeSet<&'static str> {
 }
 
 fn is_used_by_workers(row: &Row) -> bool {
-    let allowed = row.access.iter().filter(|(access, _)| ["read", "write"].contains(access));
-    let mut roles = allowed.flat_map(|(_, roles)| roles.iter());
+    let mut roles = row
+        .access
+        .iter()
+        .filter(|(access, _)| ["read", "write"].contains(access))
+        .flat_map(|(_, roles)| roles.iter());
     roles.any(|role| {
         FUNCTIONS.iter().any(|function| function.is_worker() && function.name() == *role)
     })

@@ -65,8 +65,9 @@ fn transitions_to(state: &str) -> [String; 2] {
 
 /// The substitutions that name a worker or its long runner.
 fn workers() -> Vec<String> {
-    let workers = FUNCTIONS.iter().filter(|function| function.is_worker());
-    workers
+    FUNCTIONS
+        .iter()
+        .filter(|function| function.is_worker())
         .flat_map(|worker| [worker.fill("${<Name>Function}"), worker.fill("${<Name>LongRunner}")])
         .collect()
 }

@@ -41,8 +41,9 @@ pub fn generate(template: &str) -> Result<String, String> {
         generated += &format!("{line}\n");
         let Some(block) = line.trim_start().strip_prefix(BEGIN) else { continue };
         let marker = lines.find(|line| line.contains(BEGIN) || line.contains(END));
-        let end = marker.filter(|line| line.contains(END));
-        let end = end.ok_or_else(|| format!("the block `{block}` has no `{END}`"))?;
+        let end = marker
+            .filter(|line| line.contains(END))
+            .ok_or_else(|| format!("the block `{block}` has no `{END}`"))?;
         generated += &indent_like(line, &generator.block(block)?);
         generated += &format!("{end}\n");
     }

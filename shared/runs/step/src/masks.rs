@@ -19,13 +19,17 @@ pub struct Masks(BTreeSet<String>);
 
 impl Masks {
     pub fn from_plan(plan: &Plan, redactor: &Redactor) -> Masks {
-        let changes = plan.changes.resources.iter().filter(|change| {
-            change.action != Action::NoOp
-                || change.previous_address.is_some()
-                || plan.imports.contains_key(&change.address)
-        });
-        let resources =
-            changes.chain(&plan.drift).flat_map(|change| [&change.before, &change.after]);
+        let resources = plan
+            .changes
+            .resources
+            .iter()
+            .filter(|change| {
+                change.action != Action::NoOp
+                    || change.previous_address.is_some()
+                    || plan.imports.contains_key(&change.address)
+            })
+            .chain(&plan.drift)
+            .flat_map(|change| [&change.before, &change.after]);
         let outputs =
             plan.changes.outputs.values().flat_map(|change| [&change.before, &change.after]);
         let actions = plan.changes.actions.all.iter().map(|invocation| &invocation.config);

@@ -178,10 +178,10 @@ pub async fn read(
         return Err(unusable(&format!("it is larger than {} MiB", MAX_RESULT_BYTES >> 20)));
     }
     let bytes = artifact::get(artifacts, reference).await?;
-    let end = bytes.iter().take(MAX_HEADER_BYTES).position(|byte| *byte == b'\n');
-    let end = end.ok_or_else(|| {
-        unusable(&format!("its messages do not end within {} MiB", MAX_HEADER_BYTES >> 20))
-    })?;
+    let end =
+        bytes.iter().take(MAX_HEADER_BYTES).position(|byte| *byte == b'\n').ok_or_else(|| {
+            unusable(&format!("its messages do not end within {} MiB", MAX_HEADER_BYTES >> 20))
+        })?;
     let header: Header =
         serde_json::from_slice(&bytes[..end]).map_err(|_| unusable("it is malformed"))?;
     if let Ending::Rejected { code } | Ending::Failed { code } = &header.ending {

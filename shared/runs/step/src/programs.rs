@@ -10,8 +10,7 @@ const PROGRAM_TYPES: [&str; 5] =
 /// Names the first block that runs a program, if there is one.
 pub fn in_configuration(configuration: &Configuration) -> Option<String> {
     configuration.modules().find_map(|node| {
-        let mut blocks = node.module.resources.iter();
-        let resource = blocks.find(|(resource, block)| {
+        let resource = node.module.resources.iter().find(|(resource, block)| {
             PROGRAM_TYPES.contains(&&*resource.ty) || !block.provisioners.is_empty()
         });
         let is_removed = node.module.removed.iter().any(|removed| !removed.provisioners.is_empty());

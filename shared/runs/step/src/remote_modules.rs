@@ -46,9 +46,12 @@ pub async fn install(
         .install_cached(Arc::new(module), sources, inputs, manifest, &mut Unobserved, cache)
         .await;
     if installed.may_pass {
-        let errors = installed.diagnostics.iter().filter(|diagnostic| diagnostic.is_error());
-        let texts: Vec<_> =
-            errors.map(|error| format!("{}: {}", error.summary, error.detail)).collect();
+        let texts: Vec<_> = installed
+            .diagnostics
+            .iter()
+            .filter(|diagnostic| diagnostic.is_error())
+            .map(|error| format!("{}: {}", error.summary, error.detail))
+            .collect();
         return Err(StepError::Modules(redactor.conceal(&texts.join("\n"))));
     }
     Ok(installed)

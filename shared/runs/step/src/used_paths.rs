@@ -36,8 +36,12 @@ pub fn of_configuration(bundle: &OpenBundle, configuration: &Configuration) -> U
             recorder.add(&node.module.directory);
         }
     }
-    let files = bundle.settings.var_files.iter().chain(&bundle.settings.backend_files);
-    files.for_each(|file| recorder.add(file));
+    bundle
+        .settings
+        .var_files
+        .iter()
+        .chain(&bundle.settings.backend_files)
+        .for_each(|file| recorder.add(file));
     for path in [&*bundle.settings.directory, Path::new(project_settings::FILE)] {
         recorder.add(&bundle.root.join(path));
     }

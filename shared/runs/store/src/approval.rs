@@ -284,8 +284,9 @@ pub async fn authors_with(
         let named = state.request.logins().map(str::to_owned).chain(state.request.pushed_by());
         Authorship { logins: named.collect(), ..Authorship::default() }
     });
-    let included = ledger.contributions(&state.facts()).into_iter();
-    let direct = included
+    let direct = ledger
+        .contributions(&state.facts())
+        .into_iter()
         .filter(|edit| edit.commit.as_ref().is_none_or(|commit| !merged_commits.contains(commit)));
     logins.extend(direct.flat_map(|edit| edit.authors));
     Ok(logins)

@@ -96,8 +96,10 @@ impl Inventory {
         redactor: &Redactor,
     ) -> Inventory {
         let mut room = OUTPUT_ROOM;
-        let outputs = reading.state.outputs.iter();
-        let outputs = outputs
+        let outputs = reading
+            .state
+            .outputs
+            .iter()
             .map(|(name, stored)| output(name, &stored.value, redactor, &mut room))
             .collect();
         let mut resources = resources(reading, redactor);

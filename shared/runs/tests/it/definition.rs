@@ -98,10 +98,15 @@ fn all_states() -> Map<String, Value> {
 }
 
 fn next(state: &Value) -> BTreeSet<String> {
-    let branches = ["Choices", "Catch"].into_iter().filter_map(|key| state[key].as_array());
-    let branches = branches.flatten().map(|branch| &branch["Next"]);
-    let all = branches.chain([&state["Next"], &state["Default"]]);
-    all.filter_map(|name| name.as_str().map(str::to_owned)).collect()
+    let branches = ["Choices", "Catch"]
+        .into_iter()
+        .filter_map(|key| state[key].as_array())
+        .flatten()
+        .map(|branch| &branch["Next"]);
+    branches
+        .chain([&state["Next"], &state["Default"]])
+        .filter_map(|name| name.as_str().map(str::to_owned))
+        .collect()
 }
 
 /// The states that are reachable from `from` without passing through any of `without`.

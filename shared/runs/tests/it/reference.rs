@@ -57,8 +57,11 @@ fn the_stack_parameters_are_generated() {
         let default = entry.get("Default").map_or("Required".to_owned(), literal);
         [format!("`{name}`"), allowed_values(entry), default, meaning(entry)]
     });
-    let outputs = template["Outputs"].as_object().unwrap().iter();
-    let outputs = outputs.map(|(name, entry)| [format!("`{name}`"), meaning(entry)]);
+    let outputs = template["Outputs"]
+        .as_object()
+        .unwrap()
+        .iter()
+        .map(|(name, entry)| [format!("`{name}`"), meaning(entry)]);
     let page = format!(
         "# Stack parameters and outputs\n\n[Deploy](../guides/deploy.md) shows how to set them.\n\n## Parameters\n{}\n## Outputs\n{}",
         table(["Parameter", "Values", "Default", "Meaning"], parameters),

@@ -71,8 +71,11 @@ fn texts(value: &Value) -> Vec<String> {
 
 /// The statements of a policy, including those that depend on a condition.
 fn statements(document: &Value) -> impl Iterator<Item = &Value> {
-    let listed = document["Statement"].as_array().unwrap().iter();
-    listed.map(|statement| statement.get("Fn::If").map_or(statement, |branches| &branches[1]))
+    document["Statement"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .map(|statement| statement.get("Fn::If").map_or(statement, |branches| &branches[1]))
 }
 
 impl Role {
@@ -80,11 +83,14 @@ impl Role {
         let role = &template["Resources"][format!("{name}Role")]["Properties"];
         let own = role["Policies"].as_array().unwrap().iter();
         // Add the separate `AWS::IAM::Policy` resources that are attached to the role.
-        let others = template["Resources"].as_object().unwrap().values();
-        let others = others.filter(|resource| resource["Type"] == "AWS::IAM::Policy");
-        let others = others.map(|policy| &policy["Properties"]);
-        let others =
-            others.filter(|policy| texts(&policy["Roles"]).contains(&format!("{name}Role")));
+        let others = template["Resources"]
+            .as_object()
+            .unwrap()
+            .values()
+            .filter(|resource| resource["Type"] == "AWS::IAM::Policy");
+        let others = others
+            .map(|policy| &policy["Properties"])
+            .filter(|policy| texts(&policy["Roles"]).contains(&format!("{name}Role")));
         let mut allowed = Vec::new();
         for policy in own.chain(others) {
             for statement in statements(&policy["PolicyDocument"]) {

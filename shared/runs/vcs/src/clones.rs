@@ -174,8 +174,10 @@ impl Repository for LocalClone {
 
 /// The records of git's `-z` output.
 fn records(output: &[u8]) -> impl Iterator<Item = String> {
-    let records = output.split(|byte| *byte == 0).filter(|record| !record.is_empty());
-    records.map(|record| String::from_utf8_lossy(record).into_owned())
+    output
+        .split(|byte| *byte == 0)
+        .filter(|record| !record.is_empty())
+        .map(|record| String::from_utf8_lossy(record).into_owned())
 }
 
 impl LocalClone {

@@ -66,8 +66,11 @@ impl HistoryCommit {
         message: &str,
         parents: Vec<String>,
     ) -> HistoryCommit {
-        let authors = authors.into_iter().chain(co_authors(message));
-        let authors = authors.filter(|author| !author.is_empty()).collect();
+        let authors = authors
+            .into_iter()
+            .chain(co_authors(message))
+            .filter(|author| !author.is_empty())
+            .collect();
         let parent = parents.first().filter(|parent| !parent.is_empty()).cloned();
         let commit = RangeCommit { sha, authors, is_merge: parents.len() > 1, parent };
         HistoryCommit { commit, parents }

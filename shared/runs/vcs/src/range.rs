@@ -74,10 +74,10 @@ impl CommitRange {
         };
         let is_ahead = |side: &Additions| side.comparison != Comparison::Contained;
         let order = CommitOrder::from_difference(is_ahead(&forward), is_ahead(&backward));
-        let paths = files(forward.comparison).zip(files(backward.comparison));
-        let paths = paths.map(|(added, removed)| {
-            added.into_iter().chain(removed).collect::<BTreeSet<_>>().into_iter().collect()
-        });
+        let paths =
+            files(forward.comparison).zip(files(backward.comparison)).map(|(added, removed)| {
+                added.into_iter().chain(removed).collect::<BTreeSet<_>>().into_iter().collect()
+            });
         Ok(CommitRange { order, added: forward.commits, removed: backward.commits, paths })
     }
 
@@ -140,8 +140,11 @@ async fn differing_paths(
 ) -> Result<Option<Vec<String>>, HostError> {
     let Some(before) = entries(repository, base).await? else { return Ok(None) };
     let Some(after) = entries(repository, head).await? else { return Ok(None) };
-    let paths = before.keys().chain(after.keys());
-    let paths: BTreeSet<_> = paths.filter(|path| before.get(*path) != after.get(*path)).collect();
+    let paths: BTreeSet<_> = before
+        .keys()
+        .chain(after.keys())
+        .filter(|path| before.get(*path) != after.get(*path))
+        .collect();
     Ok(Some(paths.into_iter().cloned().collect()))
 }
 

@@ -19,9 +19,11 @@ pub(crate) async fn overlaps_apply(
     // A crashed apply stays listed in the estate's header until the next apply.
     let reading = context.estate.read().await?;
     let others = Others::of(&context.estate, &reading, &context.terms).await?;
-    let mut claims = reading.records.values().filter_map(|record| record.claim.as_ref());
-    let is_running =
-        claims.any(|claim| matches!(others.fate_of(claim), TransactionStatus::Alive(_)));
+    let is_running = reading
+        .records
+        .values()
+        .filter_map(|record| record.claim.as_ref())
+        .any(|claim| matches!(others.fate_of(claim), TransactionStatus::Alive(_)));
     let header = context.estate.read_header().await?;
     Ok(is_running || header.is_some_and(|header| serial_has_changed(header.serial)))
 }

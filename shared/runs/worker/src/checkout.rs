@@ -131,8 +131,11 @@ impl Checkout {
         let copy = self.bundle.root.join(&unit.directory);
         let original = std::mem::replace(&mut self.bundle.directory, copy);
         let table = &mut self.bundle.settings;
-        let files = table.var_files.iter_mut().chain(&mut table.backend_files);
-        files.for_each(|file| *file = original.join(&*file));
+        table
+            .var_files
+            .iter_mut()
+            .chain(&mut table.backend_files)
+            .for_each(|file| *file = original.join(&*file));
         Ok(())
     }
 

@@ -32,9 +32,10 @@ pub(crate) struct Downloads(PackageSources<'static>);
 impl Downloads {
     pub(crate) fn new(function: &FunctionEnvironment, inputs: &EstateInputs) -> Downloads {
         let environment = inputs.environment(&function.inherited);
-        let text =
-            environment.iter().filter_map(|(name, value)| Some((name.to_str()?, value.to_str()?)));
-        let text: BTreeMap<&str, &str> = text.collect();
+        let text: BTreeMap<&str, &str> = environment
+            .iter()
+            .filter_map(|(name, value)| Some((name.to_str()?, value.to_str()?)))
+            .collect();
         let https = Arc::new(inputs.https(TIME_OUT).https_only());
         let credentials =
             Credentials::of_environment(text.iter().map(|(name, value)| (*name, *value)));

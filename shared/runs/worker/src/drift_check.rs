@@ -38,10 +38,11 @@ pub(crate) async fn conclude(
     }
     let scope = masked.plan.is_partial().then(|| checked_addresses(&masked));
     // Collapse the same objects in the run's output as in the drift report.
-    let outside = found
+    let outside: BTreeSet<&str> = found
         .iter()
-        .filter(|finding| finding.needs_attention() && finding.kind != FindingKind::Pending);
-    let outside: BTreeSet<&str> = outside.map(|finding| &*finding.address).collect();
+        .filter(|finding| finding.needs_attention() && finding.kind != FindingKind::Pending)
+        .map(|finding| &*finding.address)
+        .collect();
     masked.plan.drift.retain(|change| outside.contains(&*change.address.to_string()));
     let view = PlanView::new(&masked.plan);
     let changes = counts(&view);
@@ -67,7 +68,12 @@ pub(crate) async fn conclude(
 
 /// The addresses that a targeted check has read or planned.
 fn checked_addresses(saved: &SavedPlan) -> BTreeSet<String> {
-    let changes = saved.plan.changes.resources.iter().chain(&saved.plan.drift);
-    let instances = changes.map(|change| change.address.to_string());
+    let instances = saved
+        .plan
+        .changes
+        .resources
+        .iter()
+        .chain(&saved.plan.drift)
+        .map(|change| change.address.to_string());
     instances.chain(saved.options.targets.iter().cloned()).collect()
 }

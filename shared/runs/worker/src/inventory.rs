@@ -58,11 +58,13 @@ pub(crate) async fn after_apply(
             };
             names.filter(differs).map(ToString::to_string).collect()
         }
-        None => {
-            let planned =
-                plan.changes.outputs.iter().filter(|(_, change)| change.action != Action::NoOp);
-            planned.map(|(name, _)| name.to_string()).collect()
-        }
+        None => plan
+            .changes
+            .outputs
+            .iter()
+            .filter(|(_, change)| change.action != Action::NoOp)
+            .map(|(name, _)| name.to_string())
+            .collect(),
     };
     if changed == step.state.progress.changed_outputs {
         return Ok(());

@@ -65,8 +65,7 @@ pub(crate) async fn movable_step<'a>(
 /// Whether the step has needed the long runner before in this run. Apply starts by repeating the
 /// reads of validate, so it also needs the long runner if validate did.
 fn is_known_to_be_long(state: &Run, name: StepName) -> bool {
-    let mut long = state.progress.ran_on.iter().filter(|location| location.compute.is_long());
-    long.any(|location| {
+    state.progress.ran_on.iter().filter(|location| location.compute.is_long()).any(|location| {
         location.step == name || (location.step, name) == (StepName::Validate, StepName::Apply)
     })
 }

@@ -52,9 +52,10 @@ impl Collector {
         environment: &FunctionEnvironment,
         disk: StepDisk,
     ) -> Result<Collector, StepError> {
-        let marker = tempfile::tempfile_in(&environment.scratch).and_then(|file| file.metadata());
-        let marker = marker
-            .map_err(|source| StepError::Machine { what: "the scratch directory", source })?;
+        let marker =
+            tempfile::tempfile_in(&environment.scratch)
+                .and_then(|file| file.metadata())
+                .map_err(|source| StepError::Machine { what: "the scratch directory", source })?;
         Ok(Collector {
             disk,
             started: changed_at(&marker),
@@ -77,9 +78,11 @@ impl Collector {
 
     pub(crate) fn collect(&self, saved: &SavedPlan, configuration: &Configuration) -> OutsideFiles {
         let inputs = saved.inputs().unwrap_or_default();
-        let paths = inputs.written_files().map(|(_, file)| file.path());
-        let paths: BTreeMap<_, _> =
-            paths.filter_map(|path| Some((path, self.disk.outside(path)?))).collect();
+        let paths: BTreeMap<_, _> = inputs
+            .written_files()
+            .map(|(_, file)| file.path())
+            .filter_map(|path| Some((path, self.disk.outside(path)?)))
+            .collect();
         let writes_during_apply = saved.plan.effective_changes().any(|change| {
             !change.after.is_null()
                 && (self.is_outside_archive(&change.address, &change.after)

@@ -27,9 +27,11 @@ pub(crate) async fn publish(
     if !protected.contains(estate) || step.state.kind() == RunKind::Preview {
         return Ok(());
     }
-    let mut all = deployment.estates.keys().filter_map(|name| EstateName::new(name).ok());
-    let has_readers =
-        all.any(|reader| !protected.contains(&reader) && deployment.lists_reader(estate, &reader));
+    let has_readers = deployment
+        .estates
+        .keys()
+        .filter_map(|name| EstateName::new(name).ok())
+        .any(|reader| !protected.contains(&reader) && deployment.lists_reader(estate, &reader));
     Ok(write(step, name, has_readers).await.map_err(RunError::from)?)
 }
 

@@ -30,9 +30,11 @@ pub(crate) async fn find(
         return Ok(Default::default());
     }
     let mut warnings = Vec::new();
-    let questions = open.iter().map(|suspect| &suspect.question);
-    let questions: Vec<_> =
-        questions.filter(|question| question.concerns_other_estates()).collect();
+    let questions: Vec<_> = open
+        .iter()
+        .map(|suspect| &suspect.question)
+        .filter(|question| question.concerns_other_estates())
+        .collect();
     let mut related = events::estates_related_to(&step.states, &questions).await?;
     let protected = step.environment.protected_estates();
     if protected.contains(&step.run.estate.0) {

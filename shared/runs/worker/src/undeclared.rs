@@ -75,8 +75,8 @@ where
     let mut estates = vec![default];
     for workspace in workspaces {
         let name = WorkspaceName::new(&workspace)
-            .and_then(|workspace| workspace.estate(name, &Project::default()));
-        let name = name.map_err(FunctionEnvironmentError::from)?;
+            .and_then(|workspace| workspace.estate(name, &Project::default()))
+            .map_err(FunctionEnvironmentError::from)?;
         let store = store_of(name.clone()).await?;
         estates.push(open(step, store, name)?);
     }

@@ -77,17 +77,23 @@ pub(crate) async fn fail_to_resume(
     context: &OperationContext,
     outcome: &ApplyOutcome,
 ) -> Result<Answer, StepError> {
-    let rejections = outcome.verdicts.iter().filter(|verdict| verdict.is_reject());
-    let reasons: String = rejections.map(|verdict| format!("\n  - {}", verdict.message)).collect();
+    let reasons: String = outcome
+        .verdicts
+        .iter()
+        .filter(|verdict| verdict.is_reject())
+        .map(|verdict| format!("\n  - {}", verdict.message))
+        .collect();
     let reason = format!("This plan may be partly applied, and cannot be resumed:{reasons}");
     fail(step, context, outcome, StepOutput::default(), &reason).await
 }
 
 /// Names the calls that an earlier invocation started and did not see finish.
 pub(crate) fn interrupted_calls(outcome: &ApplyOutcome) -> String {
-    let members = outcome.progress.members.iter();
-    let in_flight =
-        members.filter(|(_, member)| ChangeStanding::from(*member) == ChangeStanding::InFlight);
+    let in_flight = outcome
+        .progress
+        .members
+        .iter()
+        .filter(|(_, member)| ChangeStanding::from(*member) == ChangeStanding::InFlight);
     let line = |(address, _)| {
         format!(
             "\n\nThe call for {address} was interrupted, so its result is not recorded. The next plan says how that is resolved."

@@ -61,8 +61,11 @@ pub(crate) async fn restore(
 ) -> Result<Preparation, StepError> {
     let stored = read(step, &ArtifactReference { key: key(plan_key), digest }).await?;
     // Plans of earlier releases were stored without a `Preparation`.
-    let preparation = stored.get(PREPARATION).map(|file| Preparation::parse(&file.content));
-    let (mut preparation, links) = preparation.transpose()?.unwrap_or_default();
+    let (mut preparation, links) = stored
+        .get(PREPARATION)
+        .map(|file| Preparation::parse(&file.content))
+        .transpose()?
+        .unwrap_or_default();
     for (index, file) in preparation.outside.stored.iter_mut().enumerate() {
         let entry = stored.get(&outside_entry(index)).ok_or(StepError::Mismatched)?;
         file.content = entry.content.clone();
@@ -84,9 +87,13 @@ pub(crate) async fn settle(step: &Step<'_>, bundle: &OpenBundle) -> Result<Vec<S
     let (written, links) = find(&archive, root)?;
     let is_gone =
         |path: &&str| !root.join(path).symlink_metadata().is_ok_and(|metadata| !metadata.is_dir());
-    let paths =
-        archive.iter().map(|(path, _)| path).chain(archive.links().keys().map(String::as_str));
-    let removed: Vec<String> = paths.filter(is_gone).map(str::to_owned).collect();
+    let removed: Vec<String> = archive
+        .iter()
+        .map(|(path, _)| path)
+        .chain(archive.links().keys().map(String::as_str))
+        .filter(is_gone)
+        .map(str::to_owned)
+        .collect();
     archive.replace(root)?;
     change(root, &removed, &written, &links)?;
     Ok(removed)

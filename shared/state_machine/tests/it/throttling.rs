@@ -69,9 +69,10 @@ impl Lambda {
 
     fn response(&self, state: &str) -> Value {
         let mut responses = self.responses.lock().unwrap();
-        let own =
-            responses.iter().position(|(name, _)| name == state.trim_start_matches("Protected"));
-        own.map_or(json!({"answer": "success"}), |position| responses.remove(position).1)
+        responses
+            .iter()
+            .position(|(name, _)| name == state.trim_start_matches("Protected"))
+            .map_or(json!({"answer": "success"}), |position| responses.remove(position).1)
     }
 }
 
@@ -179,8 +180,11 @@ fn stories() -> Vec<Story> {
 fn states_that_invoke_functions() -> BTreeSet<String> {
     let text = include_str!("../../../../functions/run.asl.json");
     let definition: Value = serde_json::from_str(text).unwrap();
-    let states = definition["States"].as_object().unwrap().iter();
-    let invoking = states.filter(|(_, state)| state["Parameters"]["FunctionName"].is_string());
+    let invoking = definition["States"]
+        .as_object()
+        .unwrap()
+        .iter()
+        .filter(|(_, state)| state["Parameters"]["FunctionName"].is_string());
     invoking.map(|(name, _)| name.clone()).collect()
 }
 

@@ -71,9 +71,12 @@ fn known(value: &Value, want: &Type, path: &mut Steps) -> Result<Value> {
         (Kind::String(s), Type::Bool) => to_bool(s, path),
         (Kind::Object(items), Type::Object(o)) => object_to_object(items, o, path),
         (Kind::Tuple(items), Type::Tuple(types)) if items.len() == types.len() => {
-            let items = items.iter().zip(types.iter()).enumerate();
-            let converted: Result<Vec<Value>> =
-                items.map(|(i, (v, t))| element(v, t, PathStep::Index(i), path)).collect();
+            let converted: Result<Vec<Value>> = items
+                .iter()
+                .zip(types.iter())
+                .enumerate()
+                .map(|(i, (v, t))| element(v, t, PathStep::Index(i), path))
+                .collect();
             Ok(Value::tuple(converted?))
         }
         (Kind::List(ty, items), Type::List(e)) => sequence(items, ty, e, path, Sequence::List),

@@ -28,8 +28,11 @@ pub(super) fn expression(expression: &Expression) -> Json {
     if let Some(value) = constant_value(expression) {
         object.insert("constant_value".into(), known(&value));
     }
-    let references = references_in(expression).into_iter().flatten();
-    let texts = references.flat_map(|reference| texts(&reference)).map(Json::string);
+    let texts = references_in(expression)
+        .into_iter()
+        .flatten()
+        .flat_map(|reference| texts(&reference))
+        .map(Json::string);
     set(&mut object, "references", Json::array(texts.collect()));
     Json::object(object)
 }
@@ -136,15 +139,18 @@ fn blocks_named<'a>(body: &'a Body, name: &str) -> Vec<&'a Block> {
 fn constant_blocks(blocks: &[&Block], ty: &Type) -> Option<Value> {
     let attributes = ty.element()?.attributes()?;
     let object = |block: &&Block| {
-        let values = attributes.iter().map(|(name, ty)| {
-            let value = match (block.body.attribute(name), &*blocks_named(&block.body, name)) {
-                (Some(attribute), _) => constant_value(&attribute.expression)?,
-                (None, []) => Value::null(ty.without_optional()),
-                (None, nested) => constant_blocks(nested, ty)?,
-            };
-            Some((name.clone(), convert(&value, ty).ok()?))
-        });
-        values.collect::<Option<Vec<_>>>().map(Value::object)
+        attributes
+            .iter()
+            .map(|(name, ty)| {
+                let value = match (block.body.attribute(name), &*blocks_named(&block.body, name)) {
+                    (Some(attribute), _) => constant_value(&attribute.expression)?,
+                    (None, []) => Value::null(ty.without_optional()),
+                    (None, nested) => constant_blocks(nested, ty)?,
+                };
+                Some((name.clone(), convert(&value, ty).ok()?))
+            })
+            .collect::<Option<Vec<_>>>()
+            .map(Value::object)
     };
     blocks.iter().map(object).collect::<Option<Vec<_>>>().map(Value::tuple)
 }
@@ -155,9 +161,15 @@ fn constant_value(expression: &Expression) -> Option<Value> {
 }
 
 fn references_in_block(block: &Block) -> Vec<Json> {
-    let attributes = block.body.attributes.iter();
-    let references = attributes.flat_map(|a| references_in(&a.expression)).flatten();
-    references.flat_map(|reference| texts(&reference)).map(Json::string).collect()
+    block
+        .body
+        .attributes
+        .iter()
+        .flat_map(|a| references_in(&a.expression))
+        .flatten()
+        .flat_map(|reference| texts(&reference))
+        .map(Json::string)
+        .collect()
 }
 
 fn as_written(given: &Body) -> Json {

@@ -178,7 +178,9 @@ fn set_repetition(object: &mut Object, repetition: &Repetition) {
 }
 
 fn set_depends_on(object: &mut Object, depends_on: &DependsOn) {
-    let references = depends_on.iter().filter_map(|traversal| Reference::parse(traversal).ok());
-    let texts = references.map(|reference| Json::string(reference_text(&reference)));
+    let texts = depends_on
+        .iter()
+        .filter_map(|traversal| Reference::parse(traversal).ok())
+        .map(|reference| Json::string(reference_text(&reference)));
     set(object, "depends_on", Json::array(texts.collect()));
 }

@@ -30,8 +30,11 @@ fn key(name: &str, module: &ModulePath) -> String {
 
 /// The constraints that one module puts on a provider, in their normal form.
 fn constraint(requirements: &ProviderRequirements, provider: &ProviderAddress) -> String {
-    let given = requirements.get(provider).into_iter().flatten();
-    let constraints = given.filter_map(|requirement| requirement.text.parse().ok());
+    let constraints = requirements
+        .get(provider)
+        .into_iter()
+        .flatten()
+        .filter_map(|requirement| requirement.text.parse().ok());
     constraints
         .fold(VersionConstraints::default(), |all, more: VersionConstraints| all.and(&more))
         .to_string()

@@ -103,8 +103,11 @@ impl Rows {
 
     fn value(&mut self, diff: &Diff, layout: RowLayout) {
         if let Some(warning) = diff.warning(0, Style::new(Colour::Plain)) {
-            let words = warning.split_whitespace().filter(|word| *word != "#");
-            let words = words.collect::<Vec<_>>().join(" ");
+            let words = warning
+                .split_whitespace()
+                .filter(|word| *word != "#")
+                .collect::<Vec<_>>()
+                .join(" ");
             self.nameless(layout.depth, Mark::Same, RowValue::Note(words));
         }
         if layout.depth > MAX_DEPTH {

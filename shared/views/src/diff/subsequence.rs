@@ -37,8 +37,9 @@ pub(super) fn common<T: Eq + Hash>(before: &[T], after: &[T]) -> Vec<usize> {
     let classes: HashMap<&T, usize> =
         after.iter().filter_map(|item| Some((item, *in_before.get(item)?))).collect();
     let shared = |items: &[T]| -> Vec<Element> {
-        let items = items.iter().enumerate();
         items
+            .iter()
+            .enumerate()
             .filter_map(|(index, element)| Some(Element { index, class: *classes.get(element)? }))
             .collect()
     };
@@ -137,9 +138,11 @@ fn anchors(old: &[Element], new: &[Element]) -> Vec<(usize, usize)> {
     for (y, element) in new.iter().enumerate() {
         classes.entry(element.class).or_default().new.push(y);
     }
-    let balanced = classes.into_values().filter(|class| class.old.len() == class.new.len());
-    let mut pairs: Vec<_> =
-        balanced.flat_map(|class| class.old.into_iter().zip(class.new)).collect();
+    let mut pairs: Vec<_> = classes
+        .into_values()
+        .filter(|class| class.old.len() == class.new.len())
+        .flat_map(|class| class.old.into_iter().zip(class.new))
+        .collect();
     pairs.sort_unstable();
     // For each length, the last pair of the chain that ends lowest.
     let mut ends: Vec<usize> = Vec::new();

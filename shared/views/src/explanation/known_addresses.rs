@@ -50,8 +50,7 @@ pub(super) fn resolve(
 
 /// The address that the object recorded at `address` moves to.
 fn moved_to<'a>(index: &PlanIndex<'a>, address: &ResourceInstance) -> Option<&'a ResourceInstance> {
-    let mut moves = index.saved.plan.moves.iter();
-    moves.find(|(_, from)| *from == address).map(|(to, _)| to)
+    index.saved.plan.moves.iter().find(|(_, from)| *from == address).map(|(to, _)| to)
 }
 
 /// Every instance that the plan or the records know.

@@ -104,12 +104,14 @@ impl PlanIndex<'_> {
             };
             names.extend(name);
         }
-        let named = names.into_iter().filter_map(|name| {
-            let path = Path::attribute(name.clone());
-            let (_, references) = self.references_at(resource, &path)?;
-            Some((name, self.trace_argument(&scope, references, change, &path)))
-        });
-        let mut arguments: Vec<_> = named.collect();
+        let mut arguments: Vec<_> = names
+            .into_iter()
+            .filter_map(|name| {
+                let path = Path::attribute(name.clone());
+                let (_, references) = self.references_at(resource, &path)?;
+                Some((name, self.trace_argument(&scope, references, change, &path)))
+            })
+            .collect();
         for (name, _, references) in self.meta_references(block) {
             arguments.push((name.into(), self.trace(&scope, references)));
         }
@@ -125,8 +127,10 @@ impl PlanIndex<'_> {
         let mut found = BTreeMap::new();
         let goes = change.is_some_and(|c| matches!(c.action, Action::Delete | Action::Forget));
         if goes || self.block(&address.config()).is_none() {
-            let recorded = change.iter().flat_map(|change| change.dependencies.iter());
-            let changes = recorded.flat_map(|resource| self.changes_of(resource));
+            let changes = change
+                .iter()
+                .flat_map(|change| change.dependencies.iter())
+                .flat_map(|resource| self.changes_of(resource));
             for other in changes.filter(|c| c.action != Action::NoOp && c.address != *address) {
                 add(&mut found, &other.address, other.action, false, None);
             }
@@ -160,9 +164,10 @@ impl PlanIndex<'_> {
                     .iter()
                     .flat_map(|(argument, origins)| {
                         let fates = fates(origins);
-                        let here =
-                            fates.into_iter().filter(|(_, outcome)| outcome.address == *address);
-                        here.map(|(reference, outcome)| link(argument, reference, outcome))
+                        fates
+                            .into_iter()
+                            .filter(|(_, outcome)| outcome.address == *address)
+                            .map(|(reference, outcome)| link(argument, reference, outcome))
                     })
                     .collect();
                 for change in changes {
@@ -193,8 +198,13 @@ impl PlanIndex<'_> {
 
     /// The root outputs that change and refer to a change of this instance.
     pub(super) fn changed_outputs(&self, address: &ResourceInstance) -> Vec<String> {
-        let changed = self.saved.plan.changes.outputs.iter();
-        let changed = changed.filter(|(_, output)| output.action != Action::NoOp);
+        let changed = self
+            .saved
+            .plan
+            .changes
+            .outputs
+            .iter()
+            .filter(|(_, output)| output.action != Action::NoOp);
         let module = &self.configuration.root.module;
         let refers = changed.filter(|(name, _)| {
             let Some(output) = module.outputs.get(*name) else { return false };

@@ -106,8 +106,11 @@ pub(super) type References = Vec<Result<Reference, Box<Diagnostic>>>;
 pub(super) fn hide_values(origins: &mut [Origin]) {
     const HIDDEN: &str = "(sensitive value)";
     for origin in origins {
-        let differences = origin.fates.iter_mut().filter_map(|outcome| outcome.difference.as_mut());
-        let values = differences.flat_map(|(before, after)| [before, after]);
+        let values = origin
+            .fates
+            .iter_mut()
+            .filter_map(|outcome| outcome.difference.as_mut())
+            .flat_map(|(before, after)| [before, after]);
         for value in values.chain(origin.given.as_mut().map(|(value, _)| value)) {
             if value != "(known after apply)" {
                 *value = HIDDEN.to_owned();
@@ -289,8 +292,11 @@ impl PlanIndex<'_> {
             }
             _ => {
                 origin.place = Some(self.place(call.span));
-                let outputs = module.outputs.values();
-                outputs.flat_map(|output| references_in(&output.expression)).collect()
+                module
+                    .outputs
+                    .values()
+                    .flat_map(|output| references_in(&output.expression))
+                    .collect()
             }
         };
         Some((callee, references))
@@ -359,8 +365,7 @@ impl PlanIndex<'_> {
         is_meant: impl Fn(&ResourceInstance) -> bool,
         path: &Path,
     ) -> Vec<InstanceOutcome> {
-        let refreshed = self.saved.plan.refreshed.iter();
-        let meant = refreshed.filter(|(address, instance)| {
+        let meant = self.saved.plan.refreshed.iter().filter(|(address, instance)| {
             instance.configuration.is_some() && address.config() == *resource && is_meant(address)
         });
         let outcome =

@@ -201,8 +201,11 @@ type References = Vec<Result<Reference, Box<language::diagnostics::Diagnostic>>>
 
 fn changing_addresses(index: &PlanIndex<'_>, scope: &Scope, references: References) -> Vec<String> {
     let origins = index.trace(scope, references);
-    let changing = fates(&origins).into_iter().filter(|(_, outcome)| !outcome.outside);
-    let mut names: Vec<String> = changing.map(|(_, outcome)| outcome.address.to_string()).collect();
+    let mut names: Vec<String> = fates(&origins)
+        .into_iter()
+        .filter(|(_, outcome)| !outcome.outside)
+        .map(|(_, outcome)| outcome.address.to_string())
+        .collect();
     names.sort();
     names.dedup();
     names
@@ -237,8 +240,7 @@ let triggers = block.map(|block| &block.lifecycle.replace_triggered_by);
             });
         }
         _ => {
-            let forced = attributes.iter().filter(|a| a.difference.forces_replacement);
-            let names: Vec<String> = forced.map(name).collect();
+            let names: Vec<String> = attributes.iter().filter(|a| a.difference.forces_replacement).map(name).collect();
             sentences.push(if names.is_empty() {
                 "the provider cannot change it in place".to_owned()
             } else {
@@ -294,8 +296,11 @@ fn name(attribute: &ExplainedAttribute) -> String {
 }
 
 fn differs(attributes: &[ExplainedAttribute], what: &str) -> String {
-    let configured = attributes.iter().filter(|a| a.decided != Some("decided by the provider"));
-    let mut names: Vec<String> = configured.map(name).collect();
+    let mut names: Vec<String> = attributes
+        .iter()
+        .filter(|a| a.decided != Some("decided by the provider"))
+        .map(name)
+        .collect();
     if names.is_empty() {
         names = attributes.iter().map(name).collect();
     }

@@ -48,8 +48,13 @@ impl<'a> PlanIndex<'a> {
         for change in saved.plan.changes.resources.iter().filter(|c| c.deposed.is_none()) {
             by_resource.entry(change.address.config()).or_default().push(change);
         }
-        let drift = saved.plan.drift.iter().filter(|change| change.deposed.is_none());
-        let drift = drift.map(|change| (&change.address, change)).collect();
+        let drift = saved
+            .plan
+            .drift
+            .iter()
+            .filter(|change| change.deposed.is_none())
+            .map(|change| (&change.address, change))
+            .collect();
         PlanIndex { configuration, saved, view: view(saved), given, by_resource, drift }
     }
 
@@ -63,8 +68,7 @@ impl<'a> PlanIndex<'a> {
     }
 
     pub(super) fn change(&self, address: &ResourceInstance) -> Option<&'a ResourceInstanceChange> {
-        let mut changes = self.changes_of(&address.config()).iter();
-        changes.find(|change| change.address == *address).copied()
+        self.changes_of(&address.config()).iter().find(|change| change.address == *address).copied()
     }
 
     /// The instance's change outside Plumbline, if any.

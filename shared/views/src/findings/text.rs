@@ -90,8 +90,9 @@ fn write_edit(finding: &Finding, out: &mut dyn Write) -> io::Result<()> {
         return writeln!(out, "    {}", named(instruction));
     }
     writeln!(out, "    To keep this change, edit the configuration. {}", named(instruction))?;
-    let mut lines = hcl.iter().flat_map(|hcl| hcl.lines());
-    lines.try_for_each(|line| writeln!(out, "      {}", named(line)))
+    hcl.iter()
+        .flat_map(|hcl| hcl.lines())
+        .try_for_each(|line| writeln!(out, "      {}", named(line)))
 }
 
 fn write_quiet(findings: &[Finding], quiet: QuietFindings, out: &mut dyn Write) -> io::Result<()> {
@@ -110,10 +111,12 @@ fn write_quiet(findings: &[Finding], quiet: QuietFindings, out: &mut dyn Write) 
 
 /// For example `1 muted, 8 not managed`. `None` if all findings need attention.
 pub(crate) fn quiet_counts(findings: &[Finding]) -> Option<String> {
-    let counts = QUIET_REASONS.into_iter().filter_map(|reason| {
-        let count =
-            findings.iter().filter(|finding| finding.quiet_reason() == Some(reason)).count();
-        (count > 0).then(|| format!("{count} {reason}"))
-    });
-    counts.reduce(|all, next| format!("{all}, {next}"))
+    QUIET_REASONS
+        .into_iter()
+        .filter_map(|reason| {
+            let count =
+                findings.iter().filter(|finding| finding.quiet_reason() == Some(reason)).count();
+            (count > 0).then(|| format!("{count} {reason}"))
+        })
+        .reduce(|all, next| format!("{all}, {next}"))
 }

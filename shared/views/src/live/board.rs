@@ -255,11 +255,20 @@ impl ToDo {
         let waiting = begin.filter_map(|address| {
             let here = address.config();
             let on: Vec<String> = if self.deletions.contains(address) {
-                let dependents = self.dependents.get(&here).into_iter().flatten();
-                dependents.filter(unfinished).map(ToString::to_string).collect()
+                self.dependents
+                    .get(&here)
+                    .into_iter()
+                    .flatten()
+                    .filter(unfinished)
+                    .map(ToString::to_string)
+                    .collect()
             } else {
-                let after = self.after.get(address).into_iter().flat_map(|after| after.iter());
-                let others = after.filter(|other| **other != here);
+                let others = self
+                    .after
+                    .get(address)
+                    .into_iter()
+                    .flat_map(|after| after.iter())
+                    .filter(|other| **other != here);
                 others.filter(unfinished).map(ToString::to_string).collect()
             };
             (!on.is_empty()).then(|| Waiting { name: address.to_string(), on })

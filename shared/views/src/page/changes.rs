@@ -89,15 +89,18 @@ pub(super) fn listed(changes: &[ChangeReport], room: usize) -> Vec<(usize, &Chan
     listed.sort_by_key(|(_, change)| (Reverse(change.danger), change.action == Action::Create));
     let mut size = 0;
     let mut modules = BTreeSet::new();
-    let fitting = listed.iter().take_while(|(position, change)| {
-        if modules.insert(&change.module) {
-            size += MODULE_MARKUP + 3 * html! { (change.module) }.0.len();
-        }
-        size +=
-            details(Some(*position), change, Naming::Local, Fold::Closed, &mut Budget(0)).0.len();
-        size <= room
-    });
-    let fitting = fitting.count();
+    let fitting = listed
+        .iter()
+        .take_while(|(position, change)| {
+            if modules.insert(&change.module) {
+                size += MODULE_MARKUP + 3 * html! { (change.module) }.0.len();
+            }
+            size += details(Some(*position), change, Naming::Local, Fold::Closed, &mut Budget(0))
+                .0
+                .len();
+            size <= room
+        })
+        .count();
     listed.truncate(fitting);
     listed.sort_by_key(|(position, _)| *position);
     listed

@@ -70,8 +70,10 @@ pub(super) fn form(decision: &Decision<'_>, choices: Choices, caution: Option<&s
 
 /// The second line of an approve button, if the plans delete objects that hold data.
 pub(super) fn data_loss<'p>(plans: impl IntoIterator<Item = &'p PlanReport>) -> Markup {
-    let changes = plans.into_iter().flat_map(|plan| &plan.changes);
-    let mut losses = changes.filter(|change| change.danger == Danger::LosesData);
+    let mut losses = plans
+        .into_iter()
+        .flat_map(|plan| &plan.changes)
+        .filter(|change| change.danger == Danger::LosesData);
     let first = losses.next();
     let more = losses.count();
     html! {

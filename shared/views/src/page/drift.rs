@@ -62,8 +62,12 @@ fn content(report: &DriftReport, served: Served<'_>, options: PageOptions) -> Ma
         checked.into_iter().partition(|estate| !estate.has_drifted() && estate.is_checked());
     // The most urgent kind of finding comes first, and estates without findings last.
     others.sort_by_cached_key(|estate| {
-        let urgent = estate.findings.iter().filter(|finding| finding.needs_attention());
-        let kind = urgent.map(|finding| finding.kind).min();
+        let kind = estate
+            .findings
+            .iter()
+            .filter(|finding| finding.needs_attention())
+            .map(|finding| finding.kind)
+            .min();
         (kind.is_none(), kind)
     });
     let mut budget = Budget(options.room);

@@ -89,8 +89,8 @@ fn reduced(depends_on: &[Vec<usize>]) -> Vec<Vec<usize>> {
     let mut kept = vec![Vec::new(); depends_on.len()];
     for (at, node) in order.iter().enumerate() {
         // An edge to a later node would close a cycle.
-        let on = depends_on[*node].iter().copied().filter(|on| position(*on) < at);
-        let mut on: Vec<usize> = on.collect();
+        let mut on: Vec<usize> =
+            depends_on[*node].iter().copied().filter(|on| position(*on) < at).collect();
         on.sort_by_key(|on| std::cmp::Reverse(position(*on)));
         for on in on {
             if reachable[*node] & (1 << on) == 0 {

@@ -151,8 +151,11 @@ pub(super) fn verdicts(verdicts: &[Verdict], room: usize) -> Markup {
 
 fn causes_and_remedies(refusal: &Refusal<'_>, room: usize) -> Markup {
     let rows = refusal.causes.iter().flat_map(|cause| {
-        let subjects = cause.subjects.iter().enumerate();
-        subjects.map(move |(index, subject)| ((index == 0).then_some(cause), subject))
+        cause
+            .subjects
+            .iter()
+            .enumerate()
+            .map(move |(index, subject)| ((index == 0).then_some(cause), subject))
     });
     let rows = Vec::from_iter(rows);
     let (causes, left) = Budget(room - room / 4).fit(&rows, |(cause, subject)| {

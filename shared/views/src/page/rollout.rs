@@ -111,9 +111,12 @@ impl Site {
 
     /// The errors of the runs that have failed.
     fn failures(&self, page: &RolloutPage, budget: &mut Budget) -> Markup {
-        let failed = page.estates.iter().filter(|estate| !estate.errors.is_empty());
-        let failed: Vec<_> =
-            failed.filter_map(|estate| Some((estate.run.as_ref()?, &estate.errors))).collect();
+        let failed: Vec<_> = page
+            .estates
+            .iter()
+            .filter(|estate| !estate.errors.is_empty())
+            .filter_map(|estate| Some((estate.run.as_ref()?, &estate.errors)))
+            .collect();
         let (list, left_out) = budget.fit(&failed, |(run, errors)| {
             html! {
                 p class="note" {
@@ -198,10 +201,9 @@ impl Site {
     }
 
     fn rollout_decision(&self, page: &RolloutPage, bodies: &Bodies) -> Markup {
-        let shown = page.estates.iter().zip(bodies).filter(|(_, body)| body.is_some());
-        let offers = shown.filter_map(|(estate, _)| {
-            Some((estate, estate.offer.as_ref()?, estate.plan.as_ref()?))
-        });
+        let offers = page.estates.iter().zip(bodies).filter(|(_, body)| body.is_some()).filter_map(
+            |(estate, _)| Some((estate, estate.offer.as_ref()?, estate.plan.as_ref()?)),
+        );
         let offers: Vec<_> = offers.collect();
         let (overrides, plain): (Vec<_>, Vec<_>) =
             offers.iter().copied().partition(|(_, offer, _)| offer.needs_override);
@@ -272,11 +274,11 @@ impl Site {
 
     /// The form that rejects every waiting plan that the user may decide on.
     fn rollout_rejection(&self, page: &RolloutPage) -> Markup {
-        let waiting = page
+        let (estates, fields): (Vec<&str>, Vec<&String>) = page
             .estates
             .iter()
-            .filter_map(|estate| Some((&*estate.name, estate.rejection.as_ref()?)));
-        let (estates, fields): (Vec<&str>, Vec<&String>) = waiting.unzip();
+            .filter_map(|estate| Some((&*estate.name, estate.rejection.as_ref()?)))
+            .unzip();
         html! {
             @if !fields.is_empty() {
                 form class="decide" method="post" aria-label="Reject these plans"

@@ -75,9 +75,10 @@ pub(super) fn render(estates: &[RolloutEstate], budget: &mut Budget) -> (Markup,
 /// The shared changes under the names of their estates. Those that exceed `room` stay in the plan
 /// of each estate.
 fn shared_section(estates: &[RolloutEstate], mut room: usize) -> (Markup, Vec<SharedNames>) {
-    let plans = estates.iter().enumerate();
-    let plans =
-        plans.filter_map(|(at, estate)| Some((at, estate.plan.as_ref()?, &estate.fingerprints)));
+    let plans = estates
+        .iter()
+        .enumerate()
+        .filter_map(|(at, estate)| Some((at, estate.plan.as_ref()?, &estate.fingerprints)));
     let mut by_estates = BTreeMap::<_, Vec<ChangeReport>>::new();
     for SharedChange { estates, change } in shared_changes::find(plans) {
         by_estates.entry((Reverse(estates.len()), estates)).or_default().push(change);

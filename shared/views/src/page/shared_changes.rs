@@ -25,13 +25,15 @@ pub(super) fn find<'a>(
             groups.entry((look, fingerprint)).or_default().push((estate, change));
         }
     }
-    let shared = groups.into_values().filter_map(|group| {
-        let (estates, changes): (Vec<_>, Vec<_>) = group.into_iter().unzip();
-        let (first, others) = changes.split_first().filter(|(_, others)| !others.is_empty())?;
-        let change = ChangeReport { rows: common_rows(first, others), ..(*first).clone() };
-        Some(SharedChange { estates, change })
-    });
-    shared.collect()
+    groups
+        .into_values()
+        .filter_map(|group| {
+            let (estates, changes): (Vec<_>, Vec<_>) = group.into_iter().unzip();
+            let (first, others) = changes.split_first().filter(|(_, others)| !others.is_empty())?;
+            let change = ChangeReport { rows: common_rows(first, others), ..(*first).clone() };
+            Some(SharedChange { estates, change })
+        })
+        .collect()
 }
 
 /// Whether a row only shows what stays as it is, such as the object's ID.

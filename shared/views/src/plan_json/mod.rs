@@ -63,9 +63,8 @@ fn push_plan(view: &PlanView<'_>, document: &PlanDocument, out: &mut String) {
     if !changes.is_empty() {
         write_array(changes, fields.key("resource_changes"), |c, out| change::push(view, c, out));
     }
-    let deferred =
-        plan.changes.deferred.iter().filter_map(|(what, why)| deferred::json(what, *why));
-    let deferred: Vec<Json> = deferred.collect();
+    let deferred: Vec<Json> =
+        plan.changes.deferred.iter().filter_map(|(what, why)| deferred::json(what, *why)).collect();
     if !deferred.is_empty() {
         fields.json("deferred_changes", &Json::array(deferred));
     }

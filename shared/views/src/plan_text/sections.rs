@@ -118,8 +118,14 @@ impl Sections<'_, '_> {
 
     /// The actions that `-invoke` names.
     fn direct_invocations(&self) -> Vec<&ActionInvocation> {
-        let all = self.view.plan.changes.actions.all.iter();
-        all.filter(|invocation| invocation.lifecycle().is_none()).collect()
+        self.view
+            .plan
+            .changes
+            .actions
+            .all
+            .iter()
+            .filter(|invocation| invocation.lifecycle().is_none())
+            .collect()
     }
 
     fn write_direct_invocations(

@@ -46,15 +46,15 @@ impl Fingerprints {
                     .iter()
                     .all(|before| actions.at(&change.address, *before).next().is_none())
         };
-        let changes = view.shown_changes().into_iter().filter(has_only_planned_values);
-        let all = changes.filter_map(|change| {
-            let extent =
-                if change.action == Action::Update { Extent::Changed } else { Extent::All };
-            let mut hash = Sha256::new();
-            let difference = view.difference(change, Paths::All);
-            add(&change.provider.to_string(), &difference, extent, &mut hash)?;
-            Some((change.address.to_string(), STANDARD.encode(hash.finalize())))
-        });
+        let all =
+            view.shown_changes().into_iter().filter(has_only_planned_values).filter_map(|change| {
+                let extent =
+                    if change.action == Action::Update { Extent::Changed } else { Extent::All };
+                let mut hash = Sha256::new();
+                let difference = view.difference(change, Paths::All);
+                add(&change.provider.to_string(), &difference, extent, &mut hash)?;
+                Some((change.address.to_string(), STANDARD.encode(hash.finalize())))
+            });
         Fingerprints { by_address: all.collect() }
     }
 

@@ -366,9 +366,12 @@ impl PlanReport {
     /// The dangerous changes with their indexes, most dangerous first and otherwise sorted by
     /// address.
     pub fn dangerous(&self) -> Vec<(usize, &ChangeReport)> {
-        let changes = self.changes.iter().enumerate();
-        let mut dangerous: Vec<_> =
-            changes.filter(|(_, change)| change.danger > Danger::None).collect();
+        let mut dangerous: Vec<_> = self
+            .changes
+            .iter()
+            .enumerate()
+            .filter(|(_, change)| change.danger > Danger::None)
+            .collect();
         dangerous.sort_by_key(|(_, change)| std::cmp::Reverse(change.danger));
         dangerous
     }

@@ -21,8 +21,9 @@ impl PlanReport {
     pub fn new(view: &PlanView<'_>) -> PlanReport {
         let changes = view.shown_changes();
         let (resources, positions) = resources(&changes);
-        let drift = view.shown_drift().into_iter();
-        let drift = drift
+        let drift = view
+            .shown_drift()
+            .into_iter()
             .filter(|(change, _)| change.action != Action::NoOp || is_moved(change))
             .map(|(change, diff)| report(view, change, &diff, Danger::None));
         let change = |change: &&ResourceInstanceChange| {
@@ -37,8 +38,10 @@ impl PlanReport {
             report
         };
         let invocations = &view.plan.changes.actions.all;
-        let requested = invocations.iter().filter(|invocation| invocation.lifecycle().is_none());
-        let requested = requested.map(|invocation| invocation_report(view, invocation));
+        let requested = invocations
+            .iter()
+            .filter(|invocation| invocation.lifecycle().is_none())
+            .map(|invocation| invocation_report(view, invocation));
         let mut plan = PlanReport {
             id: None,
             kind: match view.plan.mode {

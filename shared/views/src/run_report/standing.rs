@@ -65,11 +65,12 @@ impl RunReport {
         }
         let standing: BTreeMap<&str, ChangeStanding> =
             self.standing.iter().map(|(address, is)| (address.as_str(), *is)).collect();
-        let changes = self.plan.iter().flat_map(|plan| plan.changes.iter().enumerate());
-        let known = changes.filter_map(|(position, change)| {
-            let standing = *standing.get(change.address.as_str())?;
-            Some(StandingChange { position, change, standing })
-        });
+        let known = self.plan.iter().flat_map(|plan| plan.changes.iter().enumerate()).filter_map(
+            |(position, change)| {
+                let standing = *standing.get(change.address.as_str())?;
+                Some(StandingChange { position, change, standing })
+            },
+        );
         known.collect()
     }
 }

@@ -61,9 +61,12 @@ fn result_json(listing: &Listing, result: &ListResult) -> String {
 }
 
 fn push_sensitive(key: &str, value: &Value, fields: &mut Fields<'_>) {
-    let marked = value.marked_paths().into_iter();
-    let sensitive = marked.filter(|(_, marks)| marks.is_sensitive());
-    let paths: Vec<Json> = sensitive.map(|(path, _)| Json::string(path.to_string())).collect();
+    let paths: Vec<Json> = value
+        .marked_paths()
+        .into_iter()
+        .filter(|(_, marks)| marks.is_sensitive())
+        .map(|(path, _)| Json::string(path.to_string()))
+        .collect();
     if !paths.is_empty() {
         fields.json(key, &Json::array(paths));
     }

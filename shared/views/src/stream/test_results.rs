@@ -83,16 +83,23 @@ fn members(value: &mut Value) -> Box<dyn Iterator<Item = &mut Value> + '_> {
 
 /// The format does not say which import IDs and identities are sensitive.
 fn hide_import_keys(plan: &Plan, changes: &mut Value) {
-    let sensitive = plan.imports.iter().filter(|(_, key)| match key {
-        ImportKey::Id(_) => false,
-        ImportKey::SensitiveId(_) => true,
-        ImportKey::Identity(identity) => identity.deep_marks().is_secret(),
-    });
-    let addresses: BTreeSet<String> = sensitive.map(|(address, _)| address.to_string()).collect();
+    let addresses: BTreeSet<String> = plan
+        .imports
+        .iter()
+        .filter(|(_, key)| match key {
+            ImportKey::Id(_) => false,
+            ImportKey::SensitiveId(_) => true,
+            ImportKey::Identity(identity) => identity.deep_marks().is_secret(),
+        })
+        .map(|(address, _)| address.to_string())
+        .collect();
     for change in members(changes) {
         if change["address"].as_str().is_some_and(|address| addresses.contains(address)) {
-            let keys = change.pointer_mut("/change/importing").into_iter().flat_map(members);
-            keys.for_each(|key| *key = Value::Null);
+            change
+                .pointer_mut("/change/importing")
+                .into_iter()
+                .flat_map(members)
+                .for_each(|key| *key = Value::Null);
         }
     }
 }

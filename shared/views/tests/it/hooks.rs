@@ -185,8 +185,9 @@ fn programs_follow_ephemeral_resources() {
     let stream = Stream::new(sink.shared(), time.clock());
     send_ephemeral_events(&stream, &time, &|| stream.tick());
     let text = sink.text();
-    let messages = text.lines().map(|l| serde_json::from_str::<serde_json::Value>(l).unwrap());
-    let messages: Vec<_> = messages
+    let messages: Vec<_> = text
+        .lines()
+        .map(|l| serde_json::from_str::<serde_json::Value>(l).unwrap())
         .map(|m| {
             assert_eq!(m["hook"]["resource"]["addr"], "ephemeral.aws_token.t[0]");
             let text = |value: &serde_json::Value| value.as_str().unwrap().to_owned();

@@ -151,8 +151,7 @@ impl Screen {
     }
 
     fn text(&self) -> String {
-        let lines = self.lines.iter().map(|line| line.iter().collect::<String>());
-        lines.collect::<Vec<_>>().join("\n")
+        self.lines.iter().map(|line| line.iter().collect::<String>()).collect::<Vec<_>>().join("\n")
     }
 }
 

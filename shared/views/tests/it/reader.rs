@@ -188,8 +188,11 @@ pub(crate) fn read_value(known: &Json, ty: &Type, unknown: &Json) -> Value {
     let list = known.as_array();
     let unknown_at = |i: usize| unknown.get(i).unwrap_or(&none);
     let sequence = |element: &Type| -> Vec<Value> {
-        let items = list.into_iter().flatten().enumerate();
-        items.map(|(i, v)| read_value(v, element, unknown_at(i))).collect()
+        list.into_iter()
+            .flatten()
+            .enumerate()
+            .map(|(i, v)| read_value(v, element, unknown_at(i)))
+            .collect()
     };
     match (ty, known) {
         (_, Json::Null) => Value::null(ty.clone()),

@@ -85,8 +85,7 @@ fn reads_back(text: &str) {
 }
 
 fn as_json(values: &BTreeMap<Arc<str>, Value>) -> Option<Vec<(Arc<str>, String)>> {
-    let texts = values.iter().map(|(name, value)| Some((name.clone(), json::encode(value).ok()?)));
-    texts.collect()
+    values.iter().map(|(name, value)| Some((name.clone(), json::encode(value).ok()?))).collect()
 }
 
 fn are_taken_or_refused(files: &Memory, inputs: &VariableInputs) {

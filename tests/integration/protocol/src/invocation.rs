@@ -240,12 +240,13 @@ impl Model {
             }
             Step::Strays => {
                 let plan = self.plan(state, index);
-                let touched = plan
+                let found = plan
                     .members
                     .iter()
                     .map(|member| member.record)
-                    .chain(plan.reads.iter().chain(&plan.identity_reads).copied());
-                let found = touched.into_iter().any(|record| state.strays[record as usize] != 0);
+                    .chain(plan.reads.iter().chain(&plan.identity_reads).copied())
+                    .into_iter()
+                    .any(|record| state.strays[record as usize] != 0);
                 if found {
                     self.give_up(state, index, Phase::Rejected);
                     return Ok(());

@@ -92,8 +92,10 @@ fn judge(
 fn doubts_about(ownership: &Ownership, object: &Provenance, history: &History) -> Vec<Situation> {
     let situation = |(at, plan, label): &(Duration, PlanNumber, String)| {
         let recently = at.saturating_sub(Duration::from_secs(60))..=*at;
-        let mut sightings = object.sightings.iter();
-        sightings.find(|(seen, facts)| facts.label == *label && recently.contains(seen))?;
+        object
+            .sightings
+            .iter()
+            .find(|(seen, facts)| facts.label == *label && recently.contains(seen))?;
         if object.maker.is_some() {
             return object.is_named.then_some(Situation::DoubtWithOwnCandidate);
         }

@@ -92,12 +92,18 @@ fn lost_claims(scenario: &Scenario) -> Vec<String> {
 fn forgotten(scenario: &Scenario) -> Vec<String> {
     let returned = scenario.scheduler.results_of_survivors();
     let inner = scenario.scheduler.lock();
-    let bodies = inner.world.storage.history.iter().filter_map(|written| written.body.as_deref());
-    let bodies: Vec<serde_json::Value> =
-        bodies.filter_map(|body| serde_json::from_slice(body).ok()).collect();
+    let bodies: Vec<serde_json::Value> = inner
+        .world
+        .storage
+        .history
+        .iter()
+        .filter_map(|written| written.body.as_deref())
+        .filter_map(|body| serde_json::from_slice(body).ok())
+        .collect();
     let stamps: BTreeSet<&str> = bodies.iter().flat_map(stamps_in).collect();
-    let unrecorded = returned.iter().filter(|stamp| !stamps.contains(stamp.as_str()));
-    unrecorded
+    returned
+        .iter()
+        .filter(|stamp| !stamps.contains(stamp.as_str()))
         .map(|stamp| format!("ResultLost: {stamp} was answered, and no record says so"))
         .collect()
 }
@@ -136,10 +142,13 @@ impl Epoch {
         let read = read.value.unmark_deep();
         let json = values::json::to_json(&read, &read.ty()).unwrap_or_default();
         let read: serde_json::Value = serde_json::from_str(&json).unwrap_or_default();
-        let paths = reads.iter().map(|read| read.path.to_string().replace('.', "/"));
-        paths.chain(["/id".to_owned()]).all(|path| {
-            read.pointer(&path).is_some_and(|read| Some(read) == self.attributes.pointer(&path))
-        })
+        reads
+            .iter()
+            .map(|read| read.path.to_string().replace('.', "/"))
+            .chain(["/id".to_owned()])
+            .all(|path| {
+                read.pointer(&path).is_some_and(|read| Some(read) == self.attributes.pointer(&path))
+            })
     }
 }
 
@@ -187,9 +196,12 @@ fn unserializable(scenario: &Scenario) -> Vec<String> {
             if let Some(writer) = wrote.filter(|writer| *writer != plan) {
                 before.entry(writer.clone()).or_default().insert(plan.clone());
             }
-            let next =
-                record_history.epochs.iter().skip(last_read + 1).find(|later| !is_as_read(later));
-            let next = next.and_then(|epoch| epoch.writer.as_ref());
+            let next = record_history
+                .epochs
+                .iter()
+                .skip(last_read + 1)
+                .find(|later| !is_as_read(later))
+                .and_then(|epoch| epoch.writer.as_ref());
             if let Some(writer) = next.filter(|writer| *writer != plan) {
                 before.entry(plan.clone()).or_default().insert(writer.clone());
             }
@@ -284,8 +296,11 @@ fn histories(scenario: &Scenario) -> BTreeMap<Key, RecordHistory> {
                 .or_else(|| finished.map(|doubt| doubt.transaction.clone()))
                 .or_else(|| body.written_by.transaction.clone());
             let absent = body.revision.is_empty();
-            let attributes = body.object.as_ref().map(|object| object.values.get());
-            let attributes = attributes.and_then(|json| serde_json::from_str(json).ok());
+            let attributes = body
+                .object
+                .as_ref()
+                .map(|object| object.values.get())
+                .and_then(|json| serde_json::from_str(json).ok());
             let attributes = attributes.unwrap_or_default();
             record_history.epochs.push(Epoch { writer, begun: place, absent, attributes });
         }

@@ -196,12 +196,15 @@ impl Scenario {
         };
         let label = made.labels.get(address);
         let inner = self.scheduler.lock();
-        let things = inner.world.things.all.values();
-        let theirs = things.filter(|thing| {
-            thing.made_by == Some(made.number) && Some(&thing.facts.label) == label
-        });
-        let ids = theirs.map(|thing| thing.facts.id.clone());
-        ids.filter(|id| !recorded.contains(id)).collect()
+        inner
+            .world
+            .things
+            .all
+            .values()
+            .filter(|thing| thing.made_by == Some(made.number) && Some(&thing.facts.label) == label)
+            .map(|thing| thing.facts.id.clone())
+            .filter(|id| !recorded.contains(id))
+            .collect()
     }
 
     /// Another user's object that has the name of a create in doubt, if the operator chooses to
@@ -225,12 +228,20 @@ impl Scenario {
     pub(crate) fn free_names(&self) {
         let unrecorded: Vec<String> = {
             let world = &self.scheduler.lock().world;
-            let is_recorded = |id: &String| {
-                let mut records = world.storage.records.iter();
-                records.any(|(key, record)| holds_objects(key) && ids_in(&record.body).contains(id))
-            };
-            let foreign = world.things.all.iter().filter(|(_, thing)| thing.made_by.is_none());
-            foreign.map(|(id, _)| id.clone()).filter(|id| !is_recorded(id)).collect()
+            let is_recorded =
+                |id: &String| {
+                    world.storage.records.iter().any(|(key, record)| {
+                        holds_objects(key) && ids_in(&record.body).contains(id)
+                    })
+                };
+            world
+                .things
+                .all
+                .iter()
+                .filter(|(_, thing)| thing.made_by.is_none())
+                .map(|(id, _)| id.clone())
+                .filter(|id| !is_recorded(id))
+                .collect()
         };
         if !unrecorded.is_empty() {
             self.note(format_args!("strangers delete {unrecorded:?}"));
@@ -261,8 +272,11 @@ fn recorded_ids(reading: &EstateReading) -> BTreeSet<String> {
 /// Every object that the records have, with its instance.
 pub(crate) fn recorded(reading: &EstateReading) -> Vec<(String, ResourceInstance)> {
     let objects = reading.state.instances.iter().flat_map(|(address, state)| {
-        let all = state.current.iter().chain(state.deposed.values());
-        all.map(move |object| (object, address.clone()))
+        state
+            .current
+            .iter()
+            .chain(state.deposed.values())
+            .map(move |object| (object, address.clone()))
     });
     objects
         .filter_map(|(object, address)| {

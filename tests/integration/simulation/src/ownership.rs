@@ -138,8 +138,10 @@ impl Ownership {
                     && intent.at <= object.created
                     && plan.is_none_or(|plan| plan == intent.plan)
             };
-            let intents = self.intents.iter().filter(is_for_it);
-            intents.map(move |intent| self.compare(intent, seen, object.created, at))
+            self.intents
+                .iter()
+                .filter(is_for_it)
+                .map(move |intent| self.compare(intent, seen, object.created, at))
         });
         compared.min_by_key(Vec::len).unwrap_or_else(|| vec![Difference::NameWasTaken])
     }

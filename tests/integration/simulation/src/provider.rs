@@ -328,8 +328,11 @@ impl SimulatedProvider {
         self: Arc<Self>,
         request: ImportResourceRequest,
     ) -> Reply<ImportResourceResponse> {
-        let token = request.id.strip_prefix(TOKEN).and_then(|rest| rest.strip_prefix('='));
-        let token = token.map(str::to_owned);
+        let token = request
+            .id
+            .strip_prefix(TOKEN)
+            .and_then(|rest| rest.strip_prefix('='))
+            .map(str::to_owned);
         let label = request.identity.as_ref().and_then(|identity| text(identity, "label"));
         let imports_nothing =
             self.scheduler.lock().world.things.ownership.named_type.imports_nothing;
@@ -368,13 +371,15 @@ impl SimulatedProvider {
             let none = ProviderDiagnostic::error("Cannot import what does not exist", "");
             return Ok(Response::failed(none));
         }
-        let imported = found.iter().map(|facts| ImportedResource {
-            ty: request.ty.clone(),
-            state: self.value(facts),
-            private: Arc::from([]),
-            identity: identity(&request.ty, facts),
-        });
-        let imported = imported.collect();
+        let imported = found
+            .iter()
+            .map(|facts| ImportedResource {
+                ty: request.ty.clone(),
+                state: self.value(facts),
+                private: Arc::from([]),
+                identity: identity(&request.ty, facts),
+            })
+            .collect();
         Ok(Response::ok(ImportResourceResponse { imported, deferred: None }))
     }
 }

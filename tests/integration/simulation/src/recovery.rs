@@ -83,9 +83,12 @@ impl Scenario {
             let context = context.ok()?;
             let reading = context.estate.read().await.ok()?;
             let others = Others::of(&context.estate, &reading, &context.terms).await.ok()?;
-            let claims = reading.records.values().filter_map(|facts| facts.claim.as_ref());
-            let claimed =
-                claims.into_iter().any(|claim| others.fate_of(claim) != TransactionStatus::Ended);
+            let claimed = reading
+                .records
+                .values()
+                .filter_map(|facts| facts.claim.as_ref())
+                .into_iter()
+                .any(|claim| others.fate_of(claim) != TransactionStatus::Ended);
             Some((reading, claimed))
         };
         match self.scheduler.run("a look".to_owned(), false, work).await {

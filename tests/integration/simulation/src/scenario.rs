@@ -197,9 +197,12 @@ impl Scenario {
         };
         let outcome = handlers::plan::plan(&context, request).await.map_err(|e| e.to_string())?;
         if outcome.diagnostics.has_errors() || !outcome.saved.plan.complete {
-            let errors = outcome.diagnostics.iter().filter(|d| d.is_error());
-            let errors: Vec<String> =
-                errors.map(|e| format!("{}: {}", e.summary, e.detail)).collect();
+            let errors: Vec<String> = outcome
+                .diagnostics
+                .iter()
+                .filter(|d| d.is_error())
+                .map(|e| format!("{}: {}", e.summary, e.detail))
+                .collect();
             return Err(errors.join("; "));
         }
         let encoded = outcome.saved.encode(&key()).await.map_err(|e| e.to_string())?;
@@ -312,8 +315,12 @@ impl Scenario {
         match outcome {
             Ok(outcome) => match &outcome.applied {
                 Some(applied) => {
-                    let errors = outcome.diagnostics.iter().filter(|d| d.is_error());
-                    let errors: Vec<&str> = errors.map(|e| &*e.summary).collect();
+                    let errors: Vec<&str> = outcome
+                        .diagnostics
+                        .iter()
+                        .filter(|d| d.is_error())
+                        .map(|e| &*e.summary)
+                        .collect();
                     let again = match applied.ending {
                         Ending::Continue => Invoked::Again,
                         Ending::Done | Ending::Interrupted => Invoked::Over,
@@ -321,8 +328,12 @@ impl Scenario {
                     (again, format!("{:?} {:?} {errors:?}", applied.ending, applied.summary))
                 }
                 None => {
-                    let rejects = outcome.verdicts.iter().filter(|v| v.is_reject());
-                    let rejects: Vec<&str> = rejects.map(|v| &*v.message).collect();
+                    let rejects: Vec<&str> = outcome
+                        .verdicts
+                        .iter()
+                        .filter(|v| v.is_reject())
+                        .map(|v| &*v.message)
+                        .collect();
                     let again = if is_only_busy(&outcome.verdicts) {
                         Invoked::Again
                     } else {
@@ -437,9 +448,12 @@ pub(crate) fn read_source(context: &handlers::OperationContext) -> Result<Source
 }
 
 pub(crate) fn summary(saved: &SavedPlan) -> String {
-    let changes = saved.plan.changes.resources.iter();
-    let changes =
-        changes.filter(|change| change.action != engine_model::plan::changes::Action::NoOp);
+    let changes = saved
+        .plan
+        .changes
+        .resources
+        .iter()
+        .filter(|change| change.action != engine_model::plan::changes::Action::NoOp);
     let mut words: Vec<String> = changes
         .map(|change| match &change.deposed {
             Some(key) => format!("{:?} {} deposed {key}", change.action, change.address),

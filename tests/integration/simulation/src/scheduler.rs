@@ -238,8 +238,10 @@ impl Scheduler {
             Err(error) if error.is_cancelled() => Ended::Killed,
             Err(error) => {
                 let panic = error.into_panic();
-                let text = panic.downcast_ref::<String>().cloned();
-                let text = text.or_else(|| panic.downcast_ref::<&str>().map(ToString::to_string));
+                let text = panic
+                    .downcast_ref::<String>()
+                    .cloned()
+                    .or_else(|| panic.downcast_ref::<&str>().map(ToString::to_string));
                 Ended::Panicked(text.unwrap_or_default())
             }
         };
@@ -366,8 +368,10 @@ impl Inner {
             let answers = request.stage == Stage::Answered;
             request.not_before <= now && !(answers && self.is_frozen(request.process))
         });
-        let sleepers = self.sleepers.iter().enumerate();
-        let sleepers = sleepers
+        let sleepers = self
+            .sleepers
+            .iter()
+            .enumerate()
             .filter(|(_, sleeper)| sleeper.until <= now && !self.is_frozen(sleeper.process));
         // Sort for determinism: the order in which a process's tasks send requests depends on its
         // hash maps.
@@ -379,8 +383,11 @@ impl Inner {
                 other.not_before,
             ))
         });
-        let requests = requests.into_iter().map(|(index, _)| Choice::Request(index));
-        requests.chain(sleepers.map(|(index, _)| Choice::Sleeper(index))).collect()
+        requests
+            .into_iter()
+            .map(|(index, _)| Choice::Request(index))
+            .chain(sleepers.map(|(index, _)| Choice::Sleeper(index)))
+            .collect()
     }
 
     /// The next time at which a request or sleeper becomes ready.
@@ -576,9 +583,12 @@ impl Inner {
     }
 
     fn victim(&mut self) -> Option<ProcessId> {
-        let all = self.processes.iter();
-        let running = all.filter(|(_, process)| process.running && process.may_fail);
-        let running: Vec<ProcessId> = running.map(|(id, _)| *id).collect();
+        let running: Vec<ProcessId> = self
+            .processes
+            .iter()
+            .filter(|(_, process)| process.running && process.may_fail)
+            .map(|(id, _)| *id)
+            .collect();
         self.dice.pick(&running).copied()
     }
 

@@ -147,8 +147,7 @@ impl Storage {
     }
 
     fn starting_with<'a>(&'a self, prefix: &'a str) -> impl Iterator<Item = (&'a Key, &'a Record)> {
-        let all = self.records.iter();
-        all.filter(move |(key, _)| key.as_str().starts_with(prefix))
+        self.records.iter().filter(move |(key, _)| key.as_str().starts_with(prefix))
     }
 }
 

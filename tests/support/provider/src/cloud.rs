@@ -79,8 +79,9 @@ pub(crate) fn read(
         std::fs::copy(&*path("source_file"), &*path("output_path")).map_err(internal)?;
     }
     if request.type_name == CALLER {
-        let account = account().filter(|account| !account.is_empty());
-        let account = account.ok_or_else(|| Status::permission_denied("AccessDenied"))?;
+        let account = account()
+            .filter(|account| !account.is_empty())
+            .ok_or_else(|| Status::permission_denied("AccessDenied"))?;
         config = with(&config, [("account_id", Value::string(account))]);
     }
     let run = |command: &str| Command::new("/bin/sh").args(["-c", command]).output();

@@ -47,15 +47,19 @@ pub(crate) fn module(meta: &Value) -> Option<String> {
 
 pub(crate) fn path_to_wire(path: &Path) -> wire::AttributePath {
     use wire::attribute_path::{Step, step::Selector};
-    let steps = path.0.iter().filter_map(|step| {
-        Some(match step {
-            PathStep::Attribute(name) => Selector::AttributeName(name.to_string()),
-            PathStep::Key(key) => Selector::ElementKeyString(key.to_string()),
-            PathStep::Index(i) => Selector::ElementKeyInt(i64::try_from(*i).ok()?),
-            PathStep::Element(_) => return None,
+    let steps = path
+        .0
+        .iter()
+        .filter_map(|step| {
+            Some(match step {
+                PathStep::Attribute(name) => Selector::AttributeName(name.to_string()),
+                PathStep::Key(key) => Selector::ElementKeyString(key.to_string()),
+                PathStep::Index(i) => Selector::ElementKeyInt(i64::try_from(*i).ok()?),
+                PathStep::Element(_) => return None,
+            })
         })
-    });
-    let steps = steps.map(|s| Step { selector: Some(s) }).collect();
+        .map(|s| Step { selector: Some(s) })
+        .collect();
     wire::AttributePath { steps }
 }
 

@@ -169,13 +169,16 @@ pub(crate) fn self_signed<const N: usize>(names: [&str; N]) -> (TlsAcceptor, Str
 fn answer(state: &Mutex<State>, head: &Parts, body: Bytes) -> Outcome {
     let mut state = state.lock().unwrap();
     let path = head.uri.path_and_query().map(ToString::to_string).unwrap_or_default();
-    let authorization = head.headers.get("authorization");
-    let authorization = authorization.map(|value| value.to_str().unwrap().to_owned());
+    let authorization =
+        head.headers.get("authorization").map(|value| value.to_str().unwrap().to_owned());
     let headers = head.headers.keys().map(ToString::to_string).collect();
     let method = head.method.to_string();
     state.visits.push(Visit { method, path: path.clone(), authorization, headers, body });
-    let page = state.pages.get(&path).or_else(|| state.pages.get(head.uri.path()));
-    let page = page.or_else(|| folder(&state.pages, head.uri.path()));
+    let page = state
+        .pages
+        .get(&path)
+        .or_else(|| state.pages.get(head.uri.path()))
+        .or_else(|| folder(&state.pages, head.uri.path()));
     let page = page.cloned().unwrap_or_else(|| Page::status(404));
     let Page { status, headers, body, ends_after } = page;
     let answer = Answer { status, headers, body: Bytes::from(body) };

@@ -179,7 +179,9 @@ pub(crate) fn decoded(text: &str) -> String {
 
 /// A parameter of a query, decoded.
 pub(crate) fn parameter(query: &str, name: &str) -> Option<String> {
-    let pairs = query.split('&').map(|pair| pair.split_once('=').unwrap_or((pair, "")));
-    let mut found = pairs.filter(|(found, _)| *found == name);
+    let mut found = query
+        .split('&')
+        .map(|pair| pair.split_once('=').unwrap_or((pair, "")))
+        .filter(|(found, _)| *found == name);
     found.next().map(|(_, value)| decoded(&value.replace('+', " ")))
 }

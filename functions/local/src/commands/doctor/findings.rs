@@ -161,10 +161,12 @@ impl Findings {
             0 => ".\n".to_owned(),
             skipped => format!(", {skipped} not checked.\n"),
         };
-        let skipped =
-            self.all.iter().filter(|finding| finding.cause.outcome == Outcome::NotChecked);
-        let estates: BTreeSet<_> =
-            skipped.flat_map(|finding| finding.details.values().flatten()).collect();
+        let estates: BTreeSet<_> = self
+            .all
+            .iter()
+            .filter(|finding| finding.cause.outcome == Outcome::NotChecked)
+            .flat_map(|finding| finding.details.values().flatten())
+            .collect();
         match estates.len() {
             0 => text,
             count => format!(

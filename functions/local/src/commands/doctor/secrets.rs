@@ -81,9 +81,10 @@ fn references(target: &Target) -> References<'_> {
     let of_notifications = deployment.notifications.webhook.iter().map(|webhook| &webhook.secret);
     let of_chats = deployment.notifications.chat.iter().map(|chat| &chat.url_secret);
     let of_notifications = of_notifications.chain(of_chats);
-    let of_login = deployment.login.iter();
-    let of_login =
-        of_login.flat_map(|login| login.client_secret.iter().chain([&login.session_secret]));
+    let of_login = deployment
+        .login
+        .iter()
+        .flat_map(|login| login.client_secret.iter().chain([&login.session_secret]));
     let mut references = References::default();
     for name in of_repositories.chain(of_modules).chain(of_notifications).chain(of_login) {
         references.secrets.entry(name).or_default();

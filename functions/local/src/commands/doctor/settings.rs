@@ -92,8 +92,10 @@ fn check_shared_workers(target: &Target, findings: &mut Findings) {
              that it can see which estates are protected."
         }
     };
-    let applied = deployment.estates.iter().filter(|(_, estate)| !estate.read_only);
-    let (guarded, open): (Vec<_>, Vec<_>) = applied
+    let (guarded, open): (Vec<_>, Vec<_>) = deployment
+        .estates
+        .iter()
+        .filter(|(_, estate)| !estate.read_only)
         .filter_map(|(name, _)| EstateName::new(name).ok())
         .partition(|name| deployment.approvals(name).required);
     let is_protected =

@@ -16,8 +16,12 @@ const AREA: Area = Area::Tools;
 const TIMEOUT: Duration = Duration::from_secs(60);
 
 pub(super) async fn check(session: &Session, target: &Target, findings: &mut Findings) {
-    let estates = target.deployment.estates.keys().filter_map(|name| EstateName::new(name).ok());
-    let used = estates.flat_map(|estate| target.deployment.tools_of(&estate));
+    let used = target
+        .deployment
+        .estates
+        .keys()
+        .filter_map(|name| EstateName::new(name).ok())
+        .flat_map(|estate| target.deployment.tools_of(&estate));
     let tools: BTreeMap<_, _> =
         used.map(|(tool, location)| (tool.name.clone(), (tool, location))).collect();
     let network = ModuleNetwork::remote(session.https(TIMEOUT));

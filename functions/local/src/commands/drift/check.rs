@@ -62,8 +62,11 @@ impl Checked {
         let Checked { estate, mut check, mut drift, mut findings, suspects, .. } = self;
         let open = suspects.into_iter().filter(|(_, question)| question.is_open());
         add_unconfigured(&mut findings, open.map(|(finding, _)| finding).collect());
-        let urgent = findings.iter().filter(|finding| finding.needs_attention());
-        let addresses: BTreeSet<&str> = urgent.map(|finding| finding.address.as_str()).collect();
+        let addresses: BTreeSet<&str> = findings
+            .iter()
+            .filter(|finding| finding.needs_attention())
+            .map(|finding| finding.address.as_str())
+            .collect();
         drift.retain(|change| addresses.contains(change.address.as_str()));
         if !addresses.is_empty() {
             check.outcome = DriftOutcome::Drifted;

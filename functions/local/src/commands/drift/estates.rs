@@ -29,12 +29,15 @@ pub(super) async fn check(session: &Session) -> Result<Vec<Checked>, Failure> {
         let target = Target { name, directory: session.directory.path.clone(), is_defined };
         return Ok(vec![check_one(session, &target).await]);
     }
-    let targets = project.estates.iter().map(|(name, estate)| Target {
-        name: name.clone(),
-        directory: root.join(&estate.directory),
-        is_defined: true,
-    });
-    let targets: Vec<_> = targets.collect();
+    let targets: Vec<_> = project
+        .estates
+        .iter()
+        .map(|(name, estate)| Target {
+            name: name.clone(),
+            directory: root.join(&estate.directory),
+            is_defined: true,
+        })
+        .collect();
     let mut found = Vec::new();
     for target in &targets {
         // The selected estate may be a workspace of this one.
@@ -56,11 +59,11 @@ pub(super) async fn check(session: &Session) -> Result<Vec<Checked>, Failure> {
 async fn check_one(session: &Session, target: &Target) -> Checked {
     let output =
         output_of(session, target, &["drift", "-no-color", &format!("-{ONE_ESTATE}")]).await;
-    let checked = output.and_then(|output| serde_json::from_slice(&output).ok());
-    let mut checked = checked.unwrap_or_else(|| {
-        to_stderr(&format!("The estate {} could not be checked.\n", target.name));
-        Checked::failed(session, &target.name)
-    });
+    let mut checked =
+        output.and_then(|output| serde_json::from_slice(&output).ok()).unwrap_or_else(|| {
+            to_stderr(&format!("The estate {} could not be checked.\n", target.name));
+            Checked::failed(session, &target.name)
+        });
     checked.target.clone_from(&target.name);
     checked.apply_command = target.apply_command(session);
     checked

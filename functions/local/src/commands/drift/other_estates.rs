@@ -11,8 +11,10 @@ use values::Value;
 /// once, and only if a change is still unexplained.
 pub(super) async fn explain(session: &Session, project: &[Target], checks: &mut [Checked]) {
     for estate in project {
-        let others = checks.iter_mut().filter(|check| check.target != estate.name);
-        let suspects = others.flat_map(|check| &mut check.suspects);
+        let suspects = checks
+            .iter_mut()
+            .filter(|check| check.target != estate.name)
+            .flat_map(|check| &mut check.suspects);
         let mut questions: Vec<_> = suspects
             .map(|(_, question)| question)
             .filter(|question| question.concerns_other_estates())

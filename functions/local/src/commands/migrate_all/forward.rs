@@ -78,10 +78,10 @@ async fn migrate(
 }
 
 async fn left_behind(all: &Estates<'_>, entries: &[Entry<'_>]) -> String {
-    let others =
-        entries.iter().flat_map(|entry| entry.others.iter().map(move |other| (entry.table, other)));
-    let (migrated, unmigrated): (Vec<_>, Vec<_>) =
-        others.partition(|(_, other)| other.records == Records::Present);
+    let (migrated, unmigrated): (Vec<_>, Vec<_>) = entries
+        .iter()
+        .flat_map(|entry| entry.others.iter().map(move |other| (entry.table, other)))
+        .partition(|(_, other)| other.records == Records::Present);
     let mut seen: BTreeSet<_> =
         migrated.into_iter().map(|(table, other)| StateKey::new(table, other)).collect();
     let mut left = LeftBehind::new(all.root, all.project);

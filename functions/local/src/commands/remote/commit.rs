@@ -20,8 +20,9 @@ pub(super) fn hash_or_prefix(session: &Session, name: &str) -> Option<String> {
         return Some(sha);
     }
     let arguments = ["rev-parse", "--verify", "--end-of-options", &format!("{name}^{{commit}}")];
-    let found = git::run(&session.directory.path, &arguments).ok();
-    let found = found.filter(|sha| RevisionName::of_hash(sha).is_some());
+    let found = git::run(&session.directory.path, &arguments)
+        .ok()
+        .filter(|sha| RevisionName::of_hash(sha).is_some());
     found.or_else(|| is_commit_prefix(name).then(|| name.to_ascii_lowercase()))
 }
 

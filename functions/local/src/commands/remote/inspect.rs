@@ -63,17 +63,20 @@ fn outputs(found: &EstateOutputs) -> String {
     if found.run.is_none() {
         return unpublished();
     }
-    let lines = found.outputs.iter().map(|output| {
-        let value = if output.sensitive {
-            "<sensitive>".to_owned()
-        } else if output.omitted {
-            "<too large to show>".to_owned()
-        } else {
-            output.value.to_string()
-        };
-        line(&format!("{} = {value}", output.name))
-    });
-    lines.collect()
+    found
+        .outputs
+        .iter()
+        .map(|output| {
+            let value = if output.sensitive {
+                "<sensitive>".to_owned()
+            } else if output.omitted {
+                "<too large to show>".to_owned()
+            } else {
+                output.value.to_string()
+            };
+            line(&format!("{} = {value}", output.name))
+        })
+        .collect()
 }
 
 /// The part of `EstateResources` that is printed. Its statuses are text, because a newer deployment
@@ -106,27 +109,32 @@ fn resources(found: &Resources) -> String {
 fn dependencies(found: &EstateDependencies) -> String {
     let upstream = found.upstream.iter().map(|other| ("upstream", other));
     let downstream = found.downstream.iter().map(|other| ("downstream", other));
-    let lines = upstream.chain(downstream).map(|(direction, other)| {
-        let source = match (other.declared, other.read) {
-            (true, true) => "depends_on, remote state",
-            (true, false) => "depends_on",
-            (false, _) => "remote state",
-        };
-        line(&format!("{direction:<10}  {}  ({source})", other.estate))
-    });
-    lines.collect()
+    upstream
+        .chain(downstream)
+        .map(|(direction, other)| {
+            let source = match (other.declared, other.read) {
+                (true, true) => "depends_on, remote state",
+                (true, false) => "depends_on",
+                (false, _) => "remote state",
+            };
+            line(&format!("{direction:<10}  {}  ({source})", other.estate))
+        })
+        .collect()
 }
 
 fn journal(found: &EstateJournal) -> String {
-    let lines = found.entries.iter().map(|entry| {
-        let columns = [
-            Timestamp::from_second(entry.at).unwrap_or_default().to_string(),
-            entry.principal.to_string(),
-            entry.actions.join(","),
-            entry.run.as_ref().map(ToString::to_string).unwrap_or_default(),
-            entry.options.arguments().join(" "),
-        ];
-        line(columns.join("  ").trim_end())
-    });
-    lines.collect()
+    found
+        .entries
+        .iter()
+        .map(|entry| {
+            let columns = [
+                Timestamp::from_second(entry.at).unwrap_or_default().to_string(),
+                entry.principal.to_string(),
+                entry.actions.join(","),
+                entry.run.as_ref().map(ToString::to_string).unwrap_or_default(),
+                entry.options.arguments().join(" "),
+            ];
+            line(columns.join("  ").trim_end())
+        })
+        .collect()
 }

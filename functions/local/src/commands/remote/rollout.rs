@@ -93,8 +93,12 @@ fn table(rollout: &RolloutView) -> String {
     let mut text = line(&title) + "\n";
     if !rollout.estates.is_empty() {
         for row in &rows {
-            let cells = row.iter().zip(&widths).filter(|(_, width)| **width > 0);
-            let cells: Vec<String> = cells.map(|(cell, width)| format!("{cell:<width$}")).collect();
+            let cells: Vec<String> = row
+                .iter()
+                .zip(&widths)
+                .filter(|(_, width)| **width > 0)
+                .map(|(cell, width)| format!("{cell:<width$}"))
+                .collect();
             text.push_str(&line(cells.join("  ").trim_end()));
         }
     }
@@ -242,8 +246,9 @@ async fn early_text(
 ) -> Result<Option<String>, Failure> {
     let path = format!("/rollouts/{commit}?estate={}", in_query(estate));
     let found: Value = api.get(&path).await.map_err(refused)?;
-    let mut estates = parse::<RolloutView>(&found)?.estates.into_iter();
-    let same =
-        estates.find(|estate| estate.approvable.as_ref().is_some_and(|plan| plan.digest == digest));
+    let same = parse::<RolloutView>(&found)?
+        .estates
+        .into_iter()
+        .find(|estate| estate.approvable.as_ref().is_some_and(|plan| plan.digest == digest));
     Ok(same.and_then(|estate| estate.early_plan?.text))
 }

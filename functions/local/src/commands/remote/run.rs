@@ -80,8 +80,12 @@ impl RemoteRun {
         let unfinished = runs
             .iter()
             .filter(|run| !matches!(run.status, Open::Known(status) if status.is_final()));
-        let meant = in_rollout.iter().chain(runs.first()).chain(unfinished);
-        let meant: BTreeMap<_, _> = meant.map(|run| (&run.run, run)).collect();
+        let meant: BTreeMap<_, _> = in_rollout
+            .iter()
+            .chain(runs.first())
+            .chain(unfinished)
+            .map(|run| (&run.run, run))
+            .collect();
         let meant: Vec<&RunView> = meant.into_values().collect();
         match meant[..] {
             [] => in_rollout.map(|run| named(&run)),

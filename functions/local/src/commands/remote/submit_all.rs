@@ -151,8 +151,12 @@ fn table_name(estate: &EstateView) -> &str {
 
 fn warn_of_missing(project: &Project, estates: &[EstateView]) {
     let submitted: BTreeSet<&str> = estates.iter().map(table_name).collect();
-    let names = project.estates.keys().map(String::as_str);
-    let missing: Vec<&str> = names.filter(|name| !submitted.contains(name)).collect();
+    let missing: Vec<&str> = project
+        .estates
+        .keys()
+        .map(String::as_str)
+        .filter(|name| !submitted.contains(name))
+        .collect();
     if !missing.is_empty() {
         to_stderr(&format!(
             "Warning: these estates of plumb.toml are not submitted: {}. The deployment has no repository for them, or you may not read them. Check deployment.toml.\n",
@@ -194,8 +198,13 @@ fn depth(estate: &str, upstream: &Upstream, known: &mut BTreeMap<String, usize>)
         return *depth;
     }
     known.insert(estate.to_owned(), 0);
-    let others = upstream.get(estate).into_iter().flat_map(BTreeMap::keys);
-    let found = others.map(|other| depth(other, upstream, known) + 1).max().unwrap_or_default();
+    let found = upstream
+        .get(estate)
+        .into_iter()
+        .flat_map(BTreeMap::keys)
+        .map(|other| depth(other, upstream, known) + 1)
+        .max()
+        .unwrap_or_default();
     known.insert(estate.to_owned(), found);
     found
 }

@@ -38,8 +38,10 @@ impl AtlantisProject {
     /// Whether its name, workspace or workflow has the environment's name as whole words.
     fn mentions(&self, environment: &str) -> bool {
         let words = |text: &str| format!("-{}-", plain_name(text).replace('_', "-"));
-        let mut texts = [&self.name, &self.workspace, &self.workflow].into_iter().flatten();
-        texts.any(|text| words(text).contains(&words(environment)))
+        [&self.name, &self.workspace, &self.workflow]
+            .into_iter()
+            .flatten()
+            .any(|text| words(text).contains(&words(environment)))
     }
 
     /// The directory's estate that this project stands for, if exactly one fits. Custom workflows
@@ -120,8 +122,8 @@ impl Atlantis {
     /// Names estates after their projects, and returns a note on the names that are left over. An
     /// estate keeps its name in the `former` project, because its records are stored under it.
     pub(super) fn name(&self, directories: &mut [Directory], former: &Project) -> Option<String> {
-        let estates = directories.iter().flat_map(Directory::estates);
-        let mut taken: BTreeSet<String> = estates.map(|(name, _)| name).collect();
+        let mut taken: BTreeSet<String> =
+            directories.iter().flat_map(Directory::estates).map(|(name, _)| name).collect();
         let mut unused: BTreeSet<&str> =
             self.0.values().flatten().filter_map(|project| project.name.as_deref()).collect();
         for directory in directories {

@@ -38,8 +38,10 @@ pub(super) fn with_same_state(estates: &BTreeMap<String, EstateSurvey>) -> Vec<V
                 && estate.backend.names().next().is_some()
         })
     };
-    let groups = owners(estates).into_values();
-    groups.filter(|names| names.len() > 1 && names.iter().all(is_known)).collect()
+    owners(estates)
+        .into_values()
+        .filter(|names| names.len() > 1 && names.iter().all(is_known))
+        .collect()
 }
 
 /// Matches each `terraform_remote_state` with the one estate that has its state, and each
@@ -64,9 +66,11 @@ pub(super) fn add_to(
     estates: &BTreeMap<String, EstateSurvey>,
 ) -> (Dependencies, Notes) {
     let owners = owners(estates);
-    let units = estates.iter().filter(|(_, estate)| estate.is_unit());
-    let units: BTreeMap<&Path, &str> =
-        units.map(|(name, estate)| (&*estate.directory, name.as_str())).collect();
+    let units: BTreeMap<&Path, &str> = estates
+        .iter()
+        .filter(|(_, estate)| estate.is_unit())
+        .map(|(name, estate)| (&*estate.directory, name.as_str()))
+        .collect();
     let mut notes = Notes::new();
     let mut note = |directory: &Path, text: String| {
         notes.entry(directory.to_owned()).or_default().push(text);

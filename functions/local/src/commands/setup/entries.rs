@@ -28,8 +28,10 @@ type Named<'a> = BTreeMap<&'a str, &'a EstateSettings>;
 impl Directory {
     /// The name of an environment's estate.
     pub(super) fn estate(&self, environment: Option<&str>) -> String {
-        let own = self.own_names.get(&environment.map(str::to_owned));
-        own.cloned().unwrap_or_else(|| names::estate(&self.name, environment))
+        self.own_names
+            .get(&environment.map(str::to_owned))
+            .cloned()
+            .unwrap_or_else(|| names::estate(&self.name, environment))
     }
 
     /// Removes the estates that `keeps` refuses. It gets each one's name, environment and settings.
@@ -54,11 +56,14 @@ impl Directory {
 
     /// The estates that are in a workspace, and have a variable file with their environment's name.
     pub(super) fn with_file_for_workspace(&self) -> impl Iterator<Item = String> {
-        let matching = self.environments.named.iter().filter(|(name, settings)| {
-            settings.workspace.is_some()
-                && settings.var_files.iter().any(|file| file.contains(name.as_str()))
-        });
-        matching.map(|(name, _)| self.estate(Some(name)))
+        self.environments
+            .named
+            .iter()
+            .filter(|(name, settings)| {
+                settings.workspace.is_some()
+                    && settings.var_files.iter().any(|file| file.contains(name.as_str()))
+            })
+            .map(|(name, _)| self.estate(Some(name)))
     }
 
     /// Turns the estates for which `applies` holds into guesses, unless they already are.
@@ -122,8 +127,13 @@ impl Directory {
         {
             text += &self.single_table(None, settings, dependencies);
         }
-        let named = self.environments.named.iter().filter(|(_, settings)| settings.doubt == doubt);
-        let named: Named<'_> = named.map(|(name, settings)| (name.as_str(), settings)).collect();
+        let named: Named<'_> = self
+            .environments
+            .named
+            .iter()
+            .filter(|(_, settings)| settings.doubt == doubt)
+            .map(|(name, settings)| (name.as_str(), settings))
+            .collect();
         if self.own_names.is_empty()
             && let Some(pattern) = pattern(&named)
         {

@@ -49,8 +49,10 @@ pub(super) struct OpenQuestions {
 impl Layout {
     /// The settings and the survey of each estate.
     pub(super) fn surveyed(&self) -> impl Iterator<Item = (&EstateTable, &EstateSurvey)> {
-        let tables = self.project.estates.values();
-        tables.filter_map(|table| Some((table, self.estates.get(&table.name)?)))
+        self.project
+            .estates
+            .values()
+            .filter_map(|table| Some((table, self.estates.get(&table.name)?)))
     }
 }
 
@@ -90,14 +92,17 @@ pub(super) async fn new(
         directories(root, &listed, &config_dirs, backends.as_ref()).await;
     // Backends and remote states depend on each estate's files, so the estates are defined before
     // they are compared.
-    let tables = directories.iter_mut().flat_map(Directory::define);
-    let mut estates: BTreeMap<String, EstateSurvey> =
-        tables.map(|table| (table.name.clone(), EstateSurvey::read(root, &table, None))).collect();
+    let mut estates: BTreeMap<String, EstateSurvey> = directories
+        .iter_mut()
+        .flat_map(Directory::define)
+        .map(|table| (table.name.clone(), EstateSurvey::read(root, &table, None)))
+        .collect();
     let store = match bucket {
         Some(bucket) => Store::of_stack(bucket),
         None => {
-            let guessed = directories.iter().filter(|directory| directory.has_guesses());
-            let blocks: Vec<_> = guessed
+            let blocks: Vec<_> = directories
+                .iter()
+                .filter(|directory| directory.has_guesses())
                 .filter_map(|directory| config_dirs.roots.get(&directory.path))
                 .map(block)
                 .collect();
@@ -169,15 +174,17 @@ pub(super) async fn directories(
     }
     let former = read(root).unwrap_or_default();
     let names = unique_names::choose(&all, &former);
-    let named =
-        all.into_iter().zip(names.into_values()).map(|((path, environments), name)| Directory {
+    let mut directories: Vec<Directory> = all
+        .into_iter()
+        .zip(names.into_values())
+        .map(|((path, environments), name)| Directory {
             is_unit: config_dirs.units.contains_key(&path),
             path,
             name,
             own_names: BTreeMap::new(),
             environments,
-        });
-    let mut directories: Vec<Directory> = named.collect();
+        })
+        .collect();
     directories.sort_by(|a, b| a.name.cmp(&b.name));
     let note = first_error.map(|error| {
         format!(
@@ -223,10 +230,12 @@ pub(super) fn guess_notes(directories: &[Directory]) -> Vec<String> {
             guesses.entry(doubt).or_default().push(name);
         }
     }
-    let guesses = guesses.iter().map(|(doubt, names)| {
-        format!("Written as comments, because {}: {}.", doubt.reason(), first_few(names))
-    });
-    guesses.collect()
+    guesses
+        .iter()
+        .map(|(doubt, names)| {
+            format!("Written as comments, because {}: {}.", doubt.reason(), first_few(names))
+        })
+        .collect()
 }
 
 /// Points to the comments of the new `plumb.toml`.
@@ -236,11 +245,17 @@ fn summary_notes(
     listed: &[&str],
 ) -> Vec<String> {
     let guesses = guess_notes(directories).into_iter();
-    let with_notes =
-        directories.iter().filter(|directory| !directory.environments.notes.is_empty());
-    let with_notes: Vec<String> = with_notes.map(|directory| shown(&directory.path)).collect();
-    let skipped = config_dirs.skipped.iter().map(|(path, _)| shown(path));
-    let skipped: Vec<String> = skipped.chain(stack_files(listed).map(shell_word)).collect();
+    let with_notes: Vec<String> = directories
+        .iter()
+        .filter(|directory| !directory.environments.notes.is_empty())
+        .map(|directory| shown(&directory.path))
+        .collect();
+    let skipped: Vec<String> = config_dirs
+        .skipped
+        .iter()
+        .map(|(path, _)| shown(path))
+        .chain(stack_files(listed).map(shell_word))
+        .collect();
     let others = [
         ("Skipped, for the reasons in plumb.toml:", skipped),
         ("plumb.toml has notes on", with_notes),
@@ -340,12 +355,13 @@ pub(super) fn existing(root: &Path, bucket: Option<&str>) -> Result<Layout, Fail
     let listed = listed_files(root)?;
     let config_dirs =
         root_modules::find(root, &listed.iter().map(String::as_str).collect::<Vec<_>>());
-    let new = config_dirs
+    let new: Vec<String> = config_dirs
         .roots
         .keys()
         .chain(config_dirs.units.keys())
-        .filter(|path| !known.contains(*path));
-    let new: Vec<String> = new.map(|path| shown(path)).collect();
+        .filter(|path| !known.contains(*path))
+        .map(|path| shown(path))
+        .collect();
     let note = format!(
         "Root modules without an estate in plumb.toml: {}. To add them, run \"plumb setup -add\".",
         first_few(&new)

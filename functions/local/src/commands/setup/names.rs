@@ -79,8 +79,11 @@ pub(super) fn short(path: &Path) -> String {
 
 /// Reduces text to letters, digits, `_` and `-`, and keeps its last [`MAX_NAME_LENGTH`] characters.
 pub(super) fn plain_name(text: &str) -> String {
-    let words = text.split(|c: char| !c.is_ascii_alphanumeric() && c != '_');
-    let name = words.filter(|word| !word.is_empty()).collect::<Vec<_>>().join("-");
+    let name = text
+        .split(|c: char| !c.is_ascii_alphanumeric() && c != '_')
+        .filter(|word| !word.is_empty())
+        .collect::<Vec<_>>()
+        .join("-");
     match name[name.len().saturating_sub(MAX_NAME_LENGTH)..].trim_start_matches('-') {
         "" => "estate".to_owned(),
         name => name.to_owned(),

@@ -98,8 +98,11 @@ impl NextSteps<'_> {
 
     fn edit(&self) -> Option<Step> {
         let Layout { open, estates, .. } = self.layout;
-        let incomplete = estates.iter().filter(|(_, estate)| lacks_settings(estate));
-        let incomplete: Vec<&str> = incomplete.map(|(name, _)| name.as_str()).collect();
+        let incomplete: Vec<&str> = estates
+            .iter()
+            .filter(|(_, estate)| lacks_settings(estate))
+            .map(|(name, _)| name.as_str())
+            .collect();
         let mut sentences = Vec::new();
         if open.lacks_store {
             sentences.push("Set a store in plumb.toml: the backends do not name one bucket that could hold the records.".to_owned());
@@ -163,12 +166,12 @@ impl NextSteps<'_> {
         let Some(bucket) = self.bucket else {
             let independent =
                 self.layout.surveyed().filter(|(table, _)| table.depends_on.is_empty());
-            let first = independent.min_by_key(|(_, estate)| lacks_settings(estate));
-            let submit = first.map(|(table, _)| {
-                let name = shell_word(&table.name);
-                let branch = shell_word(self.branch);
-                format!("plumb -estate={name} submit -apply {branch}")
-            });
+            let submit =
+                independent.min_by_key(|(_, estate)| lacks_settings(estate)).map(|(table, _)| {
+                    let name = shell_word(&table.name);
+                    let branch = shell_word(self.branch);
+                    format!("plumb -estate={name} submit -apply {branch}")
+                });
             let title = "Start the server, and submit a run in another terminal. If that fails, \"plumb doctor\" finds the cause:";
             return Step::new(title, ["plumb serve".to_owned()].into_iter().chain(submit));
         };

@@ -28,8 +28,11 @@ pub(super) fn choose<'e>(
         let (handled, others): (Vec<_>, Vec<_>) =
             used.iter().partition(|provider| method.handles(provider));
         let include: BTreeSet<String> = handled.into_iter().map(namespace).collect();
-        let exclude = others.into_iter().filter(|provider| include.contains(&namespace(provider)));
-        let exclude = exclude.map(ToString::to_string).collect();
+        let exclude = others
+            .into_iter()
+            .filter(|provider| include.contains(&namespace(provider)))
+            .map(ToString::to_string)
+            .collect();
         let mirror = match &method.kind {
             InstallationKind::FilesystemMirror(path) if is_local => {
                 Some(format!("file://{}", std::path::absolute(path).ok()?.display()))
@@ -47,8 +50,15 @@ pub(super) fn choose<'e>(
 /// The providers that an estate uses. Remote modules are not read, so an estate that names none
 /// gets `hashicorp/null`, which allows the `hashicorp` namespace.
 fn providers(estate: &EstateSurvey) -> BTreeSet<ProviderAddress> {
-    let locked = estate.locks().ok().flatten().unwrap_or_default().0.into_keys();
-    let mut all: BTreeSet<_> = locked.chain(estate.providers.iter().cloned()).collect();
+    let mut all: BTreeSet<_> = estate
+        .locks()
+        .ok()
+        .flatten()
+        .unwrap_or_default()
+        .0
+        .into_keys()
+        .chain(estate.providers.iter().cloned())
+        .collect();
     if all.is_empty() {
         all.extend(estate.dialect.parse_provider("hashicorp/null"));
     }

@@ -64,10 +64,10 @@ pub(super) fn find(root: &Path, files: &[&str]) -> ConfigDirectories {
         modules.iter().flat_map(|(path, module)| local_calls(root, path, module)).collect();
     let sources: BTreeSet<PathBuf> =
         units.values().filter_map(|unit| unit.source.clone()).collect();
-    let links = files.iter().map(|file| root.join(file)).filter(|file| file.is_symlink());
-    let targets = links.filter_map(|link| {
-        link.canonicalize().ok().filter(|target| target.parent() != link.parent())
-    });
+    let targets =
+        files.iter().map(|file| root.join(file)).filter(|file| file.is_symlink()).filter_map(
+            |link| link.canonicalize().ok().filter(|target| target.parent() != link.parent()),
+        );
     let link_targets: BTreeSet<PathBuf> = targets.collect();
 
     let directories = configured.iter().map(|path| path.to_path_buf()).chain(units.keys().cloned());
@@ -115,8 +115,11 @@ impl Folder<'_> {
         uses_terragrunt: bool,
     ) -> Option<&'static str> {
         let Folder { path, module, .. } = self;
-        let module_files = self.names.iter().filter(|name| is_module_file(name));
-        let mut files = module_files.map(|name| self.directory.join(name));
+        let mut files = self
+            .names
+            .iter()
+            .filter(|name| is_module_file(name))
+            .map(|name| self.directory.join(name));
         let is_state = |name: &str| {
             name.ends_with(".tfstate") && Content::at(&self.directory.join(name)) != Content::Absent
         };
@@ -170,9 +173,12 @@ fn read(directory: &Path) -> Module {
 }
 
 fn local_calls(root: &Path, directory: &Path, module: &Module) -> Vec<PathBuf> {
-    let calls = module.module_calls.values().filter_map(|call| match &call.source {
-        Some(ModuleSource::Local(path)) => Some(normalize(&root.join(directory).join(&**path))),
-        _ => None,
-    });
-    calls.collect()
+    module
+        .module_calls
+        .values()
+        .filter_map(|call| match &call.source {
+            Some(ModuleSource::Local(path)) => Some(normalize(&root.join(directory).join(&**path))),
+            _ => None,
+        })
+        .collect()
 }

@@ -46,8 +46,7 @@ impl Content {
 /// The workspaces that have a state in the `local` backend of the module in `directory`.
 pub(super) fn workspaces(directory: &Path, backend: &BackendSettings) -> BTreeMap<String, Content> {
     let folder = directory.join(backend.string("workspace_dir").unwrap_or(WORKSPACES_BESIDE));
-    let folders = std::fs::read_dir(folder).into_iter().flatten().flatten();
-    let named = folders.filter_map(|folder| {
+    let named = std::fs::read_dir(folder).into_iter().flatten().flatten().filter_map(|folder| {
         Some((folder.file_name().into_string().ok()?, folder.path().join(STATE_FILE)))
     });
     let default = directory.join(backend.string("path").unwrap_or(STATE_FILE));

@@ -34,8 +34,12 @@ fn description(table: &EstateTable, estate: &EstateSurvey) -> String {
     if !estate.workspace.is_default() {
         text += &format!(", workspace {}", estate.workspace);
     }
-    let files = table.var_files.iter().chain(&table.backend_files);
-    let files: Vec<String> = files.map(|file| shell_word(&file.to_string_lossy())).collect();
+    let files: Vec<String> = table
+        .var_files
+        .iter()
+        .chain(&table.backend_files)
+        .map(|file| shell_word(&file.to_string_lossy()))
+        .collect();
     if !files.is_empty() {
         text += &format!(", with {}", first_few(&files));
     }

@@ -51,8 +51,10 @@ pub(super) fn choose(
         let fitting = short.into_iter().chain([whole.clone()]).map(|name| shortened(&name, room));
         let numbered =
             (2..).map(|number| format!("{}-{number}", shortened(&whole, room - SUFFIX_LENGTH)));
-        let mut choices = kept.into_iter().chain(fitting).chain(numbered);
-        let base = choices
+        let base = kept
+            .into_iter()
+            .chain(fitting)
+            .chain(numbered)
             .find(|base| estates(base).iter().all(|name| !taken.contains(name)))
             .unwrap_or_default();
         taken.extend(estates(&base));

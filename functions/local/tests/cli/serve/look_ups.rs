@@ -35,8 +35,12 @@ fn short_hash(run: &Value) -> &str {
 fn row(listed: &str, text: &str) -> String {
     let rows: Vec<_> = listed.lines().filter(|line| line.contains(text)).collect();
     assert_eq!(rows.len(), 1, "{text}: {listed}");
-    let words = rows[0].split_whitespace().skip(1).filter(|word| !word.contains(':'));
-    words.collect::<Vec<_>>().join(" ")
+    rows[0]
+        .split_whitespace()
+        .skip(1)
+        .filter(|word| !word.contains(':'))
+        .collect::<Vec<_>>()
+        .join(" ")
 }
 
 #[test]

@@ -11,11 +11,13 @@ const ASK: [&str; 3] = ["setup", "-workspaces", "-overwrite=plumb.toml"];
 
 /// Each estate's name, workspace and variable files.
 fn estates(scene: &Scene) -> Vec<String> {
-    let tables = project(scene).estates.into_values();
-    let shown = tables.map(|table| {
-        format!("{} {} {:?}", table.name, table.workspace.unwrap_or_default(), table.var_files)
-    });
-    shown.collect()
+    project(scene)
+        .estates
+        .into_values()
+        .map(|table| {
+            format!("{} {} {:?}", table.name, table.workspace.unwrap_or_default(), table.var_files)
+        })
+        .collect()
 }
 
 /// Uncomments all guesses, as an editor does.

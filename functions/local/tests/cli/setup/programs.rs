@@ -43,9 +43,13 @@ fn doctor_names_the_programs_whose_files_paths_may_miss() {
     );
     scene.write(SETTINGS, settings.as_bytes());
     let report = scene.run_with(&["doctor", "-json"], &ada(), "").json();
-    let mut findings = report["findings"].as_array().unwrap().iter().map(ToString::to_string);
-    let finding =
-        findings.find(|finding| finding.contains("may miss")).unwrap_or_else(|| panic!("{report}"));
+    let finding = report["findings"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .map(ToString::to_string)
+        .find(|finding| finding.contains("may miss"))
+        .unwrap_or_else(|| panic!("{report}"));
     for part in ["warned", "module.m.terraform_data.a", "generate"] {
         assert!(finding.contains(part), "{finding}");
     }

@@ -86,10 +86,11 @@ impl Story {
             let is_true = conditions.iter().all(|(_, meaning)| self.applies(*meaning));
             let commands = if is_true { commands(sentence) } else { Vec::new() };
             let end = commands.first().map_or(sentence.len(), |(offset, _)| *offset);
-            let edits = edits
+            let edit = edits
                 .into_iter()
-                .filter(|(offset, meaning)| *offset < end && self.applies(*meaning));
-            let edit = edits.min_by_key(|(offset, _)| *offset).map(|(_, meaning)| meaning);
+                .filter(|(offset, meaning)| *offset < end && self.applies(*meaning))
+                .min_by_key(|(offset, _)| *offset)
+                .map(|(_, meaning)| meaning);
             if edit.is_none() && commands.is_empty() {
                 continue;
             }

@@ -20,8 +20,11 @@ pub(super) fn remove(path: &Path) {
 
 /// All files and directories below `root`, parents first, except Git's own.
 pub(super) fn below(root: &Path) -> Vec<PathBuf> {
-    let entries = fs::read_dir(root).into_iter().flatten().map(|entry| entry.unwrap().path());
-    let entries = entries.filter(|path| !path.ends_with(".git"));
+    let entries = fs::read_dir(root)
+        .into_iter()
+        .flatten()
+        .map(|entry| entry.unwrap().path())
+        .filter(|path| !path.ends_with(".git"));
     entries.flat_map(|path| [vec![path.clone()], below(&path)].concat()).collect()
 }
 

@@ -19,8 +19,11 @@ impl Story {
         let [stdout, stderr] =
             [output.stdout, output.stderr].map(|bytes| String::from_utf8(bytes).unwrap());
         let code = output.status.code().unwrap_or(-1);
-        let error = stderr.lines().find(|line| line.starts_with("Error: "));
-        let error = error.map(|line| format!("  # {line}")).unwrap_or_default();
+        let error = stderr
+            .lines()
+            .find(|line| line.starts_with("Error: "))
+            .map(|line| format!("  # {line}"))
+            .unwrap_or_default();
         self.note(format!("{}$ plumb {}{error}", self.estate().directory, arguments.join(" ")));
         self.last_output = format!("{stdout}{stderr}");
         self.cloud.judge(self.current)?;

@@ -24,8 +24,11 @@ pub(super) fn unchecked(plan: &Plan) -> Unchecked {
         if resource.mode != ResourceMode::Managed || plan.mode != PlanMode::Normal {
             continue;
         }
-        let instances = result.instances.iter().flatten();
-        let instances = instances.filter(|(_, result)| result.status == CheckStatus::Unknown);
+        let instances = result
+            .instances
+            .iter()
+            .flatten()
+            .filter(|(_, result)| result.status == CheckStatus::Unknown);
         unknown.extend(instances.map(|(instance, _)| {
             resource.absolute(&instance.module).instance(instance.key.clone())
         }));

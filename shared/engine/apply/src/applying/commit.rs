@@ -143,8 +143,12 @@ fn add_heirs<'a>(walk: &'a ApplyWalk, records: &mut Records<'a>) {
     if walk.plan.moves.keys().any(|now| walk.is_unmoved(now)) {
         return;
     }
-    let touched = prior.instances.keys().filter(|address| walk.records.is_touched(address));
-    let mut changed: Records<'a> = touched.map(|at| (at, walk.records.get(at))).collect();
+    let mut changed: Records<'a> = prior
+        .instances
+        .keys()
+        .filter(|address| walk.records.is_touched(address))
+        .map(|at| (at, walk.records.get(at)))
+        .collect();
     changed.extend(records.clone());
     let mut found = heirs(prior, &changed, |address| is_up_to_date(walk, address));
     // Only the recorder knows the content of a record whose call is unsettled.

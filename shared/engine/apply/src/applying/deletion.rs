@@ -447,8 +447,8 @@ impl Deletion<'_> {
             }
             Some(Ok(response)) => response,
         };
-        let first = response.diagnostics.iter().find(|d| d.is_error());
-        let mut error = first.map(|d| d.summary.clone());
+        let mut error =
+            response.diagnostics.iter().find(|d| d.is_error()).map(|d| d.summary.clone());
         if error.is_some() && cut_short {
             if !self.is_remote(provider) {
                 return Left::CutShort;

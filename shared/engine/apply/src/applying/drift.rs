@@ -52,9 +52,9 @@ fn recorded_dependencies<'a>(
     address: &ResourceInstance,
 ) -> impl Iterator<Item = &'a ConfigResource> {
     let instance = plan.prior.instances.get(address).into_iter();
-    let objects =
-        instance.flat_map(|instance| instance.current.iter().chain(instance.deposed.values()));
-    objects.flat_map(|object| object.dependencies.iter())
+    instance
+        .flat_map(|instance| instance.current.iter().chain(instance.deposed.values()))
+        .flat_map(|object| object.dependencies.iter())
 }
 
 fn deletes(action: Action) -> bool {
@@ -131,9 +131,14 @@ impl ApplyWalk {
 /// The arguments that another resource may manage: computed attributes and all nested blocks, since
 /// the schema does not say which blocks are computed.
 fn filled_by_others(block: &Block) -> Vec<Path> {
-    let computed =
-        block.attributes.iter().filter(|(_, attribute)| attribute.computed).map(|(name, _)| name);
-    computed.chain(block.blocks.keys()).map(|name| Path::attribute(&**name)).collect()
+    block
+        .attributes
+        .iter()
+        .filter(|(_, attribute)| attribute.computed)
+        .map(|(name, _)| name)
+        .chain(block.blocks.keys())
+        .map(|name| Path::attribute(&**name))
+        .collect()
 }
 
 /// The changed paths that the configuration leaves to others, and the arguments that it takes from
@@ -148,8 +153,8 @@ fn not_determined(
     let arguments = Arguments::from_config(ty, config);
     let mut paths = changed_paths(None, &old.value.unmark_deep(), &new.value.unmark_deep());
     paths.retain(|path| arguments.at(ty, &path.0).is_left_to_others());
-    let planned = change.after.as_map().into_iter().flatten();
-    let unknown = planned.filter(|(_, value)| !value.is_wholly_known());
+    let unknown =
+        change.after.as_map().into_iter().flatten().filter(|(_, value)| !value.is_wholly_known());
     paths.extend(unknown.map(|(name, _)| Path::attribute(&**name)));
     paths
 }

@@ -196,8 +196,13 @@ fn work_graph<'a>(
 /// Adds vertices that let a reference wait only for the instances of one key, unless one of those
 /// takes its value from the plan. That happens only when its whole resource is finished.
 fn add_keyed(graph: &mut Graph<Vertex>, plan: &Plan, evaluated: Evaluated<'_>) {
-    let changes = plan.changes.resources.iter().filter(|change| is_change(change.action));
-    let changing = changes.map(|change| &change.address).filter(|a| a.key != InstanceKey::None);
+    let changing = plan
+        .changes
+        .resources
+        .iter()
+        .filter(|change| is_change(change.action))
+        .map(|change| &change.address)
+        .filter(|a| a.key != InstanceKey::None);
     let all: HashSet<&ResourceInstance> = changing.clone().collect();
     let keyed = |address: &ResourceInstance| Vertex::Keyed(address.config(), address.key.clone());
     let staying = plan.refreshed.keys().filter(|a| a.key != InstanceKey::None && !all.contains(a));

@@ -22,8 +22,10 @@ pub(crate) struct InstanceRecords {
 impl InstanceRecords {
     /// Instances that earlier invocations worked on start from the records that those wrote.
     pub(crate) fn new(plan: Arc<Plan>, resumed: Option<&Progress>) -> InstanceRecords {
-        let touched = resumed.into_iter().flat_map(|progress| &progress.members);
-        let touched = touched.filter(|(_, member)| member.is_begun());
+        let touched = resumed
+            .into_iter()
+            .flat_map(|progress| &progress.members)
+            .filter(|(_, member)| member.is_begun());
         let touched = touched.map(|(address, member)| (address.clone(), (*member.state).clone()));
         InstanceRecords { plan, begun: Mutex::default(), touched: Mutex::new(touched.collect()) }
     }

@@ -51,8 +51,8 @@ impl LostInputs {
     ) -> LostInputs {
         let mut lost = LostInputs::default();
         for value in shared_values(configuration, graph) {
-            let begun = value.users.iter().filter(|id| remaining[id.index()].has_begun);
-            let begun: Vec<_> = begun.copied().collect();
+            let begun: Vec<_> =
+                value.users.iter().filter(|id| remaining[id.index()].has_begun).copied().collect();
             if begun.is_empty() {
                 continue;
             }

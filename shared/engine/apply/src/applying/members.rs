@@ -78,8 +78,11 @@ impl Members {
         for address in parts {
             remaining.entry(address).or_default().parts += 1;
         }
-        let several = remaining.iter().filter(|(_, remaining)| remaining.parts > 1);
-        let locks = several.map(|(address, _)| (address.clone(), Arc::default())).collect();
+        let locks = remaining
+            .iter()
+            .filter(|(_, remaining)| remaining.parts > 1)
+            .map(|(address, _)| (address.clone(), Arc::default()))
+            .collect();
         Members {
             resumed,
             locks,

@@ -221,8 +221,14 @@ fn affected_outputs(
     let configuration = &*walk.context.configuration;
     let mut graph = Graph::new();
     ConfigurationEdges { configuration, graph: &mut graph }.add_named_values();
-    let changes = walk.plan.changes.resources.iter().filter(|change| is_change(change));
-    let changed = changes.map(|change| &change.address).chain(parents.iter().map(|(at, _)| at));
+    let changed = walk
+        .plan
+        .changes
+        .resources
+        .iter()
+        .filter(|change| is_change(change))
+        .map(|change| &change.address)
+        .chain(parents.iter().map(|(at, _)| at));
     let mut read = Vec::from_iter(walk.plan.drift.iter().map(|change| &change.address));
     let mut unclear = Vec::new();
     let mut unverified = Vec::new();
@@ -240,14 +246,16 @@ fn affected_outputs(
             let ids = addresses.iter().filter_map(|at| graph.id(&Vertex::Resource(at.config())));
             graph.depending(ids.collect())
         });
-    let outputs = graph.ids().filter_map(|id| {
-        let Vertex::Output(module, name) = graph.vertex(id) else { return None };
-        let index = id.index();
-        let is_newer = changed[index] || read[index] && !unclear[index];
-        let is_verified = !unverified[index] || is_shown(walk, name);
-        (module.is_root() && is_newer && is_verified).then(|| name.clone())
-    });
-    outputs.collect()
+    graph
+        .ids()
+        .filter_map(|id| {
+            let Vertex::Output(module, name) = graph.vertex(id) else { return None };
+            let index = id.index();
+            let is_newer = changed[index] || read[index] && !unclear[index];
+            let is_verified = !unverified[index] || is_shown(walk, name);
+            (module.is_root() && is_newer && is_verified).then(|| name.clone())
+        })
+        .collect()
 }
 
 /// Whether the plan shows a change of the root output.

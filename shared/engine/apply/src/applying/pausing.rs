@@ -65,13 +65,17 @@ impl Pausing {
         let makes_calls = |id: VertexId| graph.vertex(id).makes_calls();
         let work =
             graph.ids().map(|id| makes_calls(id).then(|| costs.for_vertex(id).work)).collect();
-        let slowest = groups.groups.iter().enumerate().filter_map(|(index, group)| {
-            group.estimate.as_ref()?;
-            let calls = &remaining[group.slowest?.index()].calls;
-            let call = calls.iter().max_by_key(|call| duration(call))?;
-            Some((index, LongCall::new(call, schedule.estimate(call))))
-        });
-        let slowest = slowest.collect();
+        let slowest = groups
+            .groups
+            .iter()
+            .enumerate()
+            .filter_map(|(index, group)| {
+                group.estimate.as_ref()?;
+                let calls = &remaining[group.slowest?.index()].calls;
+                let call = calls.iter().max_by_key(|call| duration(call))?;
+                Some((index, LongCall::new(call, schedule.estimate(call))))
+            })
+            .collect();
         let mut vertices_left = vec![0; groups.groups.len()];
         for id in graph.ids().filter(|id| makes_calls(*id)) {
             vertices_left[groups.index_of(id)] += 1;
@@ -99,8 +103,11 @@ impl Pausing {
     /// this after an invocation that finished nothing: the awaited changes have then failed before
     /// their calls, which no record shows, so waiting would never end.
     pub(super) fn without_waiting(mut self) -> Pausing {
-        let estimates = self.groups.groups.iter_mut().filter_map(|group| group.estimate.as_mut());
-        estimates.for_each(|estimate| estimate.with_prerequisites = None);
+        self.groups
+            .groups
+            .iter_mut()
+            .filter_map(|group| group.estimate.as_mut())
+            .for_each(|estimate| estimate.with_prerequisites = None);
         self
     }
 

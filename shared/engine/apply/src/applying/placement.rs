@@ -90,8 +90,11 @@ impl TimeBudget {
         }
         if long.is_empty() && !self.may_pause && groups.duration > self.calls {
             // A limited read has a cost, but is no call that a message could name.
-            let named = graph.ids().filter(|id| !calls.all(graph.vertex(*id)).is_empty());
-            let call = named.max_by_key(|id| costs.for_vertex(*id).duration).and_then(slowest);
+            let call = graph
+                .ids()
+                .filter(|id| !calls.all(graph.vertex(*id)).is_empty())
+                .max_by_key(|id| costs.for_vertex(*id).duration)
+                .and_then(slowest);
             let is_limited = graph.ids().any(|id| costs.for_vertex(id).is_limited);
             long.extend(call.map(|call| call.with_plan(groups.duration, is_limited)));
         }
@@ -100,8 +103,10 @@ impl TimeBudget {
 }
 
 fn slowest_call(calls: Vec<PlannedCall>, estimator: &Estimator) -> Option<LongCall> {
-    let estimated = calls.into_iter().map(|call| (estimator.estimate(&call), call));
-    let (estimate, call) = estimated.max_by_key(|(estimate, _)| estimate.duration)?;
+    let (estimate, call) = calls
+        .into_iter()
+        .map(|call| (estimator.estimate(&call), call))
+        .max_by_key(|(estimate, _)| estimate.duration)?;
     Some(LongCall::new(&call, estimate))
 }
 

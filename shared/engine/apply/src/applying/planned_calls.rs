@@ -29,9 +29,12 @@ pub(super) struct PlannedCalls<'a> {
 impl<'a> PlannedCalls<'a> {
     pub(super) fn new(configuration: &'a Configuration, plan: &'a Plan) -> PlannedCalls<'a> {
         let changes = plan.changes.resources.iter();
-        let commands = plan.changes.actions.all.iter();
-        let commands =
-            commands.filter(|invocation| invocation.trigger == InvocationTrigger::Command);
+        let commands = plan
+            .changes
+            .actions
+            .all
+            .iter()
+            .filter(|invocation| invocation.trigger == InvocationTrigger::Command);
         PlannedCalls {
             configuration,
             plan,
@@ -52,8 +55,10 @@ impl<'a> PlannedCalls<'a> {
             _ => return None,
         };
         // The plan does not know the key under which a replacement deposes its object.
-        let found = self.changes.get(&(address, deposed));
-        found.or_else(|| self.changes.get(&(address, None))).copied()
+        self.changes
+            .get(&(address, deposed))
+            .or_else(|| self.changes.get(&(address, None)))
+            .copied()
     }
 
     /// The change of a vertex whose call or read counts against the user's limits.

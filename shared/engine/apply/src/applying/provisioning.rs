@@ -165,8 +165,7 @@ fn not_run(address: &ResourceInstance, why: &NothingMore) -> Diagnostic {
 impl Target {
     fn creation_provisioners(&self) -> Vec<Provisioner> {
         let provisioners = self.block().map_or(&[][..], |block| block.provisioners.as_slice());
-        let wanted = provisioners.iter().filter(|p| p.when == ProvisionerWhen::Create);
-        wanted.cloned().collect()
+        provisioners.iter().filter(|p| p.when == ProvisionerWhen::Create).cloned().collect()
     }
 
     /// Whether provisioners run once this change has made its object.

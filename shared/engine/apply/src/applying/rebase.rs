@@ -40,13 +40,15 @@ impl<'a> Rebase<'a> {
             |path: &&Path| ignore_changes(&new, &old, std::slice::from_ref(*path)) != old;
         let ignored: Vec<Path> = ignored.iter().filter(has_changed).cloned().collect();
         let ty = &change.address.resource.ty;
-        let unset = changed_unset_paths(ty, schema, config, &old, &new).into_iter();
-        let unset = unset.filter(|path| !ignored.iter().any(|other| path.starts_with(other)));
-        let unset = unset.filter_map(|path| {
-            let untouched = Untouched::at(&path, &old, &change.after)?;
-            Some((path, untouched))
-        });
-        let unset = unset.collect();
+        let unset = changed_unset_paths(ty, schema, config, &old, &new)
+            .into_iter()
+            .filter(|path| !ignored.iter().any(|other| path.starts_with(other)));
+        let unset = unset
+            .filter_map(|path| {
+                let untouched = Untouched::at(&path, &old, &change.after)?;
+                Some((path, untouched))
+            })
+            .collect();
         Rebase { schema, change, fresh, ignored, unset }.if_needed()
     }
 
@@ -83,8 +85,10 @@ impl<'a> Rebase<'a> {
                 expected = restore_path(&expected, planned, &map);
             }
         }
-        let kept = self.unset.iter().filter(|(_, untouched)| *untouched == Untouched::Kept);
-        kept.fold(expected, |expected, (path, _)| restore_path(&expected, &self.fresh.value, path))
+        self.unset
+            .iter()
+            .filter(|(_, untouched)| *untouched == Untouched::Kept)
+            .fold(expected, |expected, (path, _)| restore_path(&expected, &self.fresh.value, path))
     }
 
     /// Whether the update still uses a fresh value for an argument that the configuration does not

@@ -41,8 +41,9 @@ impl Relocation<'_> {
     fn chains(&self) -> Vec<Vec<Move<'_>>> {
         let moves = &self.plan.moves;
         let left: BTreeSet<&ResourceInstance> = moves.values().collect();
-        let heads = moves.iter().filter(|(now, _)| !left.contains(now));
-        heads
+        moves
+            .iter()
+            .filter(|(now, _)| !left.contains(now))
             .map(|(now, origin)| {
                 let mut chain = vec![(now, origin)];
                 let mut at = origin;

@@ -40,8 +40,10 @@ fn list(addresses: &BTreeSet<ResourceInstance>) -> String {
 fn in_doubt(addresses: &BTreeSet<ResourceInstance>, recorder: &dyn Recorder) -> Option<Diagnostic> {
     let example = addresses.first()?;
     let entry = |address: &ResourceInstance| {
-        let candidates = recorder.candidates(address).into_iter();
-        let advice = candidates.map(|candidate| format!("\n    {}", candidate.advice(address)));
+        let advice = recorder
+            .candidates(address)
+            .into_iter()
+            .map(|candidate| format!("\n    {}", candidate.advice(address)));
         format!("  - {address}{}", advice.collect::<String>())
     };
     let detail = format!(

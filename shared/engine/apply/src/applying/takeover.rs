@@ -255,8 +255,11 @@ pub(crate) async fn settle(
 /// The record after a create that made nothing. An object that was deposed for it is current again.
 fn not_made(recorded: &InstanceState, claim: &Claim) -> InstanceState {
     let mut state = recorded.clone();
-    let aside = claim.put_aside.as_deref().map(DeposedKey::from_stored);
-    let aside = aside.and_then(|key| state.deposed.remove(&key));
+    let aside = claim
+        .put_aside
+        .as_deref()
+        .map(DeposedKey::from_stored)
+        .and_then(|key| state.deposed.remove(&key));
     state.current = state.current.take().or(aside);
     state
 }

@@ -365,9 +365,9 @@ impl Target {
 /// How a final plan contradicts the approved values. As in Terraform, the legacy SDK is not exempt
 /// from this check.
 fn inconsistencies(schema: &Block, approved: &Value, plan: &FinalPlan) -> Vec<String> {
-    let violations = assert_object_compatible(schema, approved, &plan.planned).into_iter();
-    let values =
-        violations.map(|violation| format!("produced an invalid new value for {violation}"));
+    let values = assert_object_compatible(schema, approved, &plan.planned)
+        .into_iter()
+        .map(|violation| format!("produced an invalid new value for {violation}"));
     let replacement = plan.requires_replace.first().map(|path| {
         format!("changed the planned action from an update to a replacement, because of {path}")
     });

@@ -111,11 +111,15 @@ fn modules_with_leftovers(
     if !plan.changes.deferred.is_empty() {
         return Vec::new();
     }
-    let leftovers = plan.prior.instances.keys().filter(|address| {
-        !plan.refreshed.contains_key(*address)
-            && configuration.resource(&address.config()).is_none()
-    });
-    leftovers.filter_map(|address| graph.id(&Vertex::WholeModule(address.module.path()))).collect()
+    plan.prior
+        .instances
+        .keys()
+        .filter(|address| {
+            !plan.refreshed.contains_key(*address)
+                && configuration.resource(&address.config()).is_none()
+        })
+        .filter_map(|address| graph.id(&Vertex::WholeModule(address.module.path())))
+        .collect()
 }
 
 fn listed(skipped: &BTreeSet<String>) -> String {

@@ -29,13 +29,18 @@ struct ValidatedUpdate {
 
 impl ValidatedUpdates {
     pub(crate) fn new(saved: &SavedPlan, replanning: Option<&Replanning>) -> ValidatedUpdates {
-        let updates =
-            saved.plan.changes.resources.iter().filter(|change| change.action == Action::Update);
-        let updates = updates.filter_map(|ResourceInstanceChange { address, .. }| {
-            let reading = replanning.and_then(|replanning| replanning.reading(address)).cloned();
-            let used = saved.write_set.get(address)?.looked_at.clone();
-            Some((address.clone(), ValidatedUpdate { reading, used }))
-        });
+        let updates = saved
+            .plan
+            .changes
+            .resources
+            .iter()
+            .filter(|change| change.action == Action::Update)
+            .filter_map(|ResourceInstanceChange { address, .. }| {
+                let reading =
+                    replanning.and_then(|replanning| replanning.reading(address)).cloned();
+                let used = saved.write_set.get(address)?.looked_at.clone();
+                Some((address.clone(), ValidatedUpdate { reading, used }))
+            });
         ValidatedUpdates(updates.collect())
     }
 }
@@ -127,12 +132,14 @@ impl Target {
         let [planned, actual] = [&change.after, result].map(Value::unmark_deep);
         let reading = self.reading.get().map(|object| &object.value);
         let was_read = |path: &Path| reading.is_some_and(|read| !changes_at(path, read, &actual));
-        let paths = changed_paths(None, &planned, &actual).into_iter().filter(|path| {
-            update.used.covers(path)
-                && Untouched::at(path, &change.before, &planned) == Some(Untouched::Kept)
-                && was_read(path)
-        });
-        paths.fold(result.clone(), |value, path| restore_path(&value, &change.after, &path))
+        changed_paths(None, &planned, &actual)
+            .into_iter()
+            .filter(|path| {
+                update.used.covers(path)
+                    && Untouched::at(path, &change.before, &planned) == Some(Untouched::Kept)
+                    && was_read(path)
+            })
+            .fold(result.clone(), |value, path| restore_path(&value, &change.after, &path))
     }
 }
 

@@ -84,8 +84,10 @@ impl Context {
                 is_tracked.then(|| tracker.clone()),
             );
             let (plan, mut diagnostics) = Box::pin(walk).await;
-            let drifted = plan.drift.iter().filter(|change| change.action != Action::NoOp);
-            drifted.for_each(|change| tracker.mark_unclean(&change.address));
+            plan.drift
+                .iter()
+                .filter(|change| change.action != Action::NoOp)
+                .for_each(|change| tracker.mark_unclean(&change.address));
             let (observed, mut skipped) = tracker.take();
             // A dependency is planned before the change that reads it, so the read set is known
             // only now.

@@ -13,8 +13,8 @@ use std::sync::Arc;
 
 /// The states in teardown order: the most recently changed comes first.
 fn latest_first(states: &States) -> Vec<(usize, &ModuleState)> {
-    let changed = states.modules.values().filter_map(|state| Some((state.changed_by?, state)));
-    let mut changed: Vec<_> = changed.collect();
+    let mut changed: Vec<_> =
+        states.modules.values().filter_map(|state| Some((state.changed_by?, state))).collect();
     changed.sort_by_key(|(index, _)| std::cmp::Reverse(*index));
     changed
 }

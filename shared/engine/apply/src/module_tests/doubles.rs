@@ -65,13 +65,14 @@ fn instances<'a>(
     overrides: impl Iterator<Item = &'a Override>,
     sources: &Sources,
 ) -> BTreeMap<ResourceInstance, DoubleValues> {
-    let of_resources = overrides.filter_map(|found| match &found.target {
-        OverrideTarget::Resource(address) => {
-            Some((address.clone(), double(&found.values, sources)))
-        }
-        OverrideTarget::Module(_) => None,
-    });
-    of_resources.collect()
+    overrides
+        .filter_map(|found| match &found.target {
+            OverrideTarget::Resource(address) => {
+                Some((address.clone(), double(&found.values, sources)))
+            }
+            OverrideTarget::Module(_) => None,
+        })
+        .collect()
 }
 
 fn double(values: &Values, sources: &Sources) -> DoubleValues {

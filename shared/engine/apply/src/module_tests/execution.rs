@@ -272,8 +272,7 @@ impl Execution<'_> {
 
     fn runs(&self, states: &States) -> BTreeMap<Arc<str>, Option<Value>> {
         let outputs = |name: &Arc<str>| states.outputs.get(name).map(|run| run.values.clone());
-        let runs = self.file.file.runs.iter();
-        runs.map(|run| (run.name.clone(), outputs(&run.name))).collect()
+        self.file.file.runs.iter().map(|run| (run.name.clone(), outputs(&run.name))).collect()
     }
 
     /// The report of a run that ended with an error.
@@ -284,8 +283,7 @@ impl Execution<'_> {
 }
 
 fn planned_outputs(plan: &Plan) -> BTreeMap<Arc<str>, Value> {
-    let outputs = plan.changes.outputs.iter();
-    outputs.map(|(name, change)| (name.clone(), change.after.clone())).collect()
+    plan.changes.outputs.iter().map(|(name, change)| (name.clone(), change.after.clone())).collect()
 }
 
 fn is_check(diagnostic: &Diagnostic) -> bool {

@@ -59,8 +59,7 @@ impl Expectations {
             }
             remaining.push(diagnostic.as_error());
         }
-        let missing = self.0.into_iter().filter(|expected| !expected.met);
-        let missing = missing.map(|expected| {
+        let missing = self.0.into_iter().filter(|expected| !expected.met).map(|expected| {
             let detail = format!(
                 "The checkable object, {}, was expected to report an error but did not.",
                 expected.object

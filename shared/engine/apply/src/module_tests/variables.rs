@@ -173,8 +173,13 @@ impl Valuation<'_> {
     }
 
     fn missing(&self, given: &Variables) -> Vec<Diagnostic> {
-        let declared = self.configuration.root.module.variables.values();
-        let missing = declared.filter(|v| v.is_required() && !given.contains_key(&v.name));
+        let missing = self
+            .configuration
+            .root
+            .module
+            .variables
+            .values()
+            .filter(|v| v.is_required() && !given.contains_key(&v.name));
         let error = |variable: &Variable| {
             Diagnostic::error(
                 "No value for required variable",
@@ -206,11 +211,14 @@ impl Valuation<'_> {
     }
 
     fn used_by_assertions_and_providers(&self) -> BTreeMap<Arc<str>, Span> {
-        let rules = self.run.asserts.iter();
-        let mut expressions: Vec<&Expression> =
-            rules.flat_map(|rule| [&rule.condition, &rule.error_message]).collect();
-        let providers = self.file.file.providers.values();
-        let mut bodies: Vec<&Body> = providers.map(|provider| &*provider.config.config).collect();
+        let mut expressions: Vec<&Expression> = self
+            .run
+            .asserts
+            .iter()
+            .flat_map(|rule| [&rule.condition, &rule.error_message])
+            .collect();
+        let mut bodies: Vec<&Body> =
+            self.file.file.providers.values().map(|provider| &*provider.config.config).collect();
         while let Some(body) = bodies.pop() {
             expressions.extend(body.attributes.iter().map(|attribute| &attribute.expression));
             bodies.extend(body.blocks.iter().map(|block| &block.body));

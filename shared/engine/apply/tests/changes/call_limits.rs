@@ -119,8 +119,11 @@ fn a_limit_on_the_rate_spaces_every_call_of_its_provider() {
         estate.parallelism = parallelism;
         cloud.run(estate.apply_in(&[("main.tf", &text)], &[], mode));
         let calls = cloud.take_calls();
-        let limited = calls.iter().filter(|call| call.kind == kind && call.ty.starts_with("acme"));
-        let starts: Vec<_> = limited.map(|call| call.started).collect();
+        let starts: Vec<_> = calls
+            .iter()
+            .filter(|call| call.kind == kind && call.ty.starts_with("acme"))
+            .map(|call| call.started)
+            .collect();
         assert_eq!(starts.len(), 12);
         assert!(
             starts.windows(2).all(|pair| pair[1] - pair[0] >= Duration::from_millis(250)),

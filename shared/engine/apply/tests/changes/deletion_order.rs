@@ -147,8 +147,10 @@ async fn deletions_along_a_chain_of_updates_take_a_linear_number_of_edges() {
     let mut edges = Vec::new();
     for length in [40, 80] {
         let chain = |input: &str| -> Vec<String> {
-            let rest = (1..length).map(|n| user(&format!("n{n}"), &format!("n{}", n - 1), input));
-            rest.chain([block("n0", input)]).collect()
+            (1..length)
+                .map(|n| user(&format!("n{n}"), &format!("n{}", n - 1), input))
+                .chain([block("n0", input)])
+                .collect()
         };
         let mut before = chain("");
         before.extend((0..length).map(|n| user(&format!("leaf{n}"), &format!("n{n}"), "")));

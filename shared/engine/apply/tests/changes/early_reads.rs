@@ -261,8 +261,12 @@ async fn observe(
     }
     cloud.take_calls();
     let observed = plan(&after, options, scope, index).await;
-    let refreshes = cloud.take_calls().into_iter().filter(|call| call.kind == Kind::Refresh);
-    let mut read: Vec<_> = refreshes.map(|call| call.name).collect();
+    let mut read: Vec<_> = cloud
+        .take_calls()
+        .into_iter()
+        .filter(|call| call.kind == Kind::Refresh)
+        .map(|call| call.name)
+        .collect();
     let mut diagnostics: Vec<_> = observed
         .diagnostics
         .iter()

@@ -64,8 +64,10 @@ fn summaries(diagnostics: &Diagnostics) -> Vec<&str> {
 }
 
 fn position(calls: &[String], call: &str) -> usize {
-    let found = calls.iter().position(|c| c.starts_with(call));
-    found.unwrap_or_else(|| panic!("no {call:?} in {calls:?}"))
+    calls
+        .iter()
+        .position(|c| c.starts_with(call))
+        .unwrap_or_else(|| panic!("no {call:?} in {calls:?}"))
 }
 
 fn state_has(state: &State, text: &str) -> bool {

@@ -9,8 +9,9 @@ use std::sync::Arc;
 
 /// `new address <- old address` of every instance that moves.
 fn moves(plan: &Plan) -> Vec<String> {
-    let changes = plan.changes.resources.iter();
-    changes
+    plan.changes
+        .resources
+        .iter()
         .filter_map(|c| Some(format!("{} <- {}", c.address, c.previous_address.as_ref()?)))
         .collect()
 }

@@ -9,8 +9,11 @@ use values::address::ProviderAddress;
 #[test]
 fn every_file_is_compiled_in_and_parses() {
     let folder = std::fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/../model/providers"));
-    let files = folder.unwrap().map(|file| file.unwrap().file_name().into_string().unwrap());
-    let files: BTreeSet<_> = files.filter(|name| name.ends_with(".toml")).collect();
+    let files: BTreeSet<_> = folder
+        .unwrap()
+        .map(|file| file.unwrap().file_name().into_string().unwrap())
+        .filter(|name| name.ends_with(".toml"))
+        .collect();
     let parsed: BTreeSet<_> =
         ProviderFacts::all().map(|(name, _)| format!("{name}.toml")).collect();
     assert_eq!(parsed, files);

@@ -433,8 +433,9 @@ impl RandomConfiguration {
 
 /// The planned values of the instances under test.
 fn wanted(plan: &Plan) -> Vec<Value> {
-    let changes = plan.changes.resources.iter();
-    changes
+    plan.changes
+        .resources
+        .iter()
         .filter(|c| c.address.resource.name.starts_with("wanted"))
         .map(|c| c.after.attribute("input").unwrap())
         .collect()

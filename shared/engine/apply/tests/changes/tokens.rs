@@ -227,8 +227,10 @@ impl Tokens {
         let new_state = if planned.is_null() {
             planned
         } else {
-            let id = planned.attribute("id").filter(Value::is_known);
-            let id = id.unwrap_or_else(|| Value::string(format!("id-{name}")));
+            let id = planned
+                .attribute("id")
+                .filter(Value::is_known)
+                .unwrap_or_else(|| Value::string(format!("id-{name}")));
             with(&planned, [("id", id)])
         };
         Ok(Response::ok(responses::applied(new_state, request.planned_private)))
@@ -242,8 +244,11 @@ impl Tokens {
             return Ok(refused("Open"));
         }
         let seconds = request.config.attribute("renew");
-        let seconds = seconds.as_ref().and_then(Value::as_number).map(ToString::to_string);
-        let seconds = seconds.unwrap_or_default();
+        let seconds = seconds
+            .as_ref()
+            .and_then(Value::as_number)
+            .map(ToString::to_string)
+            .unwrap_or_default();
         let private = format!("{name};{seconds};{fail_on}").into_bytes();
         let value = Value::string(format!("token of {name}"));
         let token = Token { name, renew: seconds, fail_on };

@@ -32,8 +32,12 @@ async fn apply(estate: &Estate, run: &str, names: &[&str]) {
 }
 
 fn ids(state: &engine_model::state::State) -> Vec<String> {
-    let objects = state.instances.values().filter_map(|instance| instance.current.as_ref());
-    objects.filter_map(engine_transaction::editing::identifier).collect()
+    state
+        .instances
+        .values()
+        .filter_map(|instance| instance.current.as_ref())
+        .filter_map(engine_transaction::editing::identifier)
+        .collect()
 }
 
 async fn ids_at(estate: &Estate, name: &str) -> Result<Vec<String>, HistoryError> {

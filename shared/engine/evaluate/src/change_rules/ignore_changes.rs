@@ -42,12 +42,13 @@ fn ignore(prior: &Value, config: &Value, path: &Path) -> Option<Value> {
 
 /// All attributes that a configuration may set, for `ignore_changes = all`.
 pub fn all_configurable(schema: &Block) -> Vec<Path> {
-    let attributes = schema
+    schema
         .attributes
         .iter()
         .filter(|(_, a)| a.optional || a.required)
-        .map(|(name, _)| Path::attribute(name.clone()));
-    attributes.chain(schema.blocks.keys().map(|name| Path::attribute(name.clone()))).collect()
+        .map(|(name, _)| Path::attribute(name.clone()))
+        .chain(schema.blocks.keys().map(|name| Path::attribute(name.clone())))
+        .collect()
 }
 
 /// `value` with `new` at the path. If `new` is `None`, the element is removed from its map.

@@ -38,9 +38,11 @@ impl Violation {
         if self.path.is_root() {
             return self;
         }
-        let marked = objects.iter().flat_map(|object| object.marked_paths()).map(|(path, _)| path);
-        let mut near =
-            marked.filter(|path| self.path.starts_with(path) || path.starts_with(&self.path));
+        let mut near = objects
+            .iter()
+            .flat_map(|object| object.marked_paths())
+            .map(|(path, _)| path)
+            .filter(|path| self.path.starts_with(path) || path.starts_with(&self.path));
         match near.next() {
             // Shorten the path too, because keys inside a sensitive value are also sensitive.
             Some(path) => {
@@ -99,8 +101,12 @@ pub fn same_marks(a: &Value, b: &Value) -> bool {
 }
 
 fn sensitive_parts(value: &Value) -> BTreeSet<Path> {
-    let paths = value.marked_paths().into_iter().filter(|(_, marks)| marks.is_sensitive());
-    paths.map(|(path, _)| path).collect()
+    value
+        .marked_paths()
+        .into_iter()
+        .filter(|(_, marks)| marks.is_sensitive())
+        .map(|(path, _)| path)
+        .collect()
 }
 
 /// The attribute of an object that may be null or unknown.

@@ -6,8 +6,10 @@ use values::{PathStep, Type, Value};
 
 /// The write-only attributes that have a value.
 pub fn assert_write_only_null(schema: &Block, object: &Value) -> Vec<Violation> {
-    let paths = schema.write_only_paths(object).into_iter();
-    let set = paths.filter(|path| path.get(object).is_some_and(|value| !value.is_null()));
+    let set = schema
+        .write_only_paths(object)
+        .into_iter()
+        .filter(|path| path.get(object).is_some_and(|value| !value.is_null()));
     set.map(|path| Violation::new(&path, "a write-only attribute has a value")).collect()
 }
 

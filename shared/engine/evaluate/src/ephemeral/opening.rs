@@ -42,8 +42,10 @@ pub async fn open(context: &Arc<EvalContext>, resource: &ConfigResource) -> Walk
         context.working.set_expansion(absolute, expansion);
     }
     let limit = context.environment.parallelism.max(1);
-    let opened = stream::iter(instances).map(|opening| Arc::new(opening).open());
-    let opened = opened.buffer_unordered(limit).fold(ok, |all, one| async move { all && one });
+    let opened = stream::iter(instances)
+        .map(|opening| Arc::new(opening).open())
+        .buffer_unordered(limit)
+        .fold(ok, |all, one| async move { all && one });
     if !opened.await {
         return Walked::Failed;
     }

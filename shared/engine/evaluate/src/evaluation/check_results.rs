@@ -10,11 +10,13 @@ use values::address::{InstanceKey, ModuleInstance};
 
 /// The check results of a planning walk. Conditions that the walk did not reach are unknown.
 pub fn planned_checks(context: &EvalContext, mode: PlanMode) -> CheckResults {
-    let results = blocks_with_rules(&context.configuration).into_iter().map(|(block, rules)| {
-        let result = block_result(context, mode, &block, rules);
-        (block, result)
-    });
-    results.collect()
+    blocks_with_rules(&context.configuration)
+        .into_iter()
+        .map(|(block, rules)| {
+            let result = block_result(context, mode, &block, rules);
+            (block, result)
+        })
+        .collect()
 }
 
 fn block_result(

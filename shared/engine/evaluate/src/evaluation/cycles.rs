@@ -35,8 +35,12 @@ fn refers_to_itself(configuration: &Configuration, own: &Vertex) -> Diagnostic {
                 "Local value local.{name} cannot use its own result as part of its expression."
             );
             let local = configuration.get(module).and_then(|node| node.module.locals.get(name));
-            let references = local.map(|local| references_in(&local.expression));
-            let references = references.into_iter().flatten().flatten().collect();
+            let references = local
+                .map(|local| references_in(&local.expression))
+                .into_iter()
+                .flatten()
+                .flatten()
+                .collect();
             let error = Diagnostic::error("Self-referencing local value", detail);
             (error, references, Some(Subject::Local(name.clone())))
         }

@@ -18,12 +18,14 @@ impl KeptOutputs {
         let kept = outputs.into_iter().filter_map(|vertex| {
             let Vertex::Output(path, name) = &vertex else { return None };
             let modules = working.module_instances(path);
-            let values = modules.iter().filter_map(|module| {
-                let value = working.named(module, Named::Output(name.clone()))?;
-                let is_kept = value.is_wholly_known() && !value.deep_marks().is_ephemeral();
-                is_kept.then(|| (module.clone(), value))
-            });
-            let values: HashMap<_, _> = values.collect();
+            let values: HashMap<_, _> = modules
+                .iter()
+                .filter_map(|module| {
+                    let value = working.named(module, Named::Output(name.clone()))?;
+                    let is_kept = value.is_wholly_known() && !value.deep_marks().is_ephemeral();
+                    is_kept.then(|| (module.clone(), value))
+                })
+                .collect();
             (!values.is_empty()).then(|| (vertex, Arc::new(values)))
         });
         KeptOutputs(kept.collect())
@@ -40,8 +42,11 @@ impl KeptOutputs {
             |id| matches!(graph.vertex(*id), Vertex::Resource(resource) if is_read_again(resource)),
         );
         let affected = graph.depending(read.collect());
-        let others = graph.ids().filter(|id| !affected[id.index()]).map(|id| graph.vertex(id));
-        let kept = others.filter_map(|vertex| self.0.get_key_value(vertex));
+        let kept = graph
+            .ids()
+            .filter(|id| !affected[id.index()])
+            .map(|id| graph.vertex(id))
+            .filter_map(|vertex| self.0.get_key_value(vertex));
         KeptOutputs(kept.map(|(vertex, values)| (vertex.clone(), values.clone())).collect())
     }
 

@@ -69,8 +69,11 @@ fn declared<'c>(
     provider: &ProviderAddress,
 ) -> Option<&'c ProviderMeta> {
     let declared = &context.node(module)?.module;
-    let mut metas = declared.settings.provider_metas.values();
-    metas.find(|meta| declared.provider_for_local_name(&meta.local_name) == *provider)
+    declared
+        .settings
+        .provider_metas
+        .values()
+        .find(|meta| declared.provider_for_local_name(&meta.local_name) == *provider)
 }
 
 /// Evaluates a module's `provider_meta`. Returns `None` if there is none, if the provider does not

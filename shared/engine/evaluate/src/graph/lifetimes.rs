@@ -8,11 +8,15 @@ use values::address::{ConfigResource, ResourceMode};
 /// processes than `parallelism`, also adds vertices that stop each after its last use.
 pub fn end_after_use(graph: &mut Graph<Vertex>, parallelism: usize) {
     close_after_use(graph);
-    let processes = graph.ids().filter_map(|id| match graph.vertex(id) {
-        Vertex::Provider(address) if !address.provider.is_builtin() => Some((id, address.clone())),
-        _ => None,
-    });
-    let processes: Vec<_> = processes.collect();
+    let processes: Vec<_> = graph
+        .ids()
+        .filter_map(|id| match graph.vertex(id) {
+            Vertex::Provider(address) if !address.provider.is_builtin() => {
+                Some((id, address.clone()))
+            }
+            _ => None,
+        })
+        .collect();
     if processes.len() <= parallelism {
         return;
     }

@@ -17,8 +17,11 @@ pub fn references_in_body(body: &Body) -> Vec<Reference> {
 /// may reference only their own instance.
 pub fn references_in_provisioners(block: &ResourceBlock) -> Vec<Reference> {
     let created = block.provisioners.iter().filter(|p| p.when == ProvisionerWhen::Create);
-    let connections = created.clone().filter_map(|p| p.connection.as_ref());
-    let connections = connections.chain(&block.connection).map(|c| &c.config);
+    let connections = created
+        .clone()
+        .filter_map(|p| p.connection.as_ref())
+        .chain(&block.connection)
+        .map(|c| &c.config);
     connections
         .chain(created.map(|p| &p.config))
         .flat_map(|body| references_in_body(body))
@@ -64,9 +67,15 @@ pub fn references_of_block(block: &ResourceBlock) -> Vec<Reference> {
     let lists = block.list.iter().flat_map(|list| list.expressions());
     let repeats = block.meta_expressions().chain(lists);
     let lifecycle = &block.lifecycle;
-    let rules = lifecycle.preconditions.iter().chain(&lifecycle.postconditions);
-    let conditions = rules.flat_map(|rule| [&rule.condition, &rule.error_message]);
-    let expressions = repeats.chain(&lifecycle.replace_triggered_by).chain(conditions);
-    let references = expressions.flat_map(references_in).flatten();
+    let conditions = lifecycle
+        .preconditions
+        .iter()
+        .chain(&lifecycle.postconditions)
+        .flat_map(|rule| [&rule.condition, &rule.error_message]);
+    let references = repeats
+        .chain(&lifecycle.replace_triggered_by)
+        .chain(conditions)
+        .flat_map(references_in)
+        .flatten();
     references.chain(references_in_body(&block.config)).collect()
 }

@@ -208,11 +208,10 @@ impl ConfigurationEdges<'_> {
     fn add_whole_module(&mut self, node: &ModuleNode) {
         let path = &node.path;
         let module = &node.module;
-        let resources = module
+        let parts = module
             .resources
             .values()
-            .filter(|block| block.check.is_none() && block.address.mode != ResourceMode::Ephemeral);
-        let parts = resources
+            .filter(|block| block.check.is_none() && block.address.mode != ResourceMode::Ephemeral)
             .map(|block| Vertex::Resource(block.address.in_module(path)))
             .chain(module.outputs.keys().map(|name| Vertex::Output(path.clone(), name.clone())))
             .chain(node.children.values().map(|child| Vertex::WholeModule(child.path.clone())))
@@ -229,8 +228,10 @@ impl ConfigurationEdges<'_> {
             let path = &node.path;
             let module = &node.module;
             let Some(id) = self.graph.id(&Vertex::WholeModule(path.clone())) else { continue };
-            let checks = module.checks.iter().filter(|(_, check)| check.data.is_none());
-            let parts = checks
+            let parts = module
+                .checks
+                .iter()
+                .filter(|(_, check)| check.data.is_none())
                 .map(|(name, _)| Vertex::Check(path.clone(), name.clone()))
                 .chain(module.variables.keys().map(|name| valid_variable(node, name)))
                 .chain(module.locals.keys().map(|name| Vertex::Local(path.clone(), name.clone())));
@@ -292,11 +293,14 @@ impl ConfigurationEdges<'_> {
     /// The vertices that a `depends_on` names. For a module, this includes its ephemeral resources.
     pub fn depended(&self, node: &ModuleNode, depends: &[Arc<Traversal>]) -> Vec<Vertex> {
         let mut found = self.targets(node, depends.iter().filter_map(|t| Reference::parse(t).ok()));
-        let modules = found.iter().filter_map(|vertex| match vertex {
-            Vertex::WholeModule(path) => self.configuration.get(path),
-            _ => None,
-        });
-        let opened: Vec<Vertex> = modules.flat_map(|module| ephemeral_resources(module)).collect();
+        let opened: Vec<Vertex> = found
+            .iter()
+            .filter_map(|vertex| match vertex {
+                Vertex::WholeModule(path) => self.configuration.get(path),
+                _ => None,
+            })
+            .flat_map(|module| ephemeral_resources(module))
+            .collect();
         found.extend(opened);
         found
     }
@@ -370,8 +374,11 @@ impl ConfigurationEdges<'_> {
         for expression in &lifecycle.replace_triggered_by {
             self.refer(id, &node, expression);
         }
-        let rules = lifecycle.preconditions.iter().chain(&lifecycle.postconditions);
-        let conditions = rules.flat_map(|rule| [&rule.condition, &rule.error_message]);
+        let conditions = lifecycle
+            .preconditions
+            .iter()
+            .chain(&lifecycle.postconditions)
+            .flat_map(|rule| [&rule.condition, &rule.error_message]);
         let mut references: Vec<Reference> = conditions.flat_map(references_in).flatten().collect();
         references.extend(references_in_provisioners(block));
         match resource.resource.mode {

@@ -145,10 +145,13 @@ async fn recorded(context: &EvalContext, state: &State) -> BTreeMap<ResourceInst
 }
 
 fn planned(plan: &Plan) -> BTreeMap<ResourceInstance, Value> {
-    let refreshed = plan.refreshed.iter().filter_map(|(address, instance)| {
-        Some((address.clone(), instance.current.as_ref()?.value.clone()))
-    });
-    let mut values: BTreeMap<_, _> = refreshed.collect();
+    let mut values: BTreeMap<_, _> = plan
+        .refreshed
+        .iter()
+        .filter_map(|(address, instance)| {
+            Some((address.clone(), instance.current.as_ref()?.value.clone()))
+        })
+        .collect();
     for change in plan.changes.resources.iter().filter(|change| change.deposed.is_none()) {
         match change.action {
             Action::Delete | Action::Forget => values.remove(&change.address),

@@ -114,16 +114,18 @@ const LINES_BEFORE_TRACE: usize = 3;
 /// would hide all other errors.
 pub(crate) fn without_repeated_crashes(diagnostics: Diagnostics) -> Diagnostics {
     let mut seen = HashSet::default();
-    let kept = diagnostics.into_iter().filter(|diagnostic| {
-        if diagnostic.summary != NO_RESPONSE {
-            return true;
-        }
-        // Processes that crash for one reason have different addresses in the stack trace that
-        // follows it.
-        let reason: String = diagnostic.detail.lines().take(LINES_BEFORE_TRACE).collect();
-        seen.insert(reason)
-    });
-    kept.collect()
+    diagnostics
+        .into_iter()
+        .filter(|diagnostic| {
+            if diagnostic.summary != NO_RESPONSE {
+                return true;
+            }
+            // Processes that crash for one reason have different addresses in the stack trace that
+            // follows it.
+            let reason: String = diagnostic.detail.lines().take(LINES_BEFORE_TRACE).collect();
+            seen.insert(reason)
+        })
+        .collect()
 }
 
 /// The diagnostic for a crash, a transport error or a protocol error.

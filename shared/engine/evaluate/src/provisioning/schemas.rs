@@ -65,8 +65,11 @@ pub(super) static CONNECTION: LazyLock<Block> = LazyLock::new(|| {
     let strings = STRINGS.map(|name| (name, Type::String));
     let numbers = ["port", "proxy_port", "bastion_port"].map(|name| (name, Type::Number));
     let switches = ["agent", "https", "insecure", "use_ntlm"].map(|name| (name, Type::Bool));
-    let optional = strings.into_iter().chain(numbers).chain(switches);
-    let optional = optional.map(|(name, ty)| (name, Attribute::plain(ty).optional()));
+    let optional = strings
+        .into_iter()
+        .chain(numbers)
+        .chain(switches)
+        .map(|(name, ty)| (name, Attribute::plain(ty).optional()));
     let host = ("host", Attribute::plain(Type::String).required());
     block(optional.chain([host]))
 });

@@ -11,8 +11,10 @@ use values::address::ModuleInstance;
 
 /// Errors for resources' provisioners of an unknown kind.
 pub fn unavailable(configuration: &Configuration) -> Diagnostics {
-    let blocks = configuration.modules().flat_map(|node| node.module.resources.values());
-    let all = blocks.flat_map(|block| &block.provisioners);
+    let all = configuration
+        .modules()
+        .flat_map(|node| node.module.resources.values())
+        .flat_map(|block| &block.provisioners);
     let missing: BTreeSet<&str> =
         all.map(|p| &*p.kind).filter(|kind| schema(kind).is_none()).collect();
     missing.into_iter().map(not_available).collect()
@@ -40,8 +42,10 @@ pub fn unsupported(configuration: &Configuration, mode: PlanMode) -> Diagnostics
     for node in configuration.modules() {
         let declared = node.module.resources.values().flat_map(|block| &block.provisioners);
         let removed = node.module.removed.iter().flat_map(|removed| &removed.provisioners);
-        let all = declared.chain(removed.clone()).filter(may_run);
-        let remote = all.filter(|p| matches!(&*p.kind, FILE | REMOTE_EXEC));
+        let remote = declared
+            .chain(removed.clone())
+            .filter(may_run)
+            .filter(|p| matches!(&*p.kind, FILE | REMOTE_EXEC));
         refused.extend(remote.map(|p| not_supported(&p.kind).at(p.kind_span)));
         // Validation has already reported unknown provisioners in resource blocks.
         let unknown = removed.filter(may_run).filter(|p| schema(&p.kind).is_none());

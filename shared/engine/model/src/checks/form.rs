@@ -36,13 +36,16 @@ struct ObjectForm {
 
 pub fn to_forms(results: &CheckResults) -> Vec<CheckForm> {
     let form = |(block, result): (&CheckedBlock, &BlockResult)| {
-        let instances = result.instances.iter().flatten();
-        let objects = instances.map(|(instance, result)| ObjectForm {
-            object_addr: block.address(instance),
-            status: result.status,
-            failure_messages: result.problems.clone(),
-        });
-        let objects: Vec<_> = objects.collect();
+        let objects: Vec<_> = result
+            .instances
+            .iter()
+            .flatten()
+            .map(|(instance, result)| ObjectForm {
+                object_addr: block.address(instance),
+                status: result.status,
+                failure_messages: result.problems.clone(),
+            })
+            .collect();
         CheckForm {
             object_kind: match &block.name {
                 CheckedName::Variable(_) => Kind::Var,

@@ -163,19 +163,23 @@ pub fn blocks_with_rules(configuration: &Configuration) -> BTreeMap<CheckedBlock
     let mut blocks = BTreeMap::new();
     for node in configuration.modules() {
         let module = &node.module;
-        let variables = module.variables.iter();
-        let variables =
-            variables.map(|(name, v)| (CheckedName::Variable(name.clone()), v.validations.len()));
+        let variables = module
+            .variables
+            .iter()
+            .map(|(name, v)| (CheckedName::Variable(name.clone()), v.validations.len()));
         let resources = module.resources.iter().map(|(resource, block)| {
             let lifecycle = &block.lifecycle;
             let rules = lifecycle.preconditions.len() + lifecycle.postconditions.len();
             (CheckedName::Resource(resource.clone()), rules)
         });
-        let outputs = module.outputs.iter();
-        let outputs =
-            outputs.map(|(name, o)| (CheckedName::Output(name.clone()), o.preconditions.len()));
-        let checks = module.checks.iter();
-        let checks = checks.map(|(name, c)| (CheckedName::Check(name.clone()), c.asserts.len()));
+        let outputs = module
+            .outputs
+            .iter()
+            .map(|(name, o)| (CheckedName::Output(name.clone()), o.preconditions.len()));
+        let checks = module
+            .checks
+            .iter()
+            .map(|(name, c)| (CheckedName::Check(name.clone()), c.asserts.len()));
         let all = variables.chain(resources).chain(outputs).chain(checks);
         blocks.extend(
             all.filter(|(_, rules)| *rules > 0)

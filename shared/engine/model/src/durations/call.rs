@@ -115,15 +115,13 @@ impl PlannedCall {
                     && are_quick(&attributes, &listing, object, block);
                 let tag_update = if is_quick_update { listing.tag_update } else { None };
                 let attributes = match kind {
-                    CallKind::Update if tag_update.is_some() => {
-                        let own = listing
-                            .quick_attributes
-                            .iter()
-                            .filter(|name| attributes.contains(**name));
-                        own.map(|name| Arc::<str>::from(format!("*{name}")))
-                            .chain([TAGS_ONLY.into()])
-                            .collect()
-                    }
+                    CallKind::Update if tag_update.is_some() => listing
+                        .quick_attributes
+                        .iter()
+                        .filter(|name| attributes.contains(**name))
+                        .map(|name| Arc::<str>::from(format!("*{name}")))
+                        .chain([TAGS_ONLY.into()])
+                        .collect(),
                     CallKind::Delete if listing.conditional.is_some() || wait.is_some() => {
                         [CONDITIONAL_DELETE.into()].into()
                     }

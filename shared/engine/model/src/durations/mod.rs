@@ -33,8 +33,11 @@ use std::time::Duration;
 pub fn format(duration: Duration) -> String {
     let seconds = whole_seconds(duration);
     let parts = [(seconds / 3600, 'h'), (seconds / 60 % 60, 'm'), (seconds % 60, 's')];
-    let shown = parts.iter().filter(|(count, _)| *count > 0);
-    let text: String = shown.map(|(count, unit)| format!("{count}{unit}")).collect();
+    let text: String = parts
+        .iter()
+        .filter(|(count, _)| *count > 0)
+        .map(|(count, unit)| format!("{count}{unit}"))
+        .collect();
     if text.is_empty() { "0s".into() } else { text }
 }
 

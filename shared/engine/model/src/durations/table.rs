@@ -50,8 +50,10 @@ pub(super) fn lookup(ty: &str, kind: CallKind, holds: impl Fn(Condition) -> bool
     let derived = if ty.starts_with("aws_") { DERIVED.get(ty) } else { None };
     // In order of precedence.
     let rows = Vec::from_iter(facts.durations.get(ty).into_iter().chain(by_prefix).chain(derived));
-    let cases = facts.slow_cases.iter();
-    let applying = cases.filter(|&case| case.types.contains(ty) && conditions(case).any(&holds));
+    let applying = facts
+        .slow_cases
+        .iter()
+        .filter(|&case| case.types.contains(ty) && conditions(case).any(&holds));
     let slow = applying.filter_map(|case| kind.select(case.create, case.update, case.delete));
     let usual = rows.iter().find_map(|row| kind.select(row.create, row.update, row.delete));
     Listing {

@@ -43,8 +43,10 @@ pub(super) fn longest_default(ty: &str, kind: CallKind) -> Option<Duration> {
 }
 
 fn listed(ty: &str, kind: CallKind) -> impl Iterator<Item = (&'static Wait, Duration)> {
-    let waits = ProviderFacts::of_type(ty).waits.iter().filter(move |wait| wait.types.contains(ty));
-    waits
+    ProviderFacts::of_type(ty)
+        .waits
+        .iter()
+        .filter(move |wait| wait.types.contains(ty))
         .filter_map(move |wait| Some((wait, kind.select(wait.create, wait.update, wait.delete)?.0)))
 }
 

@@ -61,8 +61,12 @@ fn concealed_paths(value: &Value) -> Vec<Path> {
     if !has_concealed(value) {
         return Vec::new();
     }
-    let marked = value.marked_paths().into_iter();
-    marked.filter(|(_, marks)| marks.contains(Marks::CONCEALED)).map(|(path, _)| path).collect()
+    value
+        .marked_paths()
+        .into_iter()
+        .filter(|(_, marks)| marks.contains(Marks::CONCEALED))
+        .map(|(path, _)| path)
+        .collect()
 }
 
 /// Adds `marks` to `value` at the paths that are concealed in `source`.
@@ -100,8 +104,8 @@ pub fn mark_copies(config: &Value, object: Value) -> Value {
     let is_source = |argument: &&Value| {
         has_concealed(argument) && argument.is_known() && argument.as_bool().is_none()
     };
-    let sources = arguments.values().filter(is_source);
-    let sources: Vec<_> = sources.map(|source| (source.unmark_deep(), source)).collect();
+    let sources: Vec<_> =
+        arguments.values().filter(is_source).map(|source| (source.unmark_deep(), source)).collect();
     object.map_children(&mut |step, attribute| {
         let is_set = Path(vec![step.clone()]).get(config).is_some_and(|set| !set.is_null());
         if is_set || attribute.is_null() {

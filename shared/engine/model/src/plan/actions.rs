@@ -104,8 +104,11 @@ impl ActionInvocations {
         };
         // Invocations from `-invoke` sort first.
         let first = self.all.partition_point(|i| place(i).is_none_or(Ordering::is_lt));
-        let all = self.all.get(first..).unwrap_or_default().iter();
-        all.take_while(move |i| place(i).is_some_and(Ordering::is_eq))
+        self.all
+            .get(first..)
+            .unwrap_or_default()
+            .iter()
+            .take_while(move |i| place(i).is_some_and(Ordering::is_eq))
     }
 
     /// The schema of an invocation's action.

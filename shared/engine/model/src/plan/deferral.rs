@@ -45,8 +45,10 @@ impl fmt::Display for Deferred {
 
 /// Why an instance is deferred, individually or with its resource. `None` if it is not.
 pub fn reason_of(deferred: &DeferredChanges, address: &ResourceInstance) -> Option<DeferralReason> {
-    let own = deferred.get(&Deferred::Instance(address.clone()));
-    own.or_else(|| deferred.get(&Deferred::Resource(address.config()))).copied()
+    deferred
+        .get(&Deferred::Instance(address.clone()))
+        .or_else(|| deferred.get(&Deferred::Resource(address.config())))
+        .copied()
 }
 
 /// Why something is deferred.

@@ -60,8 +60,11 @@ pub fn recorded_behind(
     let mut pending = Vec::new();
     let mut behind = HashMap::<_, Vec<_>>::default();
     for (address, instance) in &state.instances {
-        let objects = instance.current.iter().chain(instance.deposed.values());
-        let dependencies = objects.flat_map(|object| object.dependencies.iter());
+        let dependencies = instance
+            .current
+            .iter()
+            .chain(instance.deposed.values())
+            .flat_map(|object| object.dependencies.iter());
         if address.resource.mode == ResourceMode::Managed && is_selected(address, instance) {
             pending.extend(dependencies);
         } else {
@@ -118,9 +121,14 @@ impl<'a> Leaving<'a> {
     /// Whether a dependency of an instance may refer to one of these instances.
     pub fn may_refer_to(&self, dependent: &ResourceInstance, dependency: &ConfigResource) -> bool {
         self.0.get(dependency).is_some_and(|places| {
-            let steps = dependent.module.0.iter().zip(dependency.module.0.iter());
-            let shared =
-                steps.take(places.isolated).take_while(|(step, name)| step.name == **name).count();
+            let shared = dependent
+                .module
+                .0
+                .iter()
+                .zip(dependency.module.0.iter())
+                .take(places.isolated)
+                .take_while(|(step, name)| step.name == **name)
+                .count();
             places.modules.contains(&dependent.module.0[..shared])
         })
     }

@@ -178,9 +178,11 @@ impl fmt::Display for ImportKey {
                 f.write_str("(sensitive value)")
             }
             ImportKey::Identity(identity) => {
-                let given =
-                    identity.as_map().into_iter().flatten().filter(|(_, value)| !value.is_null());
-                let given: Vec<String> = given
+                let given: Vec<String> = identity
+                    .as_map()
+                    .into_iter()
+                    .flatten()
+                    .filter(|(_, value)| !value.is_null())
                     .map(|(name, value)| {
                         format!("{name} = {}", expression_text(value).replace('\n', " "))
                     })
@@ -239,7 +241,9 @@ impl Schemas {
 impl Plan {
     /// The planned changes that the write set consists of: those with an action, moves and imports.
     pub fn effective_changes(&self) -> impl Iterator<Item = &ResourceInstanceChange> {
-        let changes = self.changes.resources.iter();
-        changes.filter(|change| is_change(change) || self.imports.contains_key(&change.address))
+        self.changes
+            .resources
+            .iter()
+            .filter(|change| is_change(change) || self.imports.contains_key(&change.address))
     }
 }

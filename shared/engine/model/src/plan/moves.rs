@@ -42,9 +42,12 @@ pub fn moved_state(previous: &Arc<State>, moves: &MovedInstances) -> Arc<State> 
     }
     let renamed = renamed_resources(&state, moves);
     for instance in state.instances.values_mut() {
-        let objects = instance.current.iter().chain(instance.deposed.values());
-        let concerned =
-            objects.flat_map(|o| o.dependencies.iter()).any(|d| renamed.contains_key(d));
+        let concerned = instance
+            .current
+            .iter()
+            .chain(instance.deposed.values())
+            .flat_map(|o| o.dependencies.iter())
+            .any(|d| renamed.contains_key(d));
         if !concerned {
             continue;
         }

@@ -84,10 +84,13 @@ impl LookedAt {
         let LookedAt::Paths(reads) = self else { return false };
         let overlaps = |other: &Path| other.0.iter().zip(&path.0).all(|(a, b)| same_step(a, b));
         reads.iter().filter(|read| overlaps(&read.path)).any(|read| {
-            let marked = read.planned.iter().flat_map(Value::marked_paths);
-            marked.filter(|(_, marks)| marks.is_secret()).any(|(inner, _)| {
-                overlaps(&Path(read.path.0.iter().cloned().chain(inner.0).collect()))
-            })
+            read.planned
+                .iter()
+                .flat_map(Value::marked_paths)
+                .filter(|(_, marks)| marks.is_secret())
+                .any(|(inner, _)| {
+                    overlaps(&Path(read.path.0.iter().cloned().chain(inner.0).collect()))
+                })
         })
     }
 

@@ -148,9 +148,10 @@ impl ProviderFacts {
 
     /// The kind of data under the longest pattern that matches a type, and the rest of its name.
     pub fn data_held_by<'t>(&self, ty: &'t str) -> Option<(&str, &'t str)> {
-        let rows = self.holds_data.iter();
-        let matching =
-            rows.filter_map(|(pattern, kind)| Some((kind.as_str(), pattern.rest_of(ty)?)));
+        let matching = self
+            .holds_data
+            .iter()
+            .filter_map(|(pattern, kind)| Some((kind.as_str(), pattern.rest_of(ty)?)));
         matching.min_by_key(|(_, rest)| rest.len())
     }
 }

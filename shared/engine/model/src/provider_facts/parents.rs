@@ -64,8 +64,12 @@ impl Reference {
         }
         let Some(value) = object.attribute(&self.attribute) else { return Vec::new() };
         let values = value.as_slice().unwrap_or(std::slice::from_ref(&value));
-        let ids = values.iter().filter_map(Value::as_str).filter(|id| !id.is_empty());
-        ids.map(|id| self.name_in(id).to_lowercase()).collect()
+        values
+            .iter()
+            .filter_map(Value::as_str)
+            .filter(|id| !id.is_empty())
+            .map(|id| self.name_in(id).to_lowercase())
+            .collect()
     }
 
     fn name_in<'a>(&self, id: &'a str) -> &'a str {

@@ -31,9 +31,12 @@ pub fn is_set_by_service(ty: &str, path: &[PathStep]) -> bool {
 /// Like [`is_set_by_service`], for an object whose configuration is gone, so that any of several
 /// alternatives may have been the one that it set.
 pub fn is_always_set_by_service(ty: &str, path: &[PathStep]) -> bool {
-    let entries = ProviderFacts::of_type(ty).set_by_service.iter().flatten();
-    let mut listed =
-        entries.filter(|entry| entry.types.contains(ty)).flat_map(|entry| &entry.paths);
+    let mut listed = ProviderFacts::of_type(ty)
+        .set_by_service
+        .iter()
+        .flatten()
+        .filter(|entry| entry.types.contains(ty))
+        .flat_map(|entry| &entry.paths);
     matches!(path.first(), Some(PathStep::Attribute(name)) if IN_ALL_TYPES.contains(&&**name))
         || listed.any(|pattern| pattern.covers(path))
 }

@@ -116,8 +116,8 @@ impl SavedPlan {
         let resource = &change.address.resource;
         let schema = self.plan.schemas.get(&change.provider.provider, resource.mode, &resource.ty);
         let shape = schema.map_or(Shape::Configurable, |schema| Shape::from_block(&schema.block));
-        let ignored = self.ignored.get(&change.address).into_iter().flatten();
-        let ignored: Vec<&[PathStep]> = ignored.map(|path| &*path.0).collect();
+        let ignored: Vec<&[PathStep]> =
+            self.ignored.get(&change.address).into_iter().flatten().map(|path| &*path.0).collect();
         let before = &change.before;
         let after = match change.action {
             Action::Update | Action::NoOp => project(shape, &change.after, Some(before), &ignored),
@@ -298,8 +298,12 @@ fn child(
 
 /// The rest of each path that begins with the step.
 fn below<'p>(paths: &[&'p [PathStep]], is_step: impl Fn(&PathStep) -> bool) -> Vec<&'p [PathStep]> {
-    let split = paths.iter().filter_map(|path| path.split_first());
-    split.filter(|(first, _)| is_step(first)).map(|(_, rest)| rest).collect()
+    paths
+        .iter()
+        .filter_map(|path| path.split_first())
+        .filter(|(first, _)| is_step(first))
+        .map(|(_, rest)| rest)
+        .collect()
 }
 
 /// A refined unknown as a plan file stores it, which shortens long prefixes. The apply holds

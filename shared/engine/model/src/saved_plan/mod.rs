@@ -90,8 +90,13 @@ pub struct SavedPlan {
 impl SavedPlan {
     /// Instances whose records are removed without deleting their remote objects.
     pub fn forgotten(&self) -> BTreeSet<&ResourceInstance> {
-        let changes = self.plan.changes.resources.iter();
-        changes.filter(|c| c.action == Action::Forget).map(|c| &c.address).collect()
+        self.plan
+            .changes
+            .resources
+            .iter()
+            .filter(|c| c.action == Action::Forget)
+            .map(|c| &c.address)
+            .collect()
     }
 
     /// The managed instances that have a planned change and had no record. A state edit has none.
@@ -109,16 +114,21 @@ impl SavedPlan {
     pub fn read_again(&self) -> BTreeSet<ResourceInstance> {
         let forgotten = self.forgotten();
         let read = self.read_set.iter().filter(|(_, member)| member.looked_at.is_compared());
-        let all = self.write_set.keys().chain(read.map(|(address, _)| address));
-        let all = all.filter(|address| !forgotten.contains(*address));
+        let all = self
+            .write_set
+            .keys()
+            .chain(read.map(|(address, _)| address))
+            .filter(|address| !forgotten.contains(*address));
         all.filter(|address| self.plan.refreshed.contains_key(*address)).cloned().collect()
     }
 
     /// The instances of the write set and read set whose records decide whether the plan is still
     /// valid. Data sources that were only read are left out, because their values are read again.
     pub fn recorded_members(&self) -> impl Iterator<Item = (&ResourceInstance, &SetMember)> {
-        let read = self.read_set.iter();
-        let read = read.filter(|(address, _)| address.resource.mode == ResourceMode::Managed);
+        let read = self
+            .read_set
+            .iter()
+            .filter(|(address, _)| address.resource.mode == ResourceMode::Managed);
         self.write_set.iter().chain(read)
     }
 }

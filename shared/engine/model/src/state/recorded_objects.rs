@@ -72,8 +72,13 @@ impl<'a> RecordedObjects<'a> {
     }
 
     fn matching(&self, object: &ObjectId) -> Vec<&(&'a ResourceInstance, ObjectId)> {
-        let named = object.name().and_then(|name| self.0.get(name)).into_iter().flatten();
-        named.filter(|(_, recorded)| recorded.may_be(object)).collect()
+        object
+            .name()
+            .and_then(|name| self.0.get(name))
+            .into_iter()
+            .flatten()
+            .filter(|(_, recorded)| recorded.may_be(object))
+            .collect()
     }
 
     /// The instances that may record the object. That is enough to prevent an automatic adoption.
@@ -84,9 +89,13 @@ impl<'a> RecordedObjects<'a> {
     /// The instances that record the object. Without an ARN, the same ID under another provider
     /// configuration may belong to another cluster or account.
     pub fn holders(&self, object: &ObjectId) -> Vec<&'a ResourceInstance> {
-        let certain = self.matching(object).into_iter().filter(|(_, recorded)| {
-            recorded.provider == object.provider || recorded.arn.is_some() && object.arn.is_some()
-        });
-        certain.map(|(address, _)| *address).collect()
+        self.matching(object)
+            .into_iter()
+            .filter(|(_, recorded)| {
+                recorded.provider == object.provider
+                    || recorded.arn.is_some() && object.arn.is_some()
+            })
+            .map(|(address, _)| *address)
+            .collect()
     }
 }

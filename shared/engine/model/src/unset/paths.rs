@@ -27,21 +27,27 @@ impl PathSet {
 }
 
 fn text(path: &[PathStep]) -> String {
-    let steps = path.iter().map(|step| match step {
-        PathStep::Attribute(name) | PathStep::Key(name) => {
-            name.replace('~', "~0").replace('/', "~1") + "/"
-        }
-        PathStep::Index(index) => format!("{index}/"),
-        PathStep::Element(_) => String::new(),
-    });
-    steps.collect()
+    path.iter()
+        .map(|step| match step {
+            PathStep::Attribute(name) | PathStep::Key(name) => {
+                name.replace('~', "~0").replace('/', "~1") + "/"
+            }
+            PathStep::Index(index) => format!("{index}/"),
+            PathStep::Element(_) => String::new(),
+        })
+        .collect()
 }
 
 /// Splits an entry of `computed_fields`, such as `spec.ports[0].name` or `data["ca.crt"]`.
 pub(super) fn field_steps(field: &str) -> Vec<PathStep> {
-    let names = field.split('"').enumerate().flat_map(|(index, part)| {
-        let is_quoted = index % 2 == 1;
-        part.split(move |character| !is_quoted && matches!(character, '.' | '[' | ']' | ' '))
-    });
-    names.filter(|name| !name.is_empty()).map(|name| PathStep::Key(name.into())).collect()
+    field
+        .split('"')
+        .enumerate()
+        .flat_map(|(index, part)| {
+            let is_quoted = index % 2 == 1;
+            part.split(move |character| !is_quoted && matches!(character, '.' | '[' | ']' | ' '))
+        })
+        .filter(|name| !name.is_empty())
+        .map(|name| PathStep::Key(name.into()))
+        .collect()
 }

@@ -10,8 +10,11 @@ use language::module::Configuration;
 /// A block waits through its own `depends_on`, or through that of a module call or an output.
 pub(super) fn waiters(configuration: &Configuration) -> Waiters {
     let sources = configuration.modules().flat_map(|node| {
-        let blocks = node.module.resources.values().filter(|block| may_write_files(block));
-        blocks.map(|block| block.address.in_module(&node.path))
+        node.module
+            .resources
+            .values()
+            .filter(|block| may_write_files(block))
+            .map(|block| block.address.in_module(&node.path))
     });
     let sources = Vec::from_iter(sources);
     let mut waiters = Waiters::new();

@@ -60,12 +60,13 @@ pub(crate) fn of_changes<'c>(
 /// The root outputs that a plan has evaluated, as `context` has them.
 pub(crate) fn of_outputs(context: &EvalContext, plan: &Plan) -> Parts {
     let tracer = Tracer::new(context, Secrets::Included);
-    let evaluated =
-        plan.changes.outputs.iter().filter(|(_, change)| change.action != Action::Delete);
-    let digests = evaluated.map(|(name, _)| {
-        let output = tracer.named(&ModuleInstance::root(), Named::Output(name.clone()));
-        (name.to_string(), tracer.digester.digest(&output).into())
-    });
+    let digests =
+        plan.changes.outputs.iter().filter(|(_, change)| change.action != Action::Delete).map(
+            |(name, _)| {
+                let output = tracer.named(&ModuleInstance::root(), Named::Output(name.clone()));
+                (name.to_string(), tracer.digester.digest(&output).into())
+            },
+        );
     digests.collect()
 }
 
@@ -195,12 +196,14 @@ fn provisioners<'p>(
     name: &str,
     all: impl IntoIterator<Item = &'p Provisioner>,
 ) -> Parts {
-    let parts = all.into_iter().enumerate().filter_map(|(at, provisioner)| {
-        let arguments =
-            tracer.reduce(site, |reducer| reducer.body(&provisioner.config, &|_| true))?;
-        let header = format!("{} {}", provisioner.kind, provisioner.on_failure as u8);
-        let digest = Digest::new(&header, [tracer.digester.digest(&arguments)]);
-        Some((format!("{name}[{at}]"), InputDigest::from(digest)))
-    });
-    parts.collect()
+    all.into_iter()
+        .enumerate()
+        .filter_map(|(at, provisioner)| {
+            let arguments =
+                tracer.reduce(site, |reducer| reducer.body(&provisioner.config, &|_| true))?;
+            let header = format!("{} {}", provisioner.kind, provisioner.on_failure as u8);
+            let digest = Digest::new(&header, [tracer.digester.digest(&arguments)]);
+            Some((format!("{name}[{at}]"), InputDigest::from(digest)))
+        })
+        .collect()
 }

@@ -124,8 +124,10 @@ fn instances(
             let all = Vec::from_iter((0..*count).map(|index| instance(InstanceKey::Int(index))));
             let value =
                 Value::tuple(Vec::from_iter(all.iter().map(|element| element.value.clone())));
-            let all = all.into_iter().enumerate();
-            let pending = all.map(|(index, element)| (index.to_string().into(), element.pending));
+            let pending = all
+                .into_iter()
+                .enumerate()
+                .map(|(index, element)| (index.to_string().into(), element.pending));
             Residual { value, pending: Pending::of_members(pending) }
         }
         Expansion::Unknown(_) => return None,

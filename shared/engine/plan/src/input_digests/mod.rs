@@ -48,9 +48,11 @@ pub(crate) fn record(context: &EvalContext, plan: &Plan, assumptions: Assumption
 
 fn digests(context: &EvalContext, plan: &Plan) -> PlanInputs {
     let invocations = &plan.changes.actions.all;
-    let used = plan.effective_changes().map(|change| &change.provider);
-    let used: BTreeSet<_> =
-        used.chain(invocations.iter().map(|invocation| &invocation.provider)).collect();
+    let used: BTreeSet<_> = plan
+        .effective_changes()
+        .map(|change| &change.provider)
+        .chain(invocations.iter().map(|invocation| &invocation.provider))
+        .collect();
     let directories = context.inputs.directories();
     let changes = of_changes(context, plan, plan.effective_changes(), invocations);
     PlanInputs {

@@ -14,10 +14,10 @@ use values::address::{ConfigResource, ResourceMode};
 /// time of the apply.
 pub(crate) fn read_once(context: &EvalContext, plan: &Plan) -> BTreeSet<String> {
     let configuration = &*context.configuration;
-    let programs = resource_blocks(configuration)
+    let programs: Vec<ConfigResource> = resource_blocks(configuration)
         .filter(|(_, block)| runs_program(block))
-        .map(|(address, _)| address);
-    let programs: Vec<ConfigResource> = programs.collect();
+        .map(|(address, _)| address)
+        .collect();
     if programs.is_empty() {
         return BTreeSet::new();
     }
@@ -47,8 +47,13 @@ pub(crate) fn read_once(context: &EvalContext, plan: &Plan) -> BTreeSet<String> 
     });
     let is_used = graph.reachable(users);
     // The read set adds what actions and imports use, and what is read through a whole module.
-    let read = plan.reads.instances.iter().filter(|(_, looked_at)| looked_at.is_compared());
-    let read: BTreeSet<_> = read.map(|(address, _)| address.config()).collect();
+    let read: BTreeSet<_> = plan
+        .reads
+        .instances
+        .iter()
+        .filter(|(_, looked_at)| looked_at.is_compared())
+        .map(|(address, _)| address.config())
+        .collect();
     let is_once = |address: &ConfigResource| {
         read.contains(address)
             || graph.id(&Vertex::Resource(address.clone())).is_some_and(|id| is_used[id.index()])

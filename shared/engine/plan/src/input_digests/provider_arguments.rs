@@ -42,16 +42,18 @@ pub(super) fn with_credential_sources(
     let [including, ignoring] =
         [Secrets::Included, Secrets::Ignored].map(|secrets| Tracer::new(context, secrets));
     let blocks: BTreeSet<_> = used.iter().map(|address| address.without_key()).collect();
-    let all = blocks.iter().flat_map(|block| {
-        let tracer = if listed(context, block).is_some() { &including } else { &ignoring };
-        instances(tracer, block).unwrap_or_default()
-    });
-    let with_source =
-        all.filter(|(address, _)| used.contains(address)).map(|(address, arguments)| {
+    blocks
+        .iter()
+        .flat_map(|block| {
+            let tracer = if listed(context, block).is_some() { &including } else { &ignoring };
+            instances(tracer, block).unwrap_or_default()
+        })
+        .filter(|(address, _)| used.contains(address))
+        .map(|(address, arguments)| {
             let credential_source = credential_source(ignoring.source(), &address, &arguments);
             (address.to_string(), ProviderArguments { credential_source, ..arguments })
-        });
-    with_source.collect()
+        })
+        .collect()
 }
 
 fn credential_source(
@@ -60,8 +62,8 @@ fn credential_source(
     arguments: &ProviderArguments,
 ) -> Option<InputDigest> {
     let block = source.context.configuration.provider_config(address)?;
-    let names = arguments.credentials.iter().filter_map(|path| path.split(['.', '[']).nth(1));
-    let names: BTreeSet<_> = names.collect();
+    let names: BTreeSet<_> =
+        arguments.credentials.iter().filter_map(|path| path.split(['.', '[']).nth(1)).collect();
     let module = &module_of_provider(address);
     let data = &RepetitionData::default();
     let site = ExpressionSite::new(module, data, block.for_each.as_ref());

@@ -266,9 +266,14 @@ impl<'a> Tracer<'a> {
         let repetition = &node.module.module_calls.get(name)?.repetition;
         let is_keyed = matches!(repetition, Repetition::Count(_) | Repetition::ForEach(_));
         let selected = steps.get(usize::from(is_keyed)).and_then(step_name);
-        let names = node.children.get(name)?.module.outputs.keys();
-        let names: Vec<_> =
-            names.filter(|output| selected.as_ref().is_none_or(|s| s == *output)).collect();
+        let names: Vec<_> = node
+            .children
+            .get(name)?
+            .module
+            .outputs
+            .keys()
+            .filter(|output| selected.as_ref().is_none_or(|s| s == *output))
+            .collect();
         let outputs = |key: InstanceKey| self.outputs(&parent.child(name.clone(), key), &names);
         if self.is_source() {
             return Some(Pending::new("module", [outputs(InstanceKey::None).digest()]));

@@ -115,11 +115,13 @@ async fn invoke(
     declared: &Arc<DeclaredAction>,
     wanted: &ActionInstance,
 ) -> bool {
-    let chosen = instances(walk, &wanted.config()).into_iter().filter(|(address, _)| {
-        address.module == wanted.module
-            && (wanted.key == InstanceKey::None || address.key == wanted.key)
-    });
-    let chosen: Vec<_> = chosen.collect();
+    let chosen: Vec<_> = instances(walk, &wanted.config())
+        .into_iter()
+        .filter(|(address, _)| {
+            address.module == wanted.module
+                && (wanted.key == InstanceKey::None || address.key == wanted.key)
+        })
+        .collect();
     if chosen.is_empty() {
         let detail = format!("The action {wanted} has no such instance.");
         let place = declared.block().map(|block| block.span);

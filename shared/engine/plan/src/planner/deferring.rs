@@ -65,10 +65,11 @@ impl DeferredWork {
                 vertex @ Vertex::Resource(resource) => {
                     let mut modules =
                         std::iter::successors(Some(resource.module.clone()), ModulePath::parent);
-                    let own = reasons
+                    let reason = reasons
                         .get(vertex)
-                        .or_else(|| modules.find_map(|path| reasons.get(&Vertex::Module(path))));
-                    let reason = own.copied().unwrap_or(DeferralReason::DeferredPrerequisite);
+                        .or_else(|| modules.find_map(|path| reasons.get(&Vertex::Module(path))))
+                        .copied()
+                        .unwrap_or(DeferralReason::DeferredPrerequisite);
                     behind.deferred.insert(Deferred::Resource(resource.clone()), reason);
                 }
                 // If a change's actions are deferred, so is the change.
@@ -129,12 +130,11 @@ impl DeferredWork {
             return Vec::new();
         }
         let still_used = still_used(plan, &deferred);
-        let planned = plan
+        let held_back: Vec<Deferred> = plan
             .changes
             .resources
             .iter()
-            .filter(|change| reason_of(&deferred, &change.address).is_none());
-        let held_back = planned
+            .filter(|change| reason_of(&deferred, &change.address).is_none())
             .filter(|change| still_used.contains(&change.address.config()))
             .filter_map(|change| match (change.action, &change.deposed) {
                 (Action::Delete, None) => Some(Deferred::Instance(change.address.clone())),
@@ -142,8 +142,8 @@ impl DeferredWork {
                     Some(Deferred::Deposed(change.address.clone()))
                 }
                 _ => None,
-            });
-        let held_back: Vec<Deferred> = held_back.collect();
+            })
+            .collect();
         deferred
             .extend(held_back.into_iter().map(|what| (what, DeferralReason::DeferredPrerequisite)));
 
@@ -188,8 +188,11 @@ fn still_used(plan: &Plan, deferred: &DeferredChanges) -> HashSet<ConfigResource
     let mut direct = HashMap::<ConfigResource, BTreeSet<&ConfigResource>>::default();
     let mut pending = Vec::new();
     for (address, instance) in &plan.prior.instances {
-        let objects = instance.current.iter().chain(instance.deposed.values());
-        let dependencies = objects.flat_map(|object| object.dependencies.iter());
+        let dependencies = instance
+            .current
+            .iter()
+            .chain(instance.deposed.values())
+            .flat_map(|object| object.dependencies.iter());
         match reason_of(deferred, address) {
             Some(_) => pending.extend(dependencies),
             None => direct.entry(address.config()).or_default().extend(dependencies),

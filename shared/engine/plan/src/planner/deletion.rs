@@ -36,8 +36,13 @@ pub(crate) async fn plan(
         return true;
     }
     let selected = walk.rehearsed.refreshed.get(address).map(|rehearsed| &rehearsed.provider);
-    let first = stored.current.iter().chain(stored.deposed.values()).next();
-    let Some(provider) = first.map(|object| provider_of(walk, address, object, selected)) else {
+    let Some(provider) = stored
+        .current
+        .iter()
+        .chain(stored.deposed.values())
+        .next()
+        .map(|object| provider_of(walk, address, object, selected))
+    else {
         return true;
     };
     let Some(_permit) = needed_reads::turn(walk, address, &provider, false).await else {

@@ -10,11 +10,12 @@ use std::collections::BTreeSet;
 /// is read as Terraform's, a `removed` block without `destroy` is refused: it was probably written
 /// to keep its objects, and would destroy them.
 pub fn check(configuration: &Configuration, previous: &State) -> Diagnostics {
-    let objects = previous
+    let providers: BTreeSet<_> = previous
         .instances
         .values()
-        .flat_map(|instance| instance.current.iter().chain(instance.deposed.values()));
-    let providers: BTreeSet<_> = objects.map(|object| &object.provider.provider).collect();
+        .flat_map(|instance| instance.current.iter().chain(instance.deposed.values()))
+        .map(|object| &object.provider.provider)
+        .collect();
     let mut diagnostics = Diagnostics::new();
     let Some(recorded) = providers
         .into_iter()

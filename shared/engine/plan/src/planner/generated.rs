@@ -31,8 +31,7 @@ pub struct GeneratedResource {
 /// The root module's import blocks for which configuration can be generated: those without
 /// `for_each` whose resource is not declared.
 pub(super) fn without_resource(configuration: &Configuration) -> impl Iterator<Item = &Import> {
-    let imports = configuration.root.module.imports.iter();
-    imports.filter(|import| {
+    configuration.root.module.imports.iter().filter(|import| {
         let target = &import.target;
         let alone = target.module.is_root() && import.for_each.is_none();
         alone && configuration.resource(target).is_none()
@@ -44,8 +43,11 @@ pub(super) fn provider_of(
     configuration: &Configuration,
     import: &Import,
 ) -> Option<ProviderConfigAddress> {
-    let given = import.provider.as_ref().map(|given| given.config.clone());
-    let config = given.unwrap_or_else(|| implied_provider(import));
+    let config = import
+        .provider
+        .as_ref()
+        .map(|given| given.config.clone())
+        .unwrap_or_else(|| implied_provider(import));
     configuration.resolve_provider(&ModulePath::root(), &config)
 }
 
@@ -104,8 +106,11 @@ async fn read(walk: &Arc<PlanWalk>, import: Import) -> Option<GeneratedResource>
     let declared = Declared::with_provider(&walk.context, &resource, provider, import.to.span)?;
     let found = import::read(walk, &declared, &address, &key).await?;
     let object = found.now?;
-    let provider = import.provider.as_ref().map(|given| &given.config);
-    let provider = provider.filter(|config| **config != implied_provider(&import));
+    let provider = import
+        .provider
+        .as_ref()
+        .map(|given| &given.config)
+        .filter(|config| **config != implied_provider(&import));
     let schema = &declared.schema.block;
     let text = resource_block(&address.resource, provider, schema, &object.value);
     Some(GeneratedResource { address, key, text })

@@ -33,8 +33,11 @@ pub(super) fn resource_block(
     let is_id = |name: &str, attribute: &Attribute| {
         name == "id" && attribute.optional && attribute.computed
     };
-    let own = schema.attributes.iter().filter(|(name, attribute)| !is_id(name, attribute));
-    own.for_each(|(name, attribute)| writer.attribute(name, attribute, object));
+    schema
+        .attributes
+        .iter()
+        .filter(|(name, attribute)| !is_id(name, attribute))
+        .for_each(|(name, attribute)| writer.attribute(name, attribute, object));
     writer.blocks(&schema.blocks, object);
     text.push('}');
     laid_out(text)

@@ -220,8 +220,11 @@ fn self_referring_modules(
     graph: &Graph<Vertex>,
 ) -> SelfReferringModules {
     let repeated = configuration.modules().flat_map(|caller| {
-        let calls = caller.module.module_calls.iter();
-        let repeated = calls.filter(|(_, call)| call.count().or(call.for_each()).is_some());
+        let repeated = caller
+            .module
+            .module_calls
+            .iter()
+            .filter(|(_, call)| call.count().or(call.for_each()).is_some());
         repeated.filter_map(|(name, _)| caller.children.get(name))
     });
     let self_referring = repeated.filter(|node| {
@@ -242,12 +245,14 @@ fn create_before_destroy(
     graph: &Graph<Vertex>,
     declared: &[ConfigResource],
 ) -> HashSet<ConfigResource> {
-    let asked = declared.iter().filter(|resource| {
-        let block = context.configuration.resource(resource);
-        block.is_some_and(|b| b.lifecycle.create_before_destroy == Some(true))
-    });
-    let asked: Vec<VertexId> =
-        asked.filter_map(|r| graph.id(&Vertex::Resource(r.clone()))).collect();
+    let asked: Vec<VertexId> = declared
+        .iter()
+        .filter(|resource| {
+            let block = context.configuration.resource(resource);
+            block.is_some_and(|b| b.lifecycle.create_before_destroy == Some(true))
+        })
+        .filter_map(|r| graph.id(&Vertex::Resource(r.clone())))
+        .collect();
     graph
         .reached(asked)
         .filter_map(|vertex| match vertex {
@@ -281,11 +286,13 @@ fn data_depends_on(
         // Unlike the data source's own `depends_on`, an enclosing module's includes transitive
         // dependencies. As in Terraform, so does that of a module that it refers to as a whole.
         let referred = edges.targets(node, references_of_block(block));
-        let modules = referred.iter().filter_map(|vertex| match vertex {
-            Vertex::WholeModule(path) => Some(path),
-            _ => None,
-        });
-        let modules = modules.chain([&resource.module]);
+        let modules = referred
+            .iter()
+            .filter_map(|vertex| match vertex {
+                Vertex::WholeModule(path) => Some(path),
+                _ => None,
+            })
+            .chain([&resource.module]);
         for (caller, named) in modules.flat_map(|path| edges.module_depends_on(path)) {
             through.extend(edges.depended(&caller, &named));
         }

@@ -34,12 +34,16 @@ pub(super) async fn targets(
     walk: &Arc<PlanWalk>,
     resource: &ConfigResource,
 ) -> Option<ImportedObjects> {
-    let asked = walk.options.imports.iter().filter(|(address, _)| {
-        let recorded = walk.prior.instances.get(address);
-        address.config() == *resource && recorded.is_none_or(|state| state.current.is_none())
-    });
-    let asked: ImportedObjects =
-        asked.map(|(a, id)| (a.clone(), ImportKey::Id(id.clone()))).collect();
+    let asked: ImportedObjects = walk
+        .options
+        .imports
+        .iter()
+        .filter(|(address, _)| {
+            let recorded = walk.prior.instances.get(address);
+            address.config() == *resource && recorded.is_none_or(|state| state.current.is_none())
+        })
+        .map(|(a, id)| (a.clone(), ImportKey::Id(id.clone())))
+        .collect();
     // Import blocks apply only in normal mode. Imports that a command requests apply in every mode.
     if walk.options.mode != PlanMode::Normal {
         return Some(asked);
@@ -250,8 +254,8 @@ pub(super) fn without_configuration(
     configuration: &Configuration,
     targets: &[Target],
 ) -> Diagnostics {
-    let imports = configuration.root.module.imports.iter();
-    let in_root = imports.filter(|import| import.target.module.is_root());
+    let in_root =
+        configuration.root.module.imports.iter().filter(|import| import.target.module.is_root());
     let missing = in_root.filter(|import| configuration.resource(&import.target).is_none());
     let is_planned = |import: &&Import| {
         targets.is_empty() || targets.iter().any(|target| target.concerns(&import.target))

@@ -23,8 +23,13 @@ enum LastKey {
 
 /// Errors for import addresses that are invalid whatever their keys evaluate to.
 pub fn impossible(configuration: &Configuration) -> Diagnostics {
-    let imports = configuration.root.module.imports.iter();
-    imports.filter_map(|import| objection(configuration, import)).collect()
+    configuration
+        .root
+        .module
+        .imports
+        .iter()
+        .filter_map(|import| objection(configuration, import))
+        .collect()
 }
 
 /// Like `impossible`, for one block.

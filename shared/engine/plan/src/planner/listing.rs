@@ -39,8 +39,13 @@ pub async fn query(
     previous: Arc<State>,
 ) -> (Vec<Listing>, Diagnostics) {
     let root = ModuleInstance::root();
-    let declared = context.configuration.root.module.resources.keys();
-    let lists = declared.filter(|resource| resource.mode == ResourceMode::List);
+    let lists = context
+        .configuration
+        .root
+        .module
+        .resources
+        .keys()
+        .filter(|resource| resource.mode == ResourceMode::List);
     let targets = lists.map(|list| Target::Resource(list.absolute(&root))).collect();
     let options = PlanOptions { targets, query: Some(query), ..PlanOptions::default() };
     let walk =

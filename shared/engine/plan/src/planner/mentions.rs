@@ -72,8 +72,10 @@ impl<'a> Mentions<'a> {
         while let Some(value) = pending.pop() {
             let text = value.as_str().unwrap_or_default();
             // An ARN may be followed by a path, and an ID may be a part of one.
-            let words = text.split(|c: char| !c.is_alphanumeric() && !"-_:/.@+".contains(c));
-            let words = words.flat_map(|word| word.split('/').chain([word])).chain([text]);
+            let words = text
+                .split(|c: char| !c.is_alphanumeric() && !"-_:/.@+".contains(c))
+                .flat_map(|word| word.split('/').chain([word]))
+                .chain([text]);
             found.extend(words.filter_map(|word| *holders.get(word)?));
             value.for_each_child(|_, child| pending.push(child.clone()));
         }

@@ -461,8 +461,13 @@ fn output_changes(walk: &PlanWalk) -> BTreeMap<Arc<str>, OutputChange> {
     if walk.options.is_targeted() {
         return changes;
     }
-    let recorded = walk.prior.outputs.iter().map(|(name, output)| (name, &output.value));
-    let existing: BTreeMap<_, _> = recorded.chain(&walk.rehearsed.outputs).collect();
+    let existing: BTreeMap<_, _> = walk
+        .prior
+        .outputs
+        .iter()
+        .map(|(name, output)| (name, &output.value))
+        .chain(&walk.rehearsed.outputs)
+        .collect();
     for (name, before) in existing {
         if destroying || !root.outputs.contains_key(name) {
             if walk.rehearsed.outputs.get(name).is_some_and(Value::is_null) {

@@ -44,8 +44,13 @@ impl Group {
     /// The instances that a dependency of this group may mean.
     fn dependency(&self, on: &ConfigResource, plan_graph: &PlanGraph) -> Group {
         let isolated = plan_graph.self_referring_modules.depth_of_first(&on.module);
-        let steps = self.scope.iter().zip(on.module.0.iter()).take(isolated);
-        let shared = steps.take_while(|(step, name)| step.name == **name).count();
+        let shared = self
+            .scope
+            .iter()
+            .zip(on.module.0.iter())
+            .take(isolated)
+            .take_while(|(step, name)| step.name == **name)
+            .count();
         Group::new(on.clone(), &self.scope[..shared])
     }
 
@@ -137,8 +142,10 @@ impl Neighbours {
             graph.ids().map(|id| records.get(graph.vertex(id)).unwrap_or(&none)).collect();
         let own: Vec<Writes> = records.iter().map(|records| records.writes).collect();
         let component = components(&graph);
-        let edges = graph.ids().flat_map(|id| graph.dependencies(id).map(move |on| (id, on)));
-        let edges = edges.map(|(id, on)| (component[id.index()], component[on.index()]));
+        let edges = graph
+            .ids()
+            .flat_map(|id| graph.dependencies(id).map(move |on| (id, on)))
+            .map(|(id, on)| (component[id.index()], component[on.index()]));
         let upwards: BTreeSet<_> = edges.filter(|(from, to)| from != to).collect();
         let downwards = upwards.iter().map(|&(from, to)| (to, from)).collect();
         let mut writes = of_siblings(&graph, &records);
@@ -206,8 +213,11 @@ fn connect(records: &HashMap<Group, Records<'_>>, plan_graph: &PlanGraph) -> Gra
     while let Some(id) = pending.pop() {
         let group = graph.vertex(id).clone();
         let recorded = records.get(&group).into_iter();
-        let named = recorded.clone().flat_map(|records| &records.named_dependencies);
-        let named: Vec<ConfigResource> = named.filter_map(|name| name.parse().ok()).collect();
+        let named: Vec<ConfigResource> = recorded
+            .clone()
+            .flat_map(|records| &records.named_dependencies)
+            .filter_map(|name| name.parse().ok())
+            .collect();
         let recorded = recorded.flat_map(|records| records.dependencies.iter().copied());
         let configured = plan_graph.dependencies.get(&group.resource).into_iter();
         for on in configured.flat_map(|all| all.iter()).chain(recorded).chain(&named) {

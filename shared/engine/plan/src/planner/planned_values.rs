@@ -43,8 +43,11 @@ impl PlannedValues {
         &self,
         resource: &AbsoluteResource,
     ) -> impl Iterator<Item = (ResourceInstance, &Value)> {
-        let instances = self.0.get(resource).into_iter().flatten();
-        instances.map(|(key, value)| (resource.instance(key.clone()), value))
+        self.0
+            .get(resource)
+            .into_iter()
+            .flatten()
+            .map(|(key, value)| (resource.instance(key.clone()), value))
     }
 
     /// Gives a resource its planned instances without evaluating anything. `newer` overrides

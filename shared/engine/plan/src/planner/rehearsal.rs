@@ -161,12 +161,16 @@ struct Gaps {
 
 impl Gaps {
     fn from_plan(plan: &Plan) -> Gaps {
-        let read = plan.refreshed.iter().filter(|(at, _)| at.resource.mode == ResourceMode::Data);
-        let read =
-            read.filter_map(|(at, instance)| Some((at, &instance.current.as_ref()?.dependencies)));
-        let changes = plan.changes.resources.iter();
-        let absent =
-            changes.filter(|change| matches!(change.action, Action::Create | Action::Read));
+        let read = plan
+            .refreshed
+            .iter()
+            .filter(|(at, _)| at.resource.mode == ResourceMode::Data)
+            .filter_map(|(at, instance)| Some((at, &instance.current.as_ref()?.dependencies)));
+        let absent = plan
+            .changes
+            .resources
+            .iter()
+            .filter(|change| matches!(change.action, Action::Create | Action::Read));
         let mut configured = BTreeMap::new();
         for (address, list) in
             read.chain(absent.map(|change| (&change.address, &change.dependencies)))

@@ -81,8 +81,9 @@ pub(crate) fn still_declared(configuration: &Configuration) -> Diagnostics {
 
 /// The warning that lists the objects that will be forgotten.
 pub(crate) fn warning(changes: &[ResourceInstanceChange], dialect: Dialect) -> Option<Diagnostic> {
-    let forgotten = changes.iter().filter(|change| change.action == Action::Forget);
-    let mut names: Vec<String> = forgotten
+    let mut names: Vec<String> = changes
+        .iter()
+        .filter(|change| change.action == Action::Forget)
         .map(|change| match &change.deposed {
             None => format!("\n - {}", change.address),
             Some(key) => format!("\n - {} (deposed object {key})", change.address),

@@ -78,8 +78,9 @@ pub async fn read_world(
     let parallelism = reading.walk.context.environment.parallelism.max(1);
     let left: Vec<_> =
         addresses.iter().filter(|address| !reading.found().contains_key(*address)).collect();
-    let refreshes = left.iter().filter_map(|address| refresh_of(plan, address));
-    refreshes.for_each(|refresh| reading.walk.early.start(refresh));
+    left.iter()
+        .filter_map(|address| refresh_of(plan, address))
+        .for_each(|refresh| reading.walk.early.start(refresh));
     let read = stream::iter(left).map(|address| {
         let reading = &reading;
         async move { (address.clone(), reading.read(plan, address).await) }
@@ -87,9 +88,12 @@ pub async fn read_world(
     let found: RefreshedInstances = read.buffer_unordered(parallelism).collect().await;
     ephemeral::close_all(&reading.walk.context).await;
     let before = std::mem::take(&mut *reading.found());
-    let all = before.into_iter().chain(found);
-    let wanted = all.filter(|(address, _)| addresses.contains(address));
-    let found = wanted.filter_map(|(address, instance)| Some((address, instance?))).collect();
+    let found = before
+        .into_iter()
+        .chain(found)
+        .filter(|(address, _)| addresses.contains(address))
+        .filter_map(|(address, instance)| Some((address, instance?)))
+        .collect();
     let diagnostics = reading.walk.context.take_diagnostics();
     (found, diagnostics)
 }

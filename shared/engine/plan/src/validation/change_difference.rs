@@ -36,9 +36,10 @@ pub(super) fn compare(saved: &CanonicalChanges, now: &CanonicalChanges) -> Chang
         };
         Some((key.clone(), difference))
     });
-    let additional = now.iter().filter(|(key, _)| !saved.contains_key(key));
-    let additional =
-        additional.map(|(key, now)| (key.clone(), ChangeDifference::Additional(now.action)));
+    let additional = now
+        .iter()
+        .filter(|(key, _)| !saved.contains_key(key))
+        .map(|(key, now)| (key.clone(), ChangeDifference::Additional(now.action)));
     altered.chain(additional).collect()
 }
 

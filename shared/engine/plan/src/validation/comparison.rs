@@ -61,12 +61,15 @@ pub(super) fn adjust(
     };
     let object = |planned: &Object, actual: Option<&Object>| {
         let Some(actual) = actual else { return planned.clone() };
-        let restored = subject.differences(planned, actual).into_iter().filter(|found| {
-            subject.is_only_filled(found) || subject.waiver(Some(&found.path)).is_some()
-        });
-        let value = restored.fold(actual.value.clone(), |value, found| {
-            restore_path(&value, &planned.value, &found.path)
-        });
+        let value = subject
+            .differences(planned, actual)
+            .into_iter()
+            .filter(|found| {
+                subject.is_only_filled(found) || subject.waiver(Some(&found.path)).is_some()
+            })
+            .fold(actual.value.clone(), |value, found| {
+                restore_path(&value, &planned.value, &found.path)
+            });
         Object { value, ..actual.clone() }
     };
     let deposed = planned.deposed.iter();
@@ -163,9 +166,10 @@ impl<'a> Subject<'a> {
         match (planned, actual) {
             (None, None) => Vec::new(),
             (Some(_), None) => {
-                let reader = self.effects.and_then(|effects| effects.reader(self.address));
-                let reader =
-                    reader.map_or_else(String::new, |key| format!("; the change to {key} uses it"));
+                let reader = self
+                    .effects
+                    .and_then(|effects| effects.reader(self.address))
+                    .map_or_else(String::new, |key| format!("; the change to {key} uses it"));
                 let message =
                     format!("{thing} existed when the plan was made, but no longer exists{reader}");
                 vec![self.finding(message, None, true).compared("present", "gone")]
@@ -213,11 +217,13 @@ impl<'a> Subject<'a> {
             self.effects.map_or_else(|| value.clone(), |effects| effects.secrets.mark(&value))
         });
         if let LookedAt::Paths(reads) = self.looked_at {
-            let marked = reads.iter().flat_map(|read| {
-                let inner = read.planned.iter().flat_map(Value::marked_paths);
-                inner.map(|(inner, _)| Path([&*read.path.0, &*inner.0].concat()))
-            });
-            let marked: Vec<Path> = marked.collect();
+            let marked: Vec<Path> = reads
+                .iter()
+                .flat_map(|read| {
+                    let inner = read.planned.iter().flat_map(Value::marked_paths);
+                    inner.map(|(inner, _)| Path([&*read.path.0, &*inner.0].concat()))
+                })
+                .collect();
             planned = planned.mark_paths(marked.iter().map(|path| (path, Marks::SENSITIVE)));
         }
         mark_change_for_display(&resource.ty, &planned, &actual)

@@ -42,8 +42,11 @@ impl Effects {
 
     /// How a change differs because of the difference at this path; `None` if none does.
     pub(super) fn consequence(&self, address: &ResourceInstance, path: &Path) -> Option<&str> {
-        let mut causes = self.consequences.get(address)?.iter();
-        causes.find(|(cause, _)| overlap(cause, path)).map(|(_, consequence)| &**consequence)
+        self.consequences
+            .get(address)?
+            .iter()
+            .find(|(cause, _)| overlap(cause, path))
+            .map(|(_, consequence)| &**consequence)
     }
 
     /// Whether the value differs on every read, and the planned one is applied.

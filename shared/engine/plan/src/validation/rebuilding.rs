@@ -92,8 +92,10 @@ impl Rebuilding<'_> {
     fn writers_behind(&self, sources: &BTreeSet<ResourceInstance>) -> BTreeSet<ResourceInstance> {
         let plan = &self.saved.plan;
         let configuration = (self.new_context)().configuration;
-        let objects = sources.iter().filter_map(|at| plan.refreshed.get(at)?.current.as_ref());
-        let dependencies = objects.flat_map(|object| object.dependencies.iter());
+        let dependencies = sources
+            .iter()
+            .filter_map(|at| plan.refreshed.get(at)?.current.as_ref())
+            .flat_map(|object| object.dependencies.iter());
         let mut blocks = data_sources_behind(plan, dependencies, |_| true);
         blocks.retain(|block| configuration.resource(block).is_some_and(may_write_files));
         plan.refreshed.keys().filter(|at| blocks.contains(&at.config())).cloned().collect()
@@ -112,6 +114,12 @@ impl Rebuilding<'_> {
 }
 
 fn sources(context: &EvalContext, select: Selection<'_>) -> BTreeSet<ResourceInstance> {
-    let written = context.inputs.planned.iter().flat_map(|planned| planned.written_files());
-    written.filter(|(address, file)| select(address, file)).map(|(address, _)| address).collect()
+    context
+        .inputs
+        .planned
+        .iter()
+        .flat_map(|planned| planned.written_files())
+        .filter(|(address, file)| select(address, file))
+        .map(|(address, _)| address)
+        .collect()
 }

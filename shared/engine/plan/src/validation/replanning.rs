@@ -158,8 +158,9 @@ pub fn conceal_unless_recorded<'r>(
 /// sensitive path, nothing is shown.
 fn concealed(value: &Value, record: Option<(&StoredObject, &Block)>) -> Value {
     let (plain, schema) = record.filter(|(object, _)| object.sensitive_paths.is_empty()).unzip();
-    let recorded = plain.and_then(|object| json::decode(object.attributes.as_bytes()).ok());
-    let Some((recorded, schema)) = recorded.zip(schema) else {
+    let Some((recorded, schema)) =
+        plain.and_then(|object| json::decode(object.attributes.as_bytes()).ok()).zip(schema)
+    else {
         return value.clone().sensitive();
     };
     let text = |value: &Value| json::encode(&value.unmark_deep()).ok();
@@ -309,14 +310,17 @@ impl Validation<'_> {
                 super::comparison::adjust(&saved, &kept, address, reading)
             });
             let fresh = self.pass(Basis::Fresh { reuse, adjust }, self.members.clone()).await;
-            let read = fresh.pass.readers(&self.saved, &fresh.pass, |_| true).into_keys();
-            let unread = read.filter(|address| {
-                !self.members.contains(address)
-                    && !self.saved.write_set.contains_key(address)
-                    && (address.resource.mode == ResourceMode::Data
-                        || self.saved.plan.refreshed.contains_key(address))
-            });
-            let unread: Vec<_> = unread.collect();
+            let unread: Vec<_> = fresh
+                .pass
+                .readers(&self.saved, &fresh.pass, |_| true)
+                .into_keys()
+                .filter(|address| {
+                    !self.members.contains(address)
+                        && !self.saved.write_set.contains_key(address)
+                        && (address.resource.mode == ResourceMode::Data
+                            || self.saved.plan.refreshed.contains_key(address))
+                })
+                .collect();
             if unread.is_empty() {
                 return fresh;
             }
@@ -342,8 +346,10 @@ impl Validation<'_> {
             let subject = Subject::prepare(&self.saved, address, &[], Some(&effects))?;
             let planned = self.saved.plan.refreshed.get(address)?.current.as_ref()?;
             let found = subject.differences(planned, reading.current.as_ref()?).into_iter();
-            let paths = found.map(|found| found.path).filter(|path| subject.looked_at.covers(path));
-            let paths: Vec<Path> = paths.collect();
+            let paths: Vec<Path> = found
+                .map(|found| found.path)
+                .filter(|path| subject.looked_at.covers(path))
+                .collect();
             (!paths.is_empty()).then(|| (address.clone(), paths))
         });
         moved.collect()

@@ -35,8 +35,11 @@ pub fn check_resources(
         .collect();
     let destroys_targets = plan.plan.targeted && plan.plan.mode == PlanMode::Destroy;
     let forgotten = plan.forgotten();
-    let members = plan.write_set.keys().chain(plan.read_set.keys());
-    let members = members.filter(|address| !forgotten.contains(*address) && !is_upstream(address));
+    let members = plan
+        .write_set
+        .keys()
+        .chain(plan.read_set.keys())
+        .filter(|address| !forgotten.contains(*address) && !is_upstream(address));
     let mut verdicts = Vec::new();
     let mut compared = 0;
     let mut unseen = 0;

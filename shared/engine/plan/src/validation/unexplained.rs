@@ -87,9 +87,11 @@ pub(super) fn changed_inputs(
     baseline: &Replanned,
     found: &ChangeDifferences,
 ) -> Vec<Verdict> {
-    let first =
-        found.iter().next().map(|(key, how)| how.describe(key, !baseline.errors.is_empty()));
-    let consequence = first.unwrap_or_else(|| "the changes cannot be planned again".into());
+    let consequence = found
+        .iter()
+        .next()
+        .map(|(key, how)| how.describe(key, !baseline.errors.is_empty()))
+        .unwrap_or_else(|| "the changes cannot be planned again".into());
     let verdict = |input: &Waiver| {
         let message = format!(
             "this value configures a provider and has changed since the plan was made, so {consequence}"

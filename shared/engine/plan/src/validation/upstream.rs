@@ -12,11 +12,11 @@ pub fn check_upstream(
     remote: RemoteObjects<'_>,
     waivers: &[Waiver],
 ) -> Vec<Verdict> {
-    let read = plan
+    let read: Vec<_> = plan
         .read_set
         .iter()
-        .filter(|(address, member)| is_upstream(address) && member.looked_at.is_compared());
-    let read: Vec<_> = read.collect();
+        .filter(|(address, member)| is_upstream(address) && member.looked_at.is_compared())
+        .collect();
     if read.is_empty() {
         let message = "the plan uses no outputs of other estates";
         return vec![Verdict::new(Stage::Upstream, Outcome::NotChecked, message)];

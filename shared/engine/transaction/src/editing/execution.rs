@@ -33,9 +33,12 @@ impl Edits {
         // of deletions.
         let mut unprepared =
             relabel(&*recorder, &renames.with_former_names(), state.instances.iter()).await;
-        let forgotten = self.by_instance.iter().filter(|(_, edit)| matches!(edit, Edit::Forget));
-        let forgotten: Records<'_> =
-            forgotten.map(|(at, _)| (at, InstanceState::default())).collect();
+        let forgotten: Records<'_> = self
+            .by_instance
+            .iter()
+            .filter(|(_, edit)| matches!(edit, Edit::Forget))
+            .map(|(at, _)| (at, InstanceState::default()))
+            .collect();
         let inheriting = heirs(state, &forgotten, |_| false);
         unprepared.extend(refresh_all(&*recorder, inheriting).await);
         if !unprepared.is_empty() {

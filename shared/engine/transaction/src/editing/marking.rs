@@ -36,8 +36,10 @@ fn current<'s>(
     if state.is_empty() {
         return Err(EditError::NoInstances);
     }
-    let instance = state.instances.get(address);
-    let instance = instance.ok_or_else(|| EditError::NoInstance(Box::new(address.clone())))?;
+    let instance = state
+        .instances
+        .get(address)
+        .ok_or_else(|| EditError::NoInstance(Box::new(address.clone())))?;
     instance.current.as_ref().ok_or_else(|| match instance.deposed.keys().next() {
         Some(key) => EditError::OnlyDeposed(Box::new(address.clone()), key.clone()),
         None => EditError::NoInstance(Box::new(address.clone())),

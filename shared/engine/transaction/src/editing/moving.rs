@@ -66,8 +66,7 @@ impl Records<'_> {
     }
 
     fn instances_of(&self, resource: &AbsoluteResource) -> impl Iterator<Item = &ResourceInstance> {
-        let addresses = self.0.state.instances.keys();
-        addresses.filter(move |address| address.containing() == *resource)
+        self.0.state.instances.keys().filter(move |address| address.containing() == *resource)
     }
 
     fn instances_in(&self, module: &ModuleInstance) -> impl Iterator<Item = &ResourceInstance> {
@@ -75,8 +74,13 @@ impl Records<'_> {
     }
 
     fn modules_within(&self, module: &ModuleInstance) -> BTreeSet<&ModuleInstance> {
-        let modules = self.0.state.instances.keys().map(|address| &address.module);
-        modules.filter(|found| found.0.starts_with(&module.0)).collect()
+        self.0
+            .state
+            .instances
+            .keys()
+            .map(|address| &address.module)
+            .filter(|found| found.0.starts_with(&module.0))
+            .collect()
     }
 
     /// Whether the record at `address` was moved from `origin`, and `origin` is now empty.

@@ -49,8 +49,14 @@ pub fn restore(
 ) -> (Vec<RecordChange>, Edits) {
     let now = &*reading.state;
 
-    let all = now.instances.keys().chain(past.instances.keys()).chain(vanished.keys());
-    let differing: Addresses = all.filter(|address| differs(now, past, address)).cloned().collect();
+    let differing: Addresses = now
+        .instances
+        .keys()
+        .chain(past.instances.keys())
+        .chain(vanished.keys())
+        .filter(|address| differs(now, past, address))
+        .cloned()
+        .collect();
     let mut last_known = State { instances: vanished.clone(), ..State::default() };
     last_known.instances.extend(now.instances.clone());
     let mut moves = moves(reading, &last_known, past, &differing);
@@ -234,9 +240,12 @@ impl Restoration {
                 to = from;
             }
         }
-        let others = self.instances.iter().filter(|(address, _)| !written.contains(address));
-        let writes: Vec<_> =
-            others.map(|(a, state)| recorder.write(a, state, Step::Done)).collect();
+        let writes: Vec<_> = self
+            .instances
+            .iter()
+            .filter(|(address, _)| !written.contains(address))
+            .map(|(a, state)| recorder.write(a, state, Step::Done))
+            .collect();
         let mut results: Vec<_> =
             stream::iter(writes).buffer_unordered(PARALLELISM).collect().await;
         if let Some(outputs) = &self.outputs {

@@ -442,8 +442,10 @@ impl Estate {
         let before = existing.body;
         let replaced = before.as_ref().filter(|b| b.object.is_some()).map(|b| b.written_by.clone());
         // A result resolves the doubt of its own transaction, but not that of another.
-        let doubt = before.as_ref().and_then(|b| b.doubt.clone());
-        let doubt = doubt.filter(|d| !is_object && settles.as_ref() != Some(&d.transaction));
+        let doubt = before
+            .as_ref()
+            .and_then(|b| b.doubt.clone())
+            .filter(|d| !is_object && settles.as_ref() != Some(&d.transaction));
         let mut adopted = InstanceBody {
             kind: if live { RecordKind::Live } else { RecordKind::Tombstone },
             revision: if live { hexadecimal(&*self.random) } else { String::new() },

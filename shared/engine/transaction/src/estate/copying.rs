@@ -184,8 +184,9 @@ impl Estate {
         let mut journals = self.artifact_journals().await?;
         if target.journals == Journals::Artifacts {
             let prefix = self.keys.journals();
-            let all = std::mem::take(bodies).into_iter();
-            let (beside, records) = all.partition(|(key, _)| key.as_str().starts_with(&prefix));
+            let (beside, records) = std::mem::take(bodies)
+                .into_iter()
+                .partition(|(key, _)| key.as_str().starts_with(&prefix));
             *bodies = records;
             let beside: BTreeMap<Key, Record> = beside;
             journals.extend(beside.into_iter().map(|(key, record)| (key, record.body)));

@@ -43,8 +43,11 @@ impl EstateHeader {
 impl Estate {
     /// Whether the recorded backend has settings that the caller has left out.
     pub fn lacks_backend_settings(&self, header: &EstateHeader) -> bool {
-        let both = header.backend.as_ref().zip(self.backend.as_ref());
-        both.is_some_and(|(recorded, configured)| !recorded.may_be(configured))
+        header
+            .backend
+            .as_ref()
+            .zip(self.backend.as_ref())
+            .is_some_and(|(recorded, configured)| !recorded.may_be(configured))
     }
 
     /// Records the version of Terraform that wrote the migrated state, unless one is recorded.

@@ -25,12 +25,16 @@ impl Estate {
     /// The current outputs: one LIST, and one request for each output that `known` lacks at its
     /// current version.
     pub(crate) async fn read_outputs(&self, known: &Outputs) -> Result<Outputs, EstateError> {
-        let keys = known.keys().map(|name| Ok((self.keys.output(name)?, name)));
-        let keys = keys.collect::<Result<HashMap<Key, &Arc<str>>, EstateError>>()?;
+        let keys = known
+            .keys()
+            .map(|name| Ok((self.keys.output(name)?, name)))
+            .collect::<Result<HashMap<Key, &Arc<str>>, EstateError>>()?;
         let mut outputs = Outputs::new();
         for entry in self.store.list(&self.keys.outputs()).await? {
-            let known = keys.get(&entry.key).and_then(|name| known.get_key_value(*name));
-            let same = known.filter(|(_, output)| output.version.as_ref() == Some(&entry.version));
+            let same = keys
+                .get(&entry.key)
+                .and_then(|name| known.get_key_value(*name))
+                .filter(|(_, output)| output.version.as_ref() == Some(&entry.version));
             if let Some((name, output)) = same {
                 outputs.insert(name.clone(), output.clone());
                 continue;

@@ -207,8 +207,11 @@ impl Estate {
     ) -> Result<Vec<Write>, PushError> {
         let mut writes = Vec::new();
         let gone = InstanceState::default();
-        let known = recorded.reading.records.keys();
-        let known = known.filter(|address| !state.instances.contains_key(*address));
+        let known = recorded
+            .reading
+            .records
+            .keys()
+            .filter(|address| !state.instances.contains_key(*address));
         // This also clears records that still hold an object that was moved away.
         let known = known.map(|address| (address, &gone));
         let wanted = state.instances.iter().map(|(address, instance)| (address, &**instance));
@@ -330,8 +333,10 @@ fn protected(wanted: &InstanceState, before: Option<&Arc<InstanceState>>) -> Ins
     let mut wanted = wanted.clone();
     let Some(before) = before else { return wanted };
     let current = wanted.current.as_mut().zip(before.current.as_ref());
-    let deposed = wanted.deposed.iter_mut();
-    let deposed = deposed.filter_map(|(key, object)| Some((object, before.deposed.get(key)?)));
+    let deposed = wanted
+        .deposed
+        .iter_mut()
+        .filter_map(|(key, object)| Some((object, before.deposed.get(key)?)));
     for (object, before) in current.into_iter().chain(deposed) {
         object.prevent_destroy |= before.prevent_destroy;
         let concealed = before.sensitive_paths.iter().filter(|path| !is_sensitive_path(path));

@@ -126,15 +126,22 @@ impl EstateReading {
             !facts.revision.0.is_empty()
                 && facts.claim.as_ref().is_none_or(|claim| claim.moves_to.is_none())
         };
-        let staying = self.records.iter().filter(|(_, facts)| is_staying(facts));
-        let remaining: HashSet<_> = staying.map(|(address, _)| block(address)).collect();
-        let renames = self.records.iter().filter_map(|(address, facts)| {
-            let from = facts.moved_from.as_ref()?;
-            let source: ResourceInstance = from.address.parse().ok()?;
-            let is_latest = self.records.get(&source)?.last_revision()? == from.revision;
-            (is_latest && !remaining.contains(&block(&source))).then(|| (source, address.clone()))
-        });
-        renames.collect()
+        let remaining: HashSet<_> = self
+            .records
+            .iter()
+            .filter(|(_, facts)| is_staying(facts))
+            .map(|(address, _)| block(address))
+            .collect();
+        self.records
+            .iter()
+            .filter_map(|(address, facts)| {
+                let from = facts.moved_from.as_ref()?;
+                let source: ResourceInstance = from.address.parse().ok()?;
+                let is_latest = self.records.get(&source)?.last_revision()? == from.revision;
+                (is_latest && !remaining.contains(&block(&source)))
+                    .then(|| (source, address.clone()))
+            })
+            .collect()
     }
 
     /// Instances that may have an unrecorded object: those with a doubt, an unfinished claim to
@@ -143,10 +150,13 @@ impl EstateReading {
         let creates = |claim: &Claim| {
             claim.action == ClaimedAction::Create && claim.state != ClaimState::Done
         };
-        let open = self.records.iter().filter(move |(_, facts)| {
-            facts.doubt.is_some() || facts.claim.as_ref().is_some_and(creates)
-        });
-        open.map(|(address, _)| address).chain(self.strays.iter().map(|stray| &stray.address))
+        self.records
+            .iter()
+            .filter(move |(_, facts)| {
+                facts.doubt.is_some() || facts.claim.as_ref().is_some_and(creates)
+            })
+            .map(|(address, _)| address)
+            .chain(self.strays.iter().map(|stray| &stray.address))
     }
 
     /// The version and revision of an instance's record, or an absent version and an empty revision
@@ -214,8 +224,12 @@ impl Estate {
                     let address = parse_address(key, &body.address)?;
                     let key = key.clone();
                     let written_by = body.written_by;
-                    let objects = body.object.into_iter().chain(body.deposed.into_values());
-                    let dependencies = objects.flat_map(|object| object.dependencies).collect();
+                    let dependencies = body
+                        .object
+                        .into_iter()
+                        .chain(body.deposed.into_values())
+                        .flat_map(|object| object.dependencies)
+                        .collect();
                     reading.strays.push(StrayFacts { address, key, written_by, dependencies });
                 }
             }

@@ -28,8 +28,11 @@ impl RunHistory {
 
     /// A warning for each optional field that is unreadable.
     pub fn field_warnings(&self) -> Vec<Diagnostic> {
-        let own = self.transaction.iter().flat_map(Body::unreadable_fields);
-        let all = own.chain(self.attempts.iter().flat_map(Body::unreadable_fields));
+        let all = self
+            .transaction
+            .iter()
+            .flat_map(Body::unreadable_fields)
+            .chain(self.attempts.iter().flat_map(Body::unreadable_fields));
         all.map(|field| field.warning(format_args!("run {}", self.run))).collect()
     }
 

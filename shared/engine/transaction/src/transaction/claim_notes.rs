@@ -22,14 +22,21 @@ pub(super) struct ClaimNotes {
 impl ClaimNotes {
     pub(super) fn from_plan(saved: &SavedPlan) -> ClaimNotes {
         let plan = &saved.plan;
-        let in_place = plan.changes.resources.iter().filter(|change| {
-            change.action == Action::Update
-                && change.previous_address.is_none()
-                && !plan.imports.contains_key(&change.address)
-        });
-        let updates = in_place.map(|change| {
-            (change.address.clone(), Updating::new(saved.id.clone(), &change.before, &change.after))
-        });
+        let updates = plan
+            .changes
+            .resources
+            .iter()
+            .filter(|change| {
+                change.action == Action::Update
+                    && change.previous_address.is_none()
+                    && !plan.imports.contains_key(&change.address)
+            })
+            .map(|change| {
+                (
+                    change.address.clone(),
+                    Updating::new(saved.id.clone(), &change.before, &change.after),
+                )
+            });
         let Assumptions { aliases, footprints, .. } = saved.assumptions().unwrap_or_default();
         ClaimNotes { updates: updates.collect(), aliases, footprints }
     }

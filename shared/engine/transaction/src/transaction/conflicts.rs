@@ -212,8 +212,10 @@ pub(crate) fn claims_in_the_way<'r>(
     reading: &'r EstateReading,
     others: &Others,
 ) -> Vec<(&'r ResourceInstance, &'r Claim)> {
-    let claims = foreign_claims(plan, reading).into_iter();
-    claims.filter(|(_, claim)| others.fate_of(claim) != TransactionStatus::Ended).collect()
+    foreign_claims(plan, reading)
+        .into_iter()
+        .filter(|(_, claim)| others.fate_of(claim) != TransactionStatus::Ended)
+        .collect()
 }
 
 /// The rejection for a live transaction's claim.
@@ -292,8 +294,11 @@ fn depends_on_deleted(on: &ConfigResource) -> String {
 }
 
 fn dependencies(instance: &InstanceState) -> impl Iterator<Item = &ConfigResource> {
-    let objects = instance.current.iter().chain(instance.deposed.values());
-    objects.flat_map(|object| object.dependencies.iter())
+    instance
+        .current
+        .iter()
+        .chain(instance.deposed.values())
+        .flat_map(|object| object.dependencies.iter())
 }
 
 /// Rejects records that have gained a dependency on something that the plan deletes or renames.
@@ -345,11 +350,14 @@ fn newly_protected(plan: &SavedPlan, reading: &EstateReading) -> Vec<Verdict> {
         instance.current.as_ref().is_some_and(|object| object.prevent_destroy)
     };
     let newly = plan.write_set.keys().filter(|address| {
-        let both =
-            plan.plan.previous.instances.get(*address).zip(reading.state.instances.get(*address));
-        both.is_some_and(|(then, now)| {
-            then.revision == now.revision && !protected(then) && protected(now)
-        })
+        plan.plan
+            .previous
+            .instances
+            .get(*address)
+            .zip(reading.state.instances.get(*address))
+            .is_some_and(|(then, now)| {
+                then.revision == now.revision && !protected(then) && protected(now)
+            })
     });
     newly.map(|address| written_since(reading, address, "now has prevent_destroy set")).collect()
 }
@@ -357,27 +365,25 @@ fn newly_protected(plan: &SavedPlan, reading: &EstateReading) -> Vec<Verdict> {
 /// Rejects deleted resources that a change depends on without reading them, as through
 /// `depends_on`.
 fn lost_dependencies(plan: &SavedPlan, reading: &EstateReading) -> Vec<Verdict> {
-    let made = plan
+    let mut lost: BTreeSet<&ConfigResource> = plan
         .plan
         .changes
         .resources
         .iter()
-        .filter(|change| change.action != Action::NoOp && !change.after.is_null());
-    let mut lost: BTreeSet<&ConfigResource> =
-        made.flat_map(|change| change.dependencies.iter()).collect();
+        .filter(|change| change.action != Action::NoOp && !change.after.is_null())
+        .flat_map(|change| change.dependencies.iter())
+        .collect();
     // Instances in the write set or read set are checked by their revisions instead.
     for address in
         reading.state.instances.keys().chain(plan.write_set.keys()).chain(plan.read_set.keys())
     {
         lost.remove(&address.config());
     }
-    let managed = plan
-        .plan
+    plan.plan
         .previous
         .instances
         .keys()
-        .filter(|address| address.resource.mode == ResourceMode::Managed);
-    managed
+        .filter(|address| address.resource.mode == ResourceMode::Managed)
         .filter(|address| lost.contains(&address.config()))
         .map(|address| {
             written_since(reading, address, "no longer exists, but a planned change depends on it")
@@ -419,9 +425,11 @@ fn recorded_meanwhile(
 /// made, or that may exist without a record. Instances that `earlier` verdicts reject are left out.
 fn survivors(plan: &SavedPlan, reading: &EstateReading, earlier: &[Verdict]) -> Vec<Verdict> {
     let Some(scope) = DestroyScope::from_plan(plan) else { return Vec::new() };
-    let rejects = earlier.iter().filter(|verdict| verdict.is_reject());
-    let rejected: BTreeSet<&str> =
-        rejects.filter_map(|verdict| verdict.address.as_deref()).collect();
+    let rejected: BTreeSet<&str> = earlier
+        .iter()
+        .filter(|verdict| verdict.is_reject())
+        .filter_map(|verdict| verdict.address.as_deref())
+        .collect();
     let is_open = |address: &ResourceInstance| {
         scope.contains(address) && !rejected.contains(&*address.to_string())
     };

@@ -21,8 +21,10 @@ pub(crate) fn foreign_claims<'r>(
 ) -> Vec<(&'r ResourceInstance, &'r Claim)> {
     let deleted = deleted(plan, reading);
     let assumptions = plan.assumptions();
-    let namesakes = namesakes(plan, assumptions.as_ref(), reading).into_iter();
-    let mut contested: HashSet<_> = namesakes.map(|namesake| namesake.address).collect();
+    let mut contested: HashSet<_> = namesakes(plan, assumptions.as_ref(), reading)
+        .into_iter()
+        .map(|namesake| namesake.address)
+        .collect();
     contested.extend(
         overlaps(plan, assumptions.as_ref(), reading).iter().map(|overlap| overlap.address),
     );

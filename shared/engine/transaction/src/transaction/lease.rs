@@ -69,8 +69,9 @@ impl Lease {
             check_clocks(estate, &key, &request.terms).await?;
         }
         let began = clocks(estate);
-        let fixed_end = request.deadline.map(|deadline| deadline.end.as_second());
-        let fixed_end = fixed_end
+        let fixed_end = request
+            .deadline
+            .map(|deadline| deadline.end.as_second())
             .filter(|end| !estate.renews_leases && end - began.0 <= MAX_FIXED_LEASE_SECONDS);
         let mut body = TransactionBody {
             format: FORMAT,
@@ -225,8 +226,9 @@ impl Lease {
             (current.0.attempt, current.0.phase)
         };
         let found = shared.estate.store.get(&shared.key).await.ok().flatten();
-        let found = found.and_then(|r| decode::<TransactionBody>(&shared.key, &r.body).ok());
-        let ours = found.is_some_and(|body| (body.attempt, body.phase) == (attempt, phase));
+        let ours = found
+            .and_then(|r| decode::<TransactionBody>(&shared.key, &r.body).ok())
+            .is_some_and(|body| (body.attempt, body.phase) == (attempt, phase));
         if !ours {
             shared.lost.store(true, Ordering::Release);
         }

@@ -40,8 +40,9 @@ fn by_key<'p, 'r>(
     assumptions: &Assumptions,
     reading: &'r EstateReading,
 ) -> Vec<Namesake<'p, 'r>> {
-    let footprints = assumptions.footprints.iter();
-    let planned: HashMap<_, _> = footprints
+    let planned: HashMap<_, _> = assumptions
+        .footprints
+        .iter()
         .filter_map(|(address, footprint)| Some((footprint.key.as_ref()?, address)))
         .collect();
     let previous = &*plan.plan.previous;
@@ -81,11 +82,14 @@ fn by_name<'p, 'r>(
         return Vec::new();
     }
     let known = &plan.plan.previous.instances;
-    let unknown = reading.records.iter().filter(|(address, _)| !known.contains_key(*address));
-    let namesakes = unknown.filter_map(|(address, facts)| {
-        let aliases = ALIASES.read(&facts.unknown).unwrap_or_default();
-        let mut names = [object_name(address)].into_iter().chain(aliases);
-        Some(Namesake { of: names.find_map(|name| new.get(&name).copied())?, address, facts })
-    });
+    let namesakes = reading
+        .records
+        .iter()
+        .filter(|(address, _)| !known.contains_key(*address))
+        .filter_map(|(address, facts)| {
+            let aliases = ALIASES.read(&facts.unknown).unwrap_or_default();
+            let mut names = [object_name(address)].into_iter().chain(aliases);
+            Some(Namesake { of: names.find_map(|name| new.get(&name).copied())?, address, facts })
+        });
     namesakes.collect()
 }

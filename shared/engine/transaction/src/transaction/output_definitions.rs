@@ -44,9 +44,13 @@ impl<'a> Redefinitions<'a> {
         // A plan of an earlier release knows no definitions. Only the values of the outputs that it
         // changes can be compared.
         let without_digests = || {
-            let changes = plan.plan.changes.outputs.iter();
-            let changes = changes.filter(|(_, change)| change.action != Action::NoOp);
-            changes.map(|(name, _)| (name.to_string(), OutputDefinition::default())).collect()
+            plan.plan
+                .changes
+                .outputs
+                .iter()
+                .filter(|(_, change)| change.action != Action::NoOp)
+                .map(|(name, _)| (name.to_string(), OutputDefinition::default()))
+                .collect()
         };
         let planned =
             assumptions.map_or_else(without_digests, |assumptions| assumptions.outputs.clone());
@@ -98,39 +102,46 @@ impl<'a> Redefinitions<'a> {
     /// Rejects the outputs that both this plan and another run have redefined.
     pub(super) fn conflicts(&self, header: Option<&EstateHeader>) -> Vec<Verdict> {
         let recorded = header.map(EstateHeader::output_definitions).unwrap_or_default();
-        let conflicts = self.planned.iter().filter_map(|(name, definition)| {
-            let now = recorded.get(name);
-            matches!(self.decide(name, definition, now), Decision::Conflict).then_some((name, now))
-        });
-        let verdicts = conflicts.map(|(name, now)| {
-            let message = match now {
-                Some(now) => format!("{} has changed the output since the plan was made", now.by),
-                None => {
-                    "another run has removed or changed the output since the plan was made".into()
-                }
-            };
-            let verdict = Verdict::reject(Stage::Records, RejectCode::Stale, message);
-            verdict.on(format_args!("output.{name}")).remedy(PLAN_AGAIN)
-        });
-        verdicts.chain(self.new_users(&recorded)).collect()
+        self.planned
+            .iter()
+            .filter_map(|(name, definition)| {
+                let now = recorded.get(name);
+                matches!(self.decide(name, definition, now), Decision::Conflict)
+                    .then_some((name, now))
+            })
+            .map(|(name, now)| {
+                let message = match now {
+                    Some(now) => {
+                        format!("{} has changed the output since the plan was made", now.by)
+                    }
+                    None => "another run has removed or changed the output since the plan was made"
+                        .into(),
+                };
+                let verdict = Verdict::reject(Stage::Records, RejectCode::Stale, message);
+                verdict.on(format_args!("output.{name}")).remedy(PLAN_AGAIN)
+            })
+            .chain(self.new_users(&recorded))
+            .collect()
     }
 
     /// Rejects the outputs that use an object that the plan deletes, by a definition that it lacks.
     fn new_users(&self, recorded: &BTreeMap<String, RecordedDefinition>) -> Vec<Verdict> {
         let deleted = std::cell::LazyCell::new(|| deleted_by_prefix(&self.plan.plan));
-        let verdicts = recorded.iter().filter_map(|(name, now)| {
-            let uses = now.uses.as_ref().filter(|uses| uses.serial >= self.plan.serial)?;
-            let used = uses.instances.iter().find_map(|prefix| deleted.get(prefix))?;
-            let stays_foreign = self.planned.get(name).is_none_or(|own| {
-                !own.is_planned(Some(now))
-                    && matches!(self.decide(name, own, Some(now)), Decision::Keep)
-            });
-            let change = format!("{} has changed the output since the plan was made", now.by);
-            let message = format!("{change}, and it depends on {used}, which the plan deletes");
-            let verdict = Verdict::reject(Stage::Records, RejectCode::Stale, message);
-            stays_foreign.then(|| verdict.on(format_args!("output.{name}")).remedy(PLAN_AGAIN))
-        });
-        verdicts.collect()
+        recorded
+            .iter()
+            .filter_map(|(name, now)| {
+                let uses = now.uses.as_ref().filter(|uses| uses.serial >= self.plan.serial)?;
+                let used = uses.instances.iter().find_map(|prefix| deleted.get(prefix))?;
+                let stays_foreign = self.planned.get(name).is_none_or(|own| {
+                    !own.is_planned(Some(now))
+                        && matches!(self.decide(name, own, Some(now)), Decision::Keep)
+                });
+                let change = format!("{} has changed the output since the plan was made", now.by);
+                let message = format!("{change}, and it depends on {used}, which the plan deletes");
+                let verdict = Verdict::reject(Stage::Records, RejectCode::Stale, message);
+                stays_foreign.then(|| verdict.on(format_args!("output.{name}")).remedy(PLAN_AGAIN))
+            })
+            .collect()
     }
 
     pub(super) fn replace_in(&self, header: &mut EstateHeader, by: &str) {

@@ -19,8 +19,9 @@ pub(super) fn appearing<'r>(
     assumptions: &Assumptions,
     reading: &'r EstateReading,
 ) -> Vec<Overlap<'r>> {
-    let footprints = assumptions.footprints.values();
-    let vacated: HashSet<_> = footprints
+    let vacated: HashSet<_> = assumptions
+        .footprints
+        .values()
         .flat_map(|footprint| footprint.renamed_from.iter().chain(&footprint.vacates))
         .collect();
     let resources: HashSet<_> = plan.key_sets.iter().map(AddressPrefix::resource).collect();
@@ -35,18 +36,21 @@ pub(super) fn appearing<'r>(
         });
         Some(format!("the plan depends on which instances of {} exist", read?))
     };
-    let new = reading.records.keys().filter(|address| {
-        (address.resource.mode == ResourceMode::Managed
-            || plan.key_sets.contains(&address.containing()))
-            && !plan.plan.previous.instances.contains_key(*address)
-            && !plan.write_set.contains_key(*address)
-            && !plan.read_set.contains_key(*address)
-    });
-    let overlaps = new.filter_map(|address| {
-        let is_recorded = reading.state.instances.contains_key(address);
-        Some(Overlap { address, reason: reason(address)?, is_recorded })
-    });
-    overlaps.collect()
+    reading
+        .records
+        .keys()
+        .filter(|address| {
+            (address.resource.mode == ResourceMode::Managed
+                || plan.key_sets.contains(&address.containing()))
+                && !plan.plan.previous.instances.contains_key(*address)
+                && !plan.write_set.contains_key(*address)
+                && !plan.read_set.contains_key(*address)
+        })
+        .filter_map(|address| {
+            let is_recorded = reading.state.instances.contains_key(address);
+            Some(Overlap { address, reason: reason(address)?, is_recorded })
+        })
+        .collect()
 }
 
 /// The records by which other runs vacate a prefix that the plan adds to, or a module instance that

@@ -28,8 +28,13 @@ pub(super) fn difference(
     looked_at: &LookedAt,
     now: Option<&InstanceState>,
 ) -> Option<Difference> {
-    let both = plan.plan.previous.instances.get(address).zip(now);
-    let both = both.filter(|(then, now)| then.revision.is_of_same_object(&now.revision));
+    let both = plan
+        .plan
+        .previous
+        .instances
+        .get(address)
+        .zip(now)
+        .filter(|(then, now)| then.revision.is_of_same_object(&now.revision));
     let objects = both.and_then(|(then, now)| then.current.as_ref().zip(now.current.as_ref()));
     let (Some((_, now)), Some(paths)) =
         (objects.filter(|(then, now)| has_same_identity(then, now)), paths(looked_at))
@@ -41,8 +46,13 @@ pub(super) fn difference(
     }
     // The changes were planned from the refreshed object, which may differ from the record of that
     // time.
-    let read = plan.plan.refreshed.get(address).and_then(|read| read.current.as_ref());
-    let Some((read, now)) = read.zip(decoded(plan, address, now)) else {
+    let Some((read, now)) = plan
+        .plan
+        .refreshed
+        .get(address)
+        .and_then(|read| read.current.as_ref())
+        .zip(decoded(plan, address, now))
+    else {
         return Some(Difference::Object);
     };
     let changed = paths.into_iter().find(|path| !is_same(path.get(&read.value), path.get(&now)))?;
@@ -54,8 +64,9 @@ pub(super) fn difference(
 pub(super) fn is_spared(looked_at: &LookedAt, facts: &RecordFacts, claim: &Claim) -> bool {
     let updating =
         UPDATING.read(&facts.unknown).filter(|updating| updating.transaction == claim.transaction);
-    let both = updating.zip(paths(looked_at));
-    both.is_some_and(|(updating, paths)| !paths.into_iter().any(|path| updating.may_change(path)))
+    updating
+        .zip(paths(looked_at))
+        .is_some_and(|(updating, paths)| !paths.into_iter().any(|path| updating.may_change(path)))
 }
 
 /// The data sources that the plan's changes may have given a new result, if it changes an output.
@@ -69,8 +80,9 @@ pub(super) fn with_new_result(saved: &SavedPlan) -> Vec<&ResourceInstance> {
     let data = plan.refreshed.iter().filter(|(at, _)| at.resource.mode == ResourceMode::Data);
     let new = data.filter_map(|(address, read)| {
         let read = read.current.as_ref()?;
-        let mut inputs = read.dependencies.iter();
-        inputs.find(|on| written.contains(*on) || on.resource.mode == ResourceMode::Data)?;
+        read.dependencies
+            .iter()
+            .find(|on| written.contains(*on) || on.resource.mode == ResourceMode::Data)?;
         let recorded = plan.previous.instances.get(address)?.current.as_ref()?;
         let recorded = decoded(saved, address, recorded)?;
         (recorded.unmark_deep() != read.value.unmark_deep()).then_some(address)

@@ -20,8 +20,10 @@ const MAX_NAMED_FAILURES: usize = 20;
 impl Executing {
     /// Sets the result that the commit stores.
     pub fn record_result(&mut self, applied: &Applied, diagnostics: &Diagnostics) {
-        let errors = diagnostics.iter().filter(|diagnostic| diagnostic.is_error());
-        let failed = errors.filter_map(|error| Some(error.address.as_ref()?.to_string()));
+        let failed = diagnostics
+            .iter()
+            .filter(|diagnostic| diagnostic.is_error())
+            .filter_map(|error| Some(error.address.as_ref()?.to_string()));
         let failed: std::collections::BTreeSet<String> = failed.collect();
         self.result = Some(StoredResult {
             succeeded: applied.ending == Ending::Done && !diagnostics.has_errors(),

@@ -43,8 +43,11 @@ impl Unsettled {
         self,
         is_needed: impl Fn(&ResourceInstance) -> bool,
     ) -> Result<(), TransactionError> {
-        let first = self.reasons.into_iter().find(|(address, _)| is_needed(address));
-        let Some(((address, reason), dead)) = first.zip(self.dead) else { return Ok(()) };
+        let Some(((address, reason), dead)) =
+            self.reasons.into_iter().find(|(address, _)| is_needed(address)).zip(self.dead)
+        else {
+            return Ok(());
+        };
         let TransactionBody { run, principal, .. } = *dead;
         Err(TransactionError::Unsettled { address: Box::new(address), run, principal, reason })
     }
@@ -248,9 +251,11 @@ impl Transaction {
     async fn outlast_calls(&self, fenced: &TransactionBody) -> Result<(), TransactionError> {
         let reading = self.estate.read().await?;
         let clock = &self.estate.clock;
-        let claims = reading.records.values().filter_map(|facts| facts.claim.as_ref());
-        let claims =
-            claims.filter(|claim| claim.transaction == fenced.plan && may_change_an_object(claim));
+        let claims = reading
+            .records
+            .values()
+            .filter_map(|facts| facts.claim.as_ref())
+            .filter(|claim| claim.transaction == fenced.plan && may_change_an_object(claim));
         let quiet = claims.filter_map(|claim| fenced.quiet_from.get(&claim.attempt)).max();
         if let Some(seconds) = quiet.and_then(|quiet| u64::try_from(quiet - clock.seconds()).ok()) {
             clock.sleep(Duration::from_secs(seconds)).await;
@@ -505,8 +510,12 @@ fn open_claims(reading: &EstateReading, dead: &PlanId) -> Vec<ResourceInstance> 
         let claim = facts.claim.as_ref();
         claim.is_some_and(|c| c.transaction == *dead && c.state != ClaimState::Done)
     };
-    let open = reading.records.iter().filter(|(_, facts)| open(facts));
-    open.map(|(address, _)| address.clone()).collect()
+    reading
+        .records
+        .iter()
+        .filter(|(_, facts)| open(facts))
+        .map(|(address, _)| address.clone())
+        .collect()
 }
 
 fn move_target(reading: &EstateReading, source: &ResourceInstance) -> Option<ResourceInstance> {
@@ -522,10 +531,13 @@ fn waves(reading: &EstateReading, open: Vec<ResourceInstance>) -> Vec<Vec<Resour
     let mut waves = vec![first];
     let mut left: BTreeSet<ResourceInstance> = moved.into_iter().collect();
     while !left.is_empty() {
-        let ready = left.iter().filter(|address| {
-            move_target(reading, address).is_none_or(|target| !left.contains(&target))
-        });
-        let mut wave: BTreeSet<_> = ready.cloned().collect();
+        let mut wave: BTreeSet<_> = left
+            .iter()
+            .filter(|address| {
+                move_target(reading, address).is_none_or(|target| !left.contains(&target))
+            })
+            .cloned()
+            .collect();
         if wave.is_empty() {
             // The remaining moves form a cycle, so no order is better than another.
             wave.clone_from(&left);

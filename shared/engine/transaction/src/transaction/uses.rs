@@ -60,20 +60,22 @@ pub(super) fn users_of_deleted<'r>(
     if deleted.is_empty() {
         return Vec::new();
     }
-    let others =
-        reading.records.iter().filter(|(address, _)| !plan.write_set.contains_key(*address));
-    let overlaps = others.filter_map(|(address, facts)| {
-        let footprint = facts.footprint();
-        let [recorded, claimed] = [footprint.recorded_uses(&facts.revision.0), footprint.uses]
-            .map(|uses| uses.iter().find_map(|used| deleted.get(used).copied()));
-        let used = recorded.or(claimed)?;
-        let reason = format!("has the ID of {used}, which the plan deletes");
-        Some(Overlap {
-            address,
-            reason,
-            is_recorded: recorded.is_some() && reading.is_newer(address, &plan.plan.previous),
-        })
-    });
+    let overlaps = reading
+        .records
+        .iter()
+        .filter(|(address, _)| !plan.write_set.contains_key(*address))
+        .filter_map(|(address, facts)| {
+            let footprint = facts.footprint();
+            let [recorded, claimed] = [footprint.recorded_uses(&facts.revision.0), footprint.uses]
+                .map(|uses| uses.iter().find_map(|used| deleted.get(used).copied()));
+            let used = recorded.or(claimed)?;
+            let reason = format!("has the ID of {used}, which the plan deletes");
+            Some(Overlap {
+                address,
+                reason,
+                is_recorded: recorded.is_some() && reading.is_newer(address, &plan.plan.previous),
+            })
+        });
     overlaps.collect()
 }
 

@@ -71,8 +71,9 @@ impl Reducer<'_> {
         let argument =
             |name: &str| block.body.attribute(name).map(|attribute| &attribute.expression);
         let content = block.body.blocks.iter().find(|block| &*block.type_name == "content")?;
-        let name = argument("iterator").and_then(|iterator| iterator.as_keyword());
-        let name = name.unwrap_or(block.produced_type());
+        let name = argument("iterator")
+            .and_then(|iterator| iterator.as_keyword())
+            .unwrap_or(block.produced_type());
         let collection = self.reduce(argument("for_each")?, locals);
         let mut blocks = Vec::new();
         for [key, value] in self.elements(&collection) {

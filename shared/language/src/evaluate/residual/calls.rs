@@ -84,8 +84,8 @@ impl Reducer<'_> {
             return Some(self.operation("render", &[text, variables.clone()]));
         };
         let template = parse(self.scope, name, text.as_bytes()).ok()?;
-        let values = members.iter().map(|(name, member)| (name.clone(), member.value.clone()));
-        let values: BTreeMap<_, _> = values.collect();
+        let values: BTreeMap<_, _> =
+            members.iter().map(|(name, member)| (name.clone(), member.value.clone())).collect();
         let frame = Frame::new(Binding::Closed(&values), Locals::Outermost);
         let outer = self.bound.len();
         self.bound.extend(members.into_iter().map(|(name, member)| (name, member.pending)));
@@ -108,8 +108,11 @@ fn lookup(map: &Residual, key: &Value, default: Option<&Residual>) -> Option<Res
 }
 
 fn merge(maps: &[Residual]) -> Option<Residual> {
-    let maps = maps.iter().filter(|map| !map.value.is_null());
-    let members: Vec<_> = maps.map(Residual::members).collect::<Option<_>>()?;
+    let members: Vec<_> = maps
+        .iter()
+        .filter(|map| !map.value.is_null())
+        .map(Residual::members)
+        .collect::<Option<_>>()?;
     Some(Residual::object(members.into_iter().flatten().collect()))
 }
 

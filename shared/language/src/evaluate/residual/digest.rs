@@ -56,12 +56,13 @@ impl Digester {
         starting: Option<&Path>,
         home: Option<&Path>,
     ) -> Digester {
-        let directories = [(working, "\0cwd"), (starting, "\0start"), (home, "\0home")].into_iter();
-        let directories = directories.filter_map(|(directory, placeholder)| {
-            let directory =
-                directory.filter(|path| path.is_absolute() && path.parent().is_some())?;
-            Some((directory.to_str()?.to_owned(), placeholder))
-        });
+        let directories = [(working, "\0cwd"), (starting, "\0start"), (home, "\0home")]
+            .into_iter()
+            .filter_map(|(directory, placeholder)| {
+                let directory =
+                    directory.filter(|path| path.is_absolute() && path.parent().is_some())?;
+                Some((directory.to_str()?.to_owned(), placeholder))
+            });
         Digester { secrets, directories: directories.collect(), collections: RefCell::default() }
     }
 
@@ -117,8 +118,7 @@ impl Digester {
     /// Replaces the working and home directories in a text with placeholders, so that its digest is
     /// the same on every machine.
     fn portable(&self, text: &str) -> String {
-        let directories = self.directories.iter();
-        directories.fold(text.to_owned(), |text, (path, placeholder)| {
+        self.directories.iter().fold(text.to_owned(), |text, (path, placeholder)| {
             let mut pieces = text.split(path.as_str());
             let first = pieces.next().unwrap_or_default().to_owned();
             pieces.fold(first, |before, after| {

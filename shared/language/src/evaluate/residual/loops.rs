@@ -146,14 +146,16 @@ impl Reducer<'_> {
         } else {
             self.elements(&source).into_iter().map(|[_, item]| item).collect()
         };
-        let results = items.into_iter().map(|item| {
-            self.bound.push((SPLAT_ITEM.into(), item.pending));
-            let frame = Frame::new(Binding::Item(item.value, None), locals);
-            let result = self.reduce(&node.each, Locals::Within(&frame));
-            self.bound.pop();
-            result
-        });
-        let results: Vec<_> = results.collect();
+        let results: Vec<_> = items
+            .into_iter()
+            .map(|item| {
+                self.bound.push((SPLAT_ITEM.into(), item.pending));
+                let frame = Frame::new(Binding::Item(item.value, None), locals);
+                let result = self.reduce(&node.each, Locals::Within(&frame));
+                self.bound.pop();
+                result
+            })
+            .collect();
         if is_known { Residual::tuple(results) } else { self.operation("splat", &results) }
     }
 }

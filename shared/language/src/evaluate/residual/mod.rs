@@ -54,8 +54,8 @@ impl Pending {
 
     /// A collection whose members are computed separately, given by name or position.
     pub fn of_members(members: impl IntoIterator<Item = (Arc<str>, Pending)>) -> Pending {
-        let members = members.into_iter().filter(|(_, member)| member.digest != Digest::ZERO);
-        let members: BTreeMap<_, _> = members.collect();
+        let members: BTreeMap<_, _> =
+            members.into_iter().filter(|(_, member)| member.digest != Digest::ZERO).collect();
         if members.is_empty() {
             return Pending::NOTHING;
         }

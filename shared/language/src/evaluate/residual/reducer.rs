@@ -192,29 +192,33 @@ impl<'a> Reducer<'a> {
     }
 
     fn template(&mut self, parts: &[TemplatePart], locals: Locals<'_>) -> Residual {
-        let parts = parts.iter().map(|part| match part {
-            TemplatePart::Literal { text, .. } => {
-                Residual::known(Value::shared_string(text.clone()))
-            }
-            TemplatePart::Interpolation(inner) => self.reduce(inner, locals),
-            TemplatePart::If(node) => {
-                self.conditional([&node.condition, &node.then, &node.otherwise], locals)
-            }
-            TemplatePart::For(node) => self.template_for(node, locals),
-        });
-        let parts: Vec<_> = parts.collect();
+        let parts: Vec<_> = parts
+            .iter()
+            .map(|part| match part {
+                TemplatePart::Literal { text, .. } => {
+                    Residual::known(Value::shared_string(text.clone()))
+                }
+                TemplatePart::Interpolation(inner) => self.reduce(inner, locals),
+                TemplatePart::If(node) => {
+                    self.conditional([&node.condition, &node.then, &node.otherwise], locals)
+                }
+                TemplatePart::For(node) => self.template_for(node, locals),
+            })
+            .collect();
         self.operation("template", &parts)
     }
 
     fn object(&mut self, items: &[ObjectItem], locals: Locals<'_>) -> Residual {
-        let pairs = items.iter().map(|item| {
-            let key = match item.key.literal_name() {
-                Some(name) => Residual::known(Value::string(name)),
-                None => self.reduce(&item.key.expression, locals),
-            };
-            [key, self.reduce(&item.value, locals)]
-        });
-        let pairs: Vec<_> = pairs.collect();
+        let pairs: Vec<_> = items
+            .iter()
+            .map(|item| {
+                let key = match item.key.literal_name() {
+                    Some(name) => Residual::known(Value::string(name)),
+                    None => self.reduce(&item.key.expression, locals),
+                };
+                [key, self.reduce(&item.value, locals)]
+            })
+            .collect();
         let named = pairs.iter().map(|[key, value]| Some((key_name(&key.value)?, value.clone())));
         match named.collect::<Option<BTreeMap<_, _>>>() {
             Some(members) => Residual::object(members),

@@ -92,8 +92,11 @@ pub(super) fn may_hold_credentials(text: &str) -> bool {
     let has_user = text.rsplit_once('@').is_some_and(|(before, _)| {
         before.contains(':') && !["git::git", "ssh://git", "git::ssh://git"].contains(&before)
     });
-    let query = text.split_once('?').into_iter().flat_map(|(_, query)| query.split('&'));
-    let mut names = query.map(|parameter| parameter.split('=').next().unwrap_or_default());
+    let mut names = text
+        .split_once('?')
+        .into_iter()
+        .flat_map(|(_, query)| query.split('&'))
+        .map(|parameter| parameter.split('=').next().unwrap_or_default());
     has_user || names.any(|name| !["ref", "depth"].contains(&name))
 }
 

@@ -85,11 +85,13 @@ pub enum Command {
 impl TestFile {
     /// The values of all mocks and overrides in the file.
     pub fn mock_values_mut(&mut self) -> impl Iterator<Item = &mut Values> {
-        let mocks = self.providers.values_mut().filter_map(|provider| provider.mock.as_mut());
-        let of_mocks = mocks.flat_map(|mock| {
-            let overrides = mock.overrides.iter_mut().map(|found| &mut found.values);
-            mock.resources.values_mut().chain(mock.data.values_mut()).chain(overrides)
-        });
+        let of_mocks =
+            self.providers.values_mut().filter_map(|provider| provider.mock.as_mut()).flat_map(
+                |mock| {
+                    let overrides = mock.overrides.iter_mut().map(|found| &mut found.values);
+                    mock.resources.values_mut().chain(mock.data.values_mut()).chain(overrides)
+                },
+            );
         let of_runs = self.runs.iter_mut().flat_map(|run| &mut run.overrides);
         of_mocks.chain(self.overrides.iter_mut().chain(of_runs).map(|found| &mut found.values))
     }

@@ -44,14 +44,16 @@ impl TestFile {
         module: &Module,
     ) -> Vec<(&'f Arc<str>, &'f Arc<str>, Span)> {
         if run.providers.is_empty() {
-            let named = self.providers.iter().filter(|(local, _)| {
-                module.settings.required_providers.contains_key(&local.local_name)
-                    || module.provider_configs.contains_key(*local)
-                    || module
-                        .provider_configs
-                        .contains_key(&LocalProviderConfig::default_of(&*local.local_name))
-            });
-            return named
+            return self
+                .providers
+                .iter()
+                .filter(|(local, _)| {
+                    module.settings.required_providers.contains_key(&local.local_name)
+                        || module.provider_configs.contains_key(*local)
+                        || module
+                            .provider_configs
+                            .contains_key(&LocalProviderConfig::default_of(&*local.local_name))
+                })
                 .map(|(local, provider)| {
                     (&local.local_name, &local.local_name, provider.config.span)
                 })

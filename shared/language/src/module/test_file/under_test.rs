@@ -173,15 +173,19 @@ fn evaluated(body: &Body, evaluate: &mut dyn FnMut(&Expression) -> Option<values
     let attributes = body.attributes.iter().map(|attribute| {
         let span: Span = attribute.expression.span;
         let value = evaluate(&attribute.expression);
-        let expression = value.and_then(|value| written(&value, span));
-        let expression = expression.unwrap_or_else(|| attribute.expression.clone());
+        let expression = value
+            .and_then(|value| written(&value, span))
+            .unwrap_or_else(|| attribute.expression.clone());
         Attribute { expression, ..attribute.clone() }
     });
     let attributes = attributes.collect();
-    let blocks = body.blocks.iter().map(|block| {
-        let body = with_stack(|| evaluated(&block.body, evaluate));
-        Block { body, ..block.clone() }
-    });
-    let blocks = blocks.collect();
+    let blocks = body
+        .blocks
+        .iter()
+        .map(|block| {
+            let body = with_stack(|| evaluated(&block.body, evaluate));
+            Block { body, ..block.clone() }
+        })
+        .collect();
     body.with_content(attributes, blocks)
 }

@@ -154,8 +154,11 @@ impl Constants {
         let lines: Vec<String> = errors
             .iter()
             .map(|error| {
-                let place = error.subject.map(|span| self.sources.range(span).to_string());
-                let place = place.unwrap_or_default().replace("test.tf:", "");
+                let place = error
+                    .subject
+                    .map(|span| self.sources.range(span).to_string())
+                    .unwrap_or_default()
+                    .replace("test.tf:", "");
                 format!("{place}: {}: {}", error.summary, error.detail)
             })
             .collect();

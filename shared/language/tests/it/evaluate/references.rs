@@ -97,8 +97,7 @@ fn bound_names_are_no_references() {
     let scope = Constants::new();
     let names = |text: &str| {
         let found = references_in(&scope.parse(text));
-        let names = found.into_iter().map(|found| found.unwrap().to_string());
-        names.collect::<Vec<_>>()
+        found.into_iter().map(|found| found.unwrap().to_string()).collect::<Vec<_>>()
     };
     assert_eq!(names("[for x in var.x : x.a + var.y if x.b]"), ["var.x", "var.y"]);
     assert_eq!(names("{ for k, v in var.m : k => { for w in v : w => k } }"), ["var.m"]);

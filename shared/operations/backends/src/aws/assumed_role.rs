@@ -125,10 +125,12 @@ impl AssumedRole {
     /// The keys and tokens of all sessions so far.
     pub fn secrets(&self) -> Vec<Secret> {
         let renewed = self.renewed.lock().unwrap_or_else(PoisonError::into_inner);
-        let all = std::iter::once(&self.first).chain(&*renewed).map(|session| &session.credentials);
-        let texts = all.flat_map(|keys| {
-            [Some(keys.access_key_id()), Some(keys.secret_access_key()), keys.session_token()]
-        });
+        let texts = std::iter::once(&self.first)
+            .chain(&*renewed)
+            .map(|session| &session.credentials)
+            .flat_map(|keys| {
+                [Some(keys.access_key_id()), Some(keys.secret_access_key()), keys.session_token()]
+            });
         texts.flatten().map(Secret::new).collect()
     }
 }

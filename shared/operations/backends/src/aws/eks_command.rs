@@ -87,8 +87,10 @@ impl GetToken {
         let profile = self.profile.as_deref();
         let region = self.region.as_deref();
         let mut sdk = configuration::load(&variable, profile, region).await;
-        let region = sdk.region().map(ToString::to_string);
-        let region = region.ok_or("aws eks get-token needs --region or AWS_REGION.")?;
+        let region = sdk
+            .region()
+            .map(ToString::to_string)
+            .ok_or("aws eks get-token needs --region or AWS_REGION.")?;
         if let Some(role) = &self.role {
             sdk = assume(sdk, &region, role).await?;
         }

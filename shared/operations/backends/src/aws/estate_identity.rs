@@ -47,8 +47,11 @@ impl EstateIdentity {
             return EstateIdentity::default();
         }
         let has_web_identity = set(TOKEN_FILE).is_some();
-        let profile = PROFILES.into_iter().find(|name| set(name).is_some());
-        let profile = profile.filter(|name| differs(name) && !has_web_identity).and_then(set);
+        let profile = PROFILES
+            .into_iter()
+            .find(|name| set(name).is_some())
+            .filter(|name| differs(name) && !has_web_identity)
+            .and_then(set);
         let mut others =
             OTHER_SOURCES.into_iter().chain(has_web_identity.then_some("AWS_ROLE_ARN"));
         EstateIdentity {

@@ -121,9 +121,10 @@ impl<'a> AwsService<'a> {
             .build()
             .map_err(AwsRequestError::invalid)?
             .into();
-        let headers = request.headers().iter();
-        let headers =
-            headers.filter_map(|(name, value)| Some((name.as_str(), value.to_str().ok()?)));
+        let headers = request
+            .headers()
+            .iter()
+            .filter_map(|(name, value)| Some((name.as_str(), value.to_str().ok()?)));
         let url = request.uri().to_string();
         let body = SignableBody::Bytes(request.body());
         let signed = SignableRequest::new(request.method().as_str(), url, headers, body)

@@ -75,8 +75,8 @@ impl Transport {
     /// state.
     pub(crate) fn configured(variable: impl Fn(&str) -> Option<String>) -> Option<Transport> {
         static LAST: Mutex<Option<(Settings, Transport)>> = Mutex::new(None);
-        let names = Proxies::VARIABLES.into_iter().chain([CA_BUNDLE]);
-        let values: Vec<_> = names.map(&variable).collect();
+        let values: Vec<_> =
+            Proxies::VARIABLES.into_iter().chain([CA_BUNDLE]).map(&variable).collect();
         if values.iter().all(Option::is_none) {
             return None;
         }

@@ -29,8 +29,7 @@ pub enum EditRefusal {
 }
 
 fn list(verdicts: &[Verdict]) -> String {
-    let rejects = verdicts.iter().filter(|verdict| verdict.is_reject());
-    let lines = rejects.map(|verdict| {
+    let lines = verdicts.iter().filter(|verdict| verdict.is_reject()).map(|verdict| {
         let address = verdict.address.as_deref().map(|address| format!("{address}: "));
         let remedy = match &verdict.remedy {
             Some(remedy) if !is_only_busy(verdicts) => format!(" ({remedy})"),

@@ -91,11 +91,16 @@ impl Lookup<'_> {
             Some(Tie::Objects) | None => false,
         };
         let found = self.caller.owners().unpublished_matches(&is_tied).await.map_err(unreadable)?;
-        let former = found.iter().filter_map(|candidate| match candidate {
-            Unpublished::Unknown(entry) if entry.directory.is_some() => None,
-            Unpublished::Unknown(entry) | Unpublished::Matching(entry) => Some(entry.name.as_str()),
-        });
-        let names = former.collect::<Vec<_>>().join(" or ");
+        let names = found
+            .iter()
+            .filter_map(|candidate| match candidate {
+                Unpublished::Unknown(entry) if entry.directory.is_some() => None,
+                Unpublished::Unknown(entry) | Unpublished::Matching(entry) => {
+                    Some(entry.name.as_str())
+                }
+            })
+            .collect::<Vec<_>>()
+            .join(" or ");
         let doubt = format!(
             "it may be the protected estate {names}, whose records this run cannot read. If it was \
              renamed, restore the old name, or move its records with `{PLUMB} migrate-store`. \

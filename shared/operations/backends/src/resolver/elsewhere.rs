@@ -91,8 +91,14 @@ impl Resolver {
         if location.is_next_to_state() {
             // `.plumb/` was already searched under this estate's current name. Its records could
             // still be there under a former name, so keep only the names that no estate uses now.
-            let names = module.project.estates.keys().map(String::as_str);
-            let names: Vec<String> = names.chain([module.estate.as_str()]).map(encode).collect();
+            let names: Vec<String> = module
+                .project
+                .estates
+                .keys()
+                .map(String::as_str)
+                .chain([module.estate.as_str()])
+                .map(encode)
+                .collect();
             estates.retain(|estate| !names.iter().any(|name| estate_of(estate) == name));
         }
         if location.directory().is_some_and(|directory| directory == former) {

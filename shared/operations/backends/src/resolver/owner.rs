@@ -134,8 +134,11 @@ impl RootModule {
     /// The project's estates, except this one.
     pub fn others(&self) -> impl Iterator<Item = (&str, &EstateTable)> {
         let own = self.table().map(|_| self.estate.as_str());
-        let estates = self.project.estates.iter().map(|(name, table)| (name.as_str(), table));
-        estates.filter(move |(name, _)| Some(*name) != own)
+        self.project
+            .estates
+            .iter()
+            .map(|(name, table)| (name.as_str(), table))
+            .filter(move |(name, _)| Some(*name) != own)
     }
 
     /// Describes the recorded owner, if it is another estate than `own` and still exists.
@@ -152,8 +155,10 @@ impl RootModule {
         let relative = recorded.directory.as_ref()?;
         let top = self.repository.as_ref()?;
         let directory = normalize(&top.join(relative));
-        let mut folders = directory.ancestors().take_while(|folder| folder.starts_with(top));
-        let project = folders.find(|folder| folder.join(project_settings::FILE).is_file());
+        let project = directory
+            .ancestors()
+            .take_while(|folder| folder.starts_with(top))
+            .find(|folder| folder.join(project_settings::FILE).is_file());
         let exists = match project {
             // This `plumb.toml` would list its own estate.
             Some(project) if recorded.name.is_some() => {

@@ -248,9 +248,11 @@ impl Owners {
             }
             None => self.declared(store).await?,
         };
-        let missing = names.iter().filter(|name| !estates.contains_key(*name));
-        let missing: Vec<Entry> =
-            missing.filter_map(|name| self.entry(name, Summary::default())).collect();
+        let missing: Vec<Entry> = names
+            .iter()
+            .filter(|name| !estates.contains_key(*name))
+            .filter_map(|name| self.entry(name, Summary::default()))
+            .collect();
         let reads: Vec<_> = missing.iter().map(|entry| self.origin(store, entry)).collect();
         let origins: Vec<_> = stream::iter(reads).buffered(PARALLELISM).try_collect().await?;
         for (entry, origin) in missing.iter().zip(origins) {
@@ -269,8 +271,13 @@ impl Owners {
 
     /// The names of the estates of `plumb.toml`, and of their workspaces.
     async fn declared(&self, store: &WholeStore) -> Result<Vec<String>, Failure> {
-        let names = self.known.project.estates.keys();
-        let reads: Vec<_> = names.map(|name| self.with_workspaces(store, name)).collect();
+        let reads: Vec<_> = self
+            .known
+            .project
+            .estates
+            .keys()
+            .map(|name| self.with_workspaces(store, name))
+            .collect();
         stream::iter(reads).buffered(PARALLELISM).try_concat().await
     }
 

@@ -167,8 +167,11 @@ pub(super) fn has_root_module(directory: &Path) -> bool {
 }
 
 pub(super) fn has_module(directory: &Path) -> bool {
-    let mut entries = std::fs::read_dir(directory).into_iter().flatten().flatten();
-    entries.any(|entry| Dialect::OpenTofu.is_module_file(&entry.file_name().to_string_lossy()))
+    std::fs::read_dir(directory)
+        .into_iter()
+        .flatten()
+        .flatten()
+        .any(|entry| Dialect::OpenTofu.is_module_file(&entry.file_name().to_string_lossy()))
 }
 
 pub(super) fn is_unit(directory: &Path) -> bool {

@@ -100,8 +100,12 @@ async fn folders_in(connection: &S3Connection) -> Result<BTreeSet<String>, SdkFa
         let page = retrying::send(Retries::of_idempotent(), attempt).await?;
         // A server that ignores the delimiter lists the keys instead.
         let keys = page.contents().iter().filter_map(|object| object.key());
-        let paths = page.common_prefixes().iter().filter_map(|folder| folder.prefix()).chain(keys);
-        let names = paths.filter_map(|path| path.strip_prefix(&settings.prefix)?.split_once('/'));
+        let names = page
+            .common_prefixes()
+            .iter()
+            .filter_map(|folder| folder.prefix())
+            .chain(keys)
+            .filter_map(|path| path.strip_prefix(&settings.prefix)?.split_once('/'));
         folders.extend(names.map(|(name, _)| name.to_owned()));
         token = page.next_continuation_token.filter(|token| !token.is_empty());
         if token.is_none() {

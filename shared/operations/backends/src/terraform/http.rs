@@ -164,8 +164,11 @@ fn state_address(settings: &BackendSettings, workspace: &str) -> Result<Url, Bac
 }
 
 fn url(settings: &BackendSettings, name: &str) -> Result<Option<Url>, BackendError> {
-    let parsed = settings.text(name)?.map(Url::parse).transpose();
-    parsed.map_err(|_| settings.wrong(name, "is not a valid URL"))
+    settings
+        .text(name)?
+        .map(Url::parse)
+        .transpose()
+        .map_err(|_| settings.wrong(name, "is not a valid URL"))
 }
 
 async fn send(

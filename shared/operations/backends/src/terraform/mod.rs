@@ -59,8 +59,11 @@ fn backend_of(kind: &str) -> Option<&'static dyn Backend> {
 
 /// The types that a `backend` block may have, as a list in a sentence.
 fn supported_types() -> String {
-    let types = BACKENDS.iter().filter(|(name, _)| *name != "cloud");
-    let mut types: Vec<String> = types.map(|(name, _)| format!("{name:?}")).collect();
+    let mut types: Vec<String> = BACKENDS
+        .iter()
+        .filter(|(name, _)| *name != "cloud")
+        .map(|(name, _)| format!("{name:?}"))
+        .collect();
     let last = types.pop().unwrap_or_default();
     format!("{} and {last}", types.join(", "))
 }

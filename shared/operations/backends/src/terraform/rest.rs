@@ -25,8 +25,11 @@ pub(super) fn escape(text: &str) -> String {
 }
 
 pub(super) fn query(pairs: &[(&str, &str)]) -> String {
-    let pairs = pairs.iter().map(|(name, value)| format!("{}={}", escape(name), escape(value)));
-    pairs.collect::<Vec<_>>().join("&")
+    pairs
+        .iter()
+        .map(|(name, value)| format!("{}={}", escape(name), escape(value)))
+        .collect::<Vec<_>>()
+        .join("&")
 }
 
 pub(super) fn bearer(request: Builder, token: &Secret) -> Builder {
@@ -63,8 +66,7 @@ pub(super) fn refusal(response: &Response<Bytes>) -> String {
         &body["error_description"],
         &body["error"],
     ];
-    let message = fields.into_iter().find_map(Json::as_str);
-    let message = message.or(header(response, "x-ms-error-code"));
+    let message = fields.into_iter().find_map(Json::as_str).or(header(response, "x-ms-error-code"));
     returned(response, message)
 }
 

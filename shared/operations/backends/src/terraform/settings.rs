@@ -277,13 +277,16 @@ impl BackendSettings {
     pub(super) fn texts(&self, name: &str) -> Result<Vec<(&str, &str)>, BackendError> {
         let Some(value) = self.settings.get(name) else { return Ok(Vec::new()) };
         let entries = value.as_object().ok_or_else(|| self.wrong(name, "must be a map"))?;
-        let set = entries.iter().filter(|(_, value)| !value.is_null());
-        set.map(|(key, value)| {
-            let text =
-                value.as_str().ok_or_else(|| self.wrong(name, "must have only string values"))?;
-            Ok((key.as_str(), text))
-        })
-        .collect()
+        entries
+            .iter()
+            .filter(|(_, value)| !value.is_null())
+            .map(|(key, value)| {
+                let text = value
+                    .as_str()
+                    .ok_or_else(|| self.wrong(name, "must have only string values"))?;
+                Ok((key.as_str(), text))
+            })
+            .collect()
     }
 }
 

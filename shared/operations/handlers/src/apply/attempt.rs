@@ -277,8 +277,8 @@ impl<'a> Attempt<'a> {
         if self.is_resumed {
             options.settle_not_before = executing.settle_not_before().await;
             options.resumed = Some(executing.progress());
-            let records = executing.reading().records.iter();
-            let doubted = records.filter(|(_, facts)| facts.doubt.is_some());
+            let doubted =
+                executing.reading().records.iter().filter(|(_, facts)| facts.doubt.is_some());
             options.in_doubt = doubted.map(|(address, _)| address.clone()).collect();
         }
         options.waivers.extend(executing.volatile_inputs().await);

@@ -55,8 +55,10 @@ pub(crate) fn complete_plan(
 /// there is something to review and to apply.
 fn show(plan: &mut Plan, unaccepted: &BTreeMap<ResourceInstance, ObjectDrift>) {
     let own = OwnExplanations::of_plan(plan);
-    let drift = std::mem::take(&mut plan.drift).into_iter();
-    let mut drift: BTreeMap<_, _> = drift.map(|change| (change.address.clone(), change)).collect();
+    let mut drift: BTreeMap<_, _> = std::mem::take(&mut plan.drift)
+        .into_iter()
+        .map(|change| (change.address.clone(), change))
+        .collect();
     for (address, listed) in unaccepted {
         let Some(read) = plan.refreshed.get(address) else { continue };
         let resource = &address.resource;

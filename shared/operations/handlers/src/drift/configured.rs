@@ -62,18 +62,26 @@ impl ConfiguredCollector {
         unaccepted: impl Iterator<Item = &'a ResourceInstance>,
         bundle: &mut Bundle,
     ) {
-        let providers = plan.effective_changes().map(|change| &change.provider.provider);
-        let providers: BTreeSet<_> =
-            providers.filter(|provider| has_remote_effects(provider)).collect();
-        let changes = plan.changes.resources.iter();
-        let parents = changes.filter(|change| providers.contains(&change.provider.provider));
+        let providers: BTreeSet<_> = plan
+            .effective_changes()
+            .map(|change| &change.provider.provider)
+            .filter(|provider| has_remote_effects(provider))
+            .collect();
+        let parents = plan
+            .changes
+            .resources
+            .iter()
+            .filter(|change| providers.contains(&change.provider.provider));
         let drifted = plan.drift.iter().filter(|change| change.action == Action::Update);
         let wanted: BTreeSet<_> =
             parents.chain(drifted).map(|change| &change.address).chain(unaccepted).collect();
         let all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let stored = all.iter().filter_map(|(arguments, addresses)| {
-            let addresses = addresses.iter().filter(|at| wanted.contains(at));
-            let addresses: Vec<_> = addresses.map(ToString::to_string).collect();
+            let addresses: Vec<_> = addresses
+                .iter()
+                .filter(|at| wanted.contains(at))
+                .map(ToString::to_string)
+                .collect();
             (!addresses.is_empty()).then(|| (arguments.clone(), addresses))
         });
         let stored: Stored = stored.collect();

@@ -15,11 +15,16 @@ use values::{Marks, Path, Value};
 /// role's `inline_policy` does), and any resource of their type has a sensitive value in this plan.
 /// Also marks secret manifests.
 pub fn mark_copies_of_secrets(plan: &mut Plan) {
-    let changes = plan.changes.resources.iter().chain(&plan.drift);
-    let secret = changes.filter(|change| {
-        change.before.deep_marks().is_secret() || change.after.deep_marks().is_secret()
-    });
-    let secret: BTreeSet<_> = secret.map(|change| change.address.resource.ty.clone()).collect();
+    let secret: BTreeSet<_> = plan
+        .changes
+        .resources
+        .iter()
+        .chain(&plan.drift)
+        .filter(|change| {
+            change.before.deep_marks().is_secret() || change.after.deep_marks().is_secret()
+        })
+        .map(|change| change.address.resource.ty.clone())
+        .collect();
     for change in plan.changes.resources.iter_mut().chain(&mut plan.drift) {
         mark_secret_manifest(change);
         let parts = parts_of(&change.address.resource.ty);

@@ -74,28 +74,29 @@ impl Entries for Part {
                 Vec::new()
             }
             Form::Rules => {
-                let sources = elements.flat_map(|rule| {
-                    sources(rule, &id).into_iter().map(move |source| (rule, source))
-                });
-                let sources =
-                    sources.filter(|(rule, source)| !aws::is_controller_rule(rule, source));
-                let entries = sources.map(|(rule, source)| {
-                    let key = rule_key(rule, &source);
-                    entry(&key, &key, Some(rule), Some(with_only(rule, &source, &id)))
-                });
+                let entries = elements
+                    .flat_map(|rule| {
+                        sources(rule, &id).into_iter().map(move |source| (rule, source))
+                    })
+                    .filter(|(rule, source)| !aws::is_controller_rule(rule, source))
+                    .map(|(rule, source)| {
+                        let key = rule_key(rule, &source);
+                        entry(&key, &key, Some(rule), Some(with_only(rule, &source, &id)))
+                    });
                 entries.collect()
             }
             Form::Elements(names) => {
                 let elements = elements.filter(|element| !aws::is_root_volume(parent, element));
-                let entries = elements.filter_map(|element| {
-                    let key = if names.is_empty() {
-                        text(element)
-                    } else {
-                        text(&first_set(element, names)?)
-                    };
-                    Some(entry(&key?, &content(element), Some(element), Some(element.clone())))
-                });
-                entries.collect()
+                elements
+                    .filter_map(|element| {
+                        let key = if names.is_empty() {
+                            text(element)
+                        } else {
+                            text(&first_set(element, names)?)
+                        };
+                        Some(entry(&key?, &content(element), Some(element), Some(element.clone())))
+                    })
+                    .collect()
             }
             _ if content(&value).is_empty() => Vec::new(),
             Form::Setting(default) if aws::is_default(default, parent, &value) => Vec::new(),
@@ -113,8 +114,11 @@ impl Entries for Part {
             return vec![vec![key_in(self, ALL)]];
         }
         let known: BTreeSet<_> = self.entries(old).into_iter().map(|entry| entry.digest).collect();
-        let added = self.entries(new).into_iter().filter(|entry| !known.contains(&entry.digest));
-        added.map(|entry| self.explaining_keys(&entry)).collect()
+        self.entries(new)
+            .into_iter()
+            .filter(|entry| !known.contains(&entry.digest))
+            .map(|entry| self.explaining_keys(&entry))
+            .collect()
     }
 
     fn keys_of(&self, child: &Child, record: &Value, parent: &str) -> Vec<String> {
@@ -229,8 +233,10 @@ pub(super) fn with_attribute(object: &Value, attribute: &str, value: &Value) -> 
 pub(super) fn content(value: &Value) -> String {
     let parts: BTreeSet<String> = match (value.as_map(), value.as_slice()) {
         (Some(members), _) => {
-            let members = members.iter().map(|(name, value)| (name, content(value)));
-            let members = members.filter(|(_, content)| !content.is_empty());
+            let members = members
+                .iter()
+                .map(|(name, value)| (name, content(value)))
+                .filter(|(_, content)| !content.is_empty());
             members.map(|(name, content)| format!("{}:{name}={content}", name.len())).collect()
         }
         (_, Some(elements)) => {

@@ -55,9 +55,12 @@ impl EstateDriftLog {
         saved: &SavedPlan,
         plan: Arc<Plan>,
     ) -> EstateDriftLog {
-        let changes = plan.changes.resources.iter().enumerate();
-        let changes =
-            changes.filter(|(_, change)| change.deposed.is_none() && change.action != Action::NoOp);
+        let changes = plan
+            .changes
+            .resources
+            .iter()
+            .enumerate()
+            .filter(|(_, change)| change.deposed.is_none() && change.action != Action::NoOp);
         let changes = changes.map(|(index, change)| (change.address.clone(), index)).collect();
         let drift = header.unaccepted_drift();
         EstateDriftLog {
@@ -93,8 +96,9 @@ impl EstateDriftLog {
             plan.drift.iter().map(|change| (&change.address, &change.before)).collect();
         // This includes the objects that the plan deletes, because a delete may fail or never
         // start.
-        let changes = addresses.into_iter();
-        let changes = changes.filter_map(|at| self.as_planned(at, drift.get(at).copied(), &state));
+        let changes = addresses
+            .into_iter()
+            .filter_map(|at| self.as_planned(at, drift.get(at).copied(), &state));
         let changes: Vec<_> = changes.collect();
         let unaccepted = changes.iter().filter(|change| !self.accepted.names(&change.address));
         let found = self.unexplained(unaccepted);
@@ -184,10 +188,16 @@ impl EstateDriftLog {
     /// does not: its entries must still be reported after it is removed from the configuration.
     fn explanations(&self) -> &OwnExplanations {
         self.explanations.get_or_init(|| {
-            let drifted = self.plan.drift.iter().filter(|change| {
-                !changed_paths(&change.before.unmark_deep(), &change.after.unmark_deep()).is_empty()
-            });
-            let drifted: BTreeSet<_> = drifted.map(|change| &change.address).collect();
+            let drifted: BTreeSet<_> = self
+                .plan
+                .drift
+                .iter()
+                .filter(|change| {
+                    !changed_paths(&change.before.unmark_deep(), &change.after.unmark_deep())
+                        .is_empty()
+                })
+                .map(|change| &change.address)
+                .collect();
             let is_trusted = |address: &ResourceInstance| {
                 !drifted.contains(address) && !self.listed.contains(&address.to_string())
             };
@@ -212,8 +222,11 @@ impl EstateDriftLog {
         let (old, new) = snapshots(change);
         let watched = self.watched(address);
         let attributes = new.arguments();
-        let additions = attributes.iter().flat_map(|name| watched.additions(&old, &new, name));
-        let additions = additions.filter(|addition| is_wanted(&watched, &addition.path)).collect();
+        let additions = attributes
+            .iter()
+            .flat_map(|name| watched.additions(&old, &new, name))
+            .filter(|addition| is_wanted(&watched, &addition.path))
+            .collect();
         (ObjectAdditions { address, old, additions }, new)
     }
 
@@ -223,18 +236,19 @@ impl EstateDriftLog {
         changes: impl Iterator<Item = &'a ObjectChange>,
     ) -> Vec<ObjectAdditions<'a>> {
         let changes = changes.filter(|change| change.before != change.after);
-        let found = changes.map(|change| {
-            let (mut found, new) = self.additions(change, Watched::is_listed);
-            for Addition { path, added, .. } in &mut found.additions {
-                if new.part(path).is_some() {
-                    let explained =
-                        self.explanations().explained_entries(&new, path, &change.provider);
-                    added.retain(|digest| !explained.contains(digest));
+        changes
+            .map(|change| {
+                let (mut found, new) = self.additions(change, Watched::is_listed);
+                for Addition { path, added, .. } in &mut found.additions {
+                    if new.part(path).is_some() {
+                        let explained =
+                            self.explanations().explained_entries(&new, path, &change.provider);
+                        added.retain(|digest| !explained.contains(digest));
+                    }
                 }
-            }
-            found
-        });
-        found.collect()
+                found
+            })
+            .collect()
     }
 
     async fn write(
@@ -270,8 +284,10 @@ fn is_listed(drift: &UnacceptedDrift, found: &[ObjectAdditions<'_>]) -> bool {
     found.iter().all(|ObjectAdditions { address, additions, .. }| {
         let object = drift.objects.get(&address.to_string());
         additions.iter().flat_map(|addition| &addition.added).all(|digest| {
-            let mut values = object.into_iter().flat_map(|object| &object.values);
-            values.any(|value| value.unaccepted.contains(digest) || value.accepted.contains(digest))
+            object
+                .into_iter()
+                .flat_map(|object| &object.values)
+                .any(|value| value.unaccepted.contains(digest) || value.accepted.contains(digest))
         })
     })
 }
@@ -311,29 +327,33 @@ impl DriftLog for EstateDriftLog {
         records: &State,
     ) -> Result<(), RecordError> {
         let own = OwnExplanations::of_records(&self.plan, &[&self.plan.prior, records], &|_| true);
-        let found = changes.iter().map(|change| {
-            let (mut found, new) = self.additions(change, Watched::is_unset);
-            found.additions.retain(|addition| new.part(&addition.path).is_some());
-            for Addition { path, added, replaced } in &mut found.additions {
-                let explained = own.explained_entries(&new, path, &change.provider);
-                added.retain(|digest| !explained.contains(digest));
-                // The apply may have deleted them.
-                replaced.clear();
-            }
-            found
-        });
-        let found: Vec<_> = found.collect();
+        let found: Vec<_> = changes
+            .iter()
+            .map(|change| {
+                let (mut found, new) = self.additions(change, Watched::is_unset);
+                found.additions.retain(|addition| new.part(&addition.path).is_some());
+                for Addition { path, added, replaced } in &mut found.additions {
+                    let explained = own.explained_entries(&new, path, &change.provider);
+                    added.retain(|digest| !explained.contains(digest));
+                    // The apply may have deleted them.
+                    replaced.clear();
+                }
+                found
+            })
+            .collect();
         self.list(&found, add_unaccepted).await
     }
 
     async fn left_unrecorded(&self, changes: &[ObjectChange]) -> Result<(), RecordError> {
-        let found = changes.iter().map(|change| {
-            let (mut found, new) = self.additions(change, Watched::is_unset);
-            // Records explain the others.
-            found.additions.retain(|addition| new.part(&addition.path).is_none());
-            found
-        });
-        let found: Vec<_> = found.collect();
+        let found: Vec<_> = changes
+            .iter()
+            .map(|change| {
+                let (mut found, new) = self.additions(change, Watched::is_unset);
+                // Records explain the others.
+                found.additions.retain(|addition| new.part(&addition.path).is_none());
+                found
+            })
+            .collect();
         self.list(&found, add_accepted).await
     }
 }

@@ -95,9 +95,9 @@ impl OwnExplanations {
         };
         let identifiers = identifiers(&object.value);
         let entries = part.entries(&object.value);
-        let entries = entries.into_iter();
-        let explained =
-            entries.filter(|entry| known.has_any(&identifiers, &part.explaining_keys(entry)));
+        let explained = entries
+            .into_iter()
+            .filter(|entry| known.has_any(&identifiers, &part.explaining_keys(entry)));
         explained.map(|entry| entry.digest).collect()
     }
 }

@@ -39,11 +39,17 @@ impl<'a> Snapshot<'a> {
 
     /// The top-level attributes and blocks that a configuration can leave unset, wholly or in part.
     pub(super) fn arguments(&self) -> Vec<Arc<str>> {
-        let attributes = self.schema.attributes.iter().filter(|(_, attribute)| {
-            attribute.optional
-                || attribute.required && matches!(attribute.ty, AttributeType::Nested(_))
-        });
-        attributes.map(|(name, _)| name).chain(self.schema.blocks.keys()).cloned().collect()
+        self.schema
+            .attributes
+            .iter()
+            .filter(|(_, attribute)| {
+                attribute.optional
+                    || attribute.required && matches!(attribute.ty, AttributeType::Nested(_))
+            })
+            .map(|(name, _)| name)
+            .chain(self.schema.blocks.keys())
+            .cloned()
+            .collect()
     }
 
     /// The set that a path leads into, or else the path itself.
@@ -96,12 +102,15 @@ impl<'a> Snapshot<'a> {
             // Equal values are numbered, so that a block that takes another's value is a change.
             let mut counts = BTreeMap::<String, usize>::new();
             let values = self.arguments_in(&holder).remove(path).unwrap_or_default();
-            let digests = values.iter().filter_map(content_of).map(|content| {
-                let count = counts.entry(content.clone()).or_default();
-                *count += 1;
-                digest(&[&name, &content, &count.to_string()])
-            });
-            return digests.collect();
+            return values
+                .iter()
+                .filter_map(content_of)
+                .map(|content| {
+                    let count = counts.entry(content.clone()).or_default();
+                    *count += 1;
+                    digest(&[&name, &content, &count.to_string()])
+                })
+                .collect();
         }
         let Some(value) = path.get(&self.configurable) else { return BTreeSet::new() };
         let values = value.as_slice().unwrap_or(std::slice::from_ref(&value));
@@ -114,13 +123,15 @@ impl<'a> Snapshot<'a> {
     /// leaves no record that could explain it. Nor does the first value of an attribute, which a
     /// newer provider or the service has filled in.
     pub(super) fn additions(&self, old: &Snapshot<'_>, attribute: &Arc<str>) -> Vec<Addition> {
-        let paths = self.paths_changed_since(old, attribute).into_iter();
-        let additions = paths.map(|path| {
-            let before = old.digests(&path);
-            let after = self.digests(&path);
-            Addition { path, added: &after - &before, replaced: &before - &after }
-        });
-        additions.filter(|addition| !addition.added.is_empty()).collect()
+        self.paths_changed_since(old, attribute)
+            .into_iter()
+            .map(|path| {
+                let before = old.digests(&path);
+                let after = self.digests(&path);
+                Addition { path, added: &after - &before, replaced: &before - &after }
+            })
+            .filter(|addition| !addition.added.is_empty())
+            .collect()
     }
 
     fn paths_changed_since(&self, old: &Snapshot<'_>, attribute: &Arc<str>) -> BTreeSet<Path> {

@@ -63,8 +63,11 @@ pub async fn suspects(
         {
             continue;
         }
-        let schema = plan.schemas.get(&change.provider.provider, resource.mode, &resource.ty);
-        let Some((schema, arguments)) = schema.zip(configured.arguments(address)) else {
+        let Some((schema, arguments)) = plan
+            .schemas
+            .get(&change.provider.provider, resource.mode, &resource.ty)
+            .zip(configured.arguments(address))
+        else {
             continue;
         };
         let record = drift.get(address).copied().unwrap_or(&change.before);
@@ -136,18 +139,21 @@ impl Instance<'_> {
             let open = self.explaining_keys(attribute, &old);
             return vec![self.suspect(attribute, (old, new), false, open)];
         };
-        let entries = part.entries(&self.real.value).into_iter();
-        let suspects = entries.filter(|entry| outside.contains_key(&entry.digest)).map(|entry| {
-            let open = vec![part.explaining_keys(&entry)];
-            let is_entry = entry.shown.is_some();
-            let values = match entry.shown {
-                Some(element) => {
-                    (with_elements(&new, Vec::new()), with_elements(&new, vec![element]))
-                }
-                None => (old.clone(), new.clone()),
-            };
-            self.suspect(attribute, values, is_entry, open)
-        });
+        let suspects = part
+            .entries(&self.real.value)
+            .into_iter()
+            .filter(|entry| outside.contains_key(&entry.digest))
+            .map(|entry| {
+                let open = vec![part.explaining_keys(&entry)];
+                let is_entry = entry.shown.is_some();
+                let values = match entry.shown {
+                    Some(element) => {
+                        (with_elements(&new, Vec::new()), with_elements(&new, vec![element]))
+                    }
+                    None => (old.clone(), new.clone()),
+                };
+                self.suspect(attribute, values, is_entry, open)
+            });
         suspects.collect()
     }
 

@@ -31,8 +31,11 @@ pub(super) fn by_instance(
 ) -> BTreeMap<ResourceInstance, ObjectDrift> {
     let id_at = |address: &ResourceInstance| id_of(&record(state, address)?);
     let by_id = LazyCell::new(|| {
-        let ids = state.instances.keys().filter_map(|at| Some(((&at.resource.ty, id_at(at)?), at)));
-        ids.collect::<BTreeMap<_, _>>()
+        state
+            .instances
+            .keys()
+            .filter_map(|at| Some(((&at.resource.ty, id_at(at)?), at)))
+            .collect::<BTreeMap<_, _>>()
     });
     let targets: BTreeMap<_, _> = moves.iter().map(|(now, was)| (was, now)).collect();
     let mut found = BTreeMap::<_, ObjectDrift>::new();
@@ -111,8 +114,10 @@ pub(super) fn values_of<'a>(
     object: Option<&'a ObjectDrift>,
     attribute: &str,
 ) -> Vec<(Path, &'a ValueDrift)> {
-    let values = object.into_iter().flat_map(|object| &object.values);
-    let values = values.filter_map(|value| Some((value.path.to_path().ok()?, value)));
+    let values = object
+        .into_iter()
+        .flat_map(|object| &object.values)
+        .filter_map(|value| Some((value.path.to_path().ok()?, value)));
     values.filter(|(path, _)| attribute_of(path) == Some(attribute)).collect()
 }
 
@@ -162,9 +167,12 @@ pub(super) fn as_accepted(
         }
         let path = &recorded.holder(path);
         let Some(now) = path.get(&object) else { continue };
-        let entries = recorded.part(path).map(|part| part.entries(&recorded.value));
-        let entries =
-            entries.into_iter().flatten().filter(|entry| value.unaccepted.contains(&entry.digest));
+        let entries = recorded
+            .part(path)
+            .map(|part| part.entries(&recorded.value))
+            .into_iter()
+            .flatten()
+            .filter(|entry| value.unaccepted.contains(&entry.digest));
         let elements: BTreeSet<Value> = entries.filter_map(|entry| entry.element).collect();
         let before = match &value.before {
             Some(json) => values::json::from_json(json.as_bytes(), &now.ty()).ok(),
@@ -226,10 +234,11 @@ mod tests {
         let address: ResourceInstance = "aws_security_group.web".parse().unwrap();
         let values = values_of(listed.get(&address), "ingress");
         let group = record(&reading.state, &address).unwrap();
-        let rules = parts_of("aws_security_group").flat_map(|part| part.entries(&group));
-        let rules = rules
-            .filter(|rule| values.iter().any(|(_, value)| value.unaccepted.contains(&rule.digest)));
-        rules.map(|rule| rule.key).collect()
+        parts_of("aws_security_group")
+            .flat_map(|part| part.entries(&group))
+            .filter(|rule| values.iter().any(|(_, value)| value.unaccepted.contains(&rule.digest)))
+            .map(|rule| rule.key)
+            .collect()
     }
 
     #[tokio::test]

@@ -60,8 +60,11 @@ impl PolicyAnswer {
         let answer: Value =
             serde_json::from_slice(&finished.output).map_err(|error| error.to_string())?;
         let results = answer["result"].as_array().map(Vec::as_slice).unwrap_or_default();
-        let expressions = results.iter().filter_map(|result| result["expressions"].as_array());
-        let expressions: Vec<&Value> = expressions.flatten().collect();
+        let expressions: Vec<&Value> = results
+            .iter()
+            .filter_map(|result| result["expressions"].as_array())
+            .flatten()
+            .collect();
         if expressions.is_empty() {
             // A missing policy must not count as a pass.
             return Err(
@@ -128,8 +131,7 @@ fn objection(text: &str, address: Option<String>) -> Objection {
 
 fn lines(output: &[u8], redactor: &Redactor) -> Vec<Objection> {
     let text = redactor.conceal(&String::from_utf8_lossy(output));
-    let lines = text.lines().filter(|line| !line.trim().is_empty());
-    lines.map(|line| objection(line, None)).collect()
+    text.lines().filter(|line| !line.trim().is_empty()).map(|line| objection(line, None)).collect()
 }
 
 #[cfg(test)]

@@ -65,15 +65,17 @@ impl PolicyGate {
             }
             Ok(objections) => {
                 let more = objections.len().saturating_sub(MAX_REPORTED_OBJECTIONS);
-                let reported =
-                    objections.into_iter().take(MAX_REPORTED_OBJECTIONS).map(|objection| {
+                let mut verdicts: Vec<Verdict> = objections
+                    .into_iter()
+                    .take(MAX_REPORTED_OBJECTIONS)
+                    .map(|objection| {
                         let verdict = self.objects(objection.message);
                         match objection.address {
                             Some(address) => verdict.on(address),
                             None => verdict,
                         }
-                    });
-                let mut verdicts: Vec<Verdict> = reported.collect();
+                    })
+                    .collect();
                 if more > 0 {
                     verdicts.push(self.objects(format!("{more} more violations of {name}")));
                 }
@@ -104,8 +106,8 @@ impl PolicyGate {
     ) -> Result<Vec<Objection>, PolicyError> {
         let mut input = Vec::new();
         shown_plan::write_json(plan, false, &mut input).map_err(ProgramError::Input)?;
-        let inherited = self.environment.iter();
-        let inherited = inherited.filter(|(name, _)| INHERITED.iter().any(|known| name == known));
+        let inherited =
+            self.environment.iter().filter(|(name, _)| INHERITED.iter().any(|known| name == known));
         let mut words = self.table.words().into_iter();
         let program = Program {
             program: words.next().unwrap_or_default(),

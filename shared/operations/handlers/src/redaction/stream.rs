@@ -79,11 +79,13 @@ fn trimmed_spaces<'w>(words: &'w BTreeSet<String>, begun: &str, piece: &str) -> 
         return None;
     }
     let next = piece.chars().next()?;
-    let words = words.range::<str, _>((Included(begun), Unbounded));
-    words.map_while(|word| word.strip_prefix(begun)).find_map(|rest| {
-        let after = rest.trim_start();
-        after.starts_with(next).then(|| &rest[..rest.len() - after.len()])
-    })
+    words
+        .range::<str, _>((Included(begun), Unbounded))
+        .map_while(|word| word.strip_prefix(begun))
+        .find_map(|rest| {
+            let after = rest.trim_start();
+            after.starts_with(next).then(|| &rest[..rest.len() - after.len()])
+        })
 }
 
 /// The length of the longest secret in `words` that `text` starts with, or 0. Searches the sorted
@@ -106,6 +108,8 @@ fn longest_at_start(
 }
 
 fn is_start_of_one(words: &BTreeSet<String>, text: &str, is_secret: &dyn Fn(&str) -> bool) -> bool {
-    let from_text = words.range::<str, _>((Included(text), Unbounded));
-    from_text.take_while(|word| word.starts_with(text)).any(|word| word != text && is_secret(word))
+    words
+        .range::<str, _>((Included(text), Unbounded))
+        .take_while(|word| word.starts_with(text))
+        .any(|word| word != text && is_secret(word))
 }

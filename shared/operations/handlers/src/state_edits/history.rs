@@ -18,8 +18,11 @@ pub async fn list(estate: &Estate) -> Result<Vec<RunHistory>, RunError> {
 /// If the records cannot be read.
 pub async fn find(estate: &Estate, name: &str) -> Result<Vec<RunHistory>, RunError> {
     let named = |run: &RunHistory| {
-        let plan = run.transaction.as_ref().map(|transaction| &transaction.plan);
-        let plan = plan.or_else(|| run.attempts.first().map(|attempt| &attempt.plan));
+        let plan = run
+            .transaction
+            .as_ref()
+            .map(|transaction| &transaction.plan)
+            .or_else(|| run.attempts.first().map(|attempt| &attempt.plan));
         run.run.as_str().starts_with(name) || plan.is_some_and(|p| p.as_str().starts_with(name))
     };
     let mut found: Vec<RunHistory> = estate.history().await?.into_iter().filter(named).collect();

@@ -40,8 +40,7 @@ pub(super) fn entries(
     let bytes_at = |offset: u64| &tail[(offset - tail_start) as usize..];
     let offset = end
         .directory_offsets()
-        .find(|offset| end.count == 0 || bytes_at(*offset).starts_with(ENTRY));
-    let offset = offset
+        .find(|offset| end.count == 0 || bytes_at(*offset).starts_with(ENTRY))
         .ok_or_else(|| invalid("its central directory is not where the end record places it"))?;
     let mut directory = Fields(bytes_at(offset));
     let prefix = offset - end.start;

@@ -33,10 +33,11 @@ impl EndRecord {
         tail_start: u64,
         limits: PackageLimits,
     ) -> Result<EndRecord, UnpackError> {
-        let places = tail.windows(END_LENGTH).enumerate().rev();
-        let mut places = places.filter(|(_, bytes)| bytes.starts_with(END));
-        let record = places.find_map(|(at, _)| EndRecord::read(tail, tail_start, at));
-        let record = record.ok_or_else(|| invalid("it has no central directory"))?;
+        let mut places =
+            tail.windows(END_LENGTH).enumerate().rev().filter(|(_, bytes)| bytes.starts_with(END));
+        let record = places
+            .find_map(|(at, _)| EndRecord::read(tail, tail_start, at))
+            .ok_or_else(|| invalid("it has no central directory"))?;
         if record.count > limits.entries as u64 || record.length > MAX_DIRECTORY_SIZE {
             return Err(UnpackError::TooLarge(limits));
         }

@@ -10,10 +10,10 @@ use std::collections::BTreeSet;
 /// If the list has no valid checksum for it.
 pub(super) fn of_archive(document: &[u8], name: &str) -> Result<PackageHash, SourceError> {
     let lines = lines(document);
-    let found = lines.into_iter().flatten().find(|(_, file)| *file == name);
-    let (digest, _) = found.ok_or_else(|| {
-        SourceError::Checksums(format!("checksum list has no SHA-256 hash for {name:?}"))
-    })?;
+    let (digest, _) =
+        lines.into_iter().flatten().find(|(_, file)| *file == name).ok_or_else(|| {
+            SourceError::Checksums(format!("checksum list has no SHA-256 hash for {name:?}"))
+        })?;
     PackageHash::of_archive_digest(digest).ok_or_else(|| {
         SourceError::Checksums(format!("checksum list has invalid SHA256 hash {digest:?}"))
     })
@@ -30,8 +30,8 @@ pub(super) fn all(document: &[u8]) -> BTreeSet<PackageHash> {
 /// Splits the document into pairs of digest and file name.
 fn lines(document: &[u8]) -> Option<Vec<(&str, &str)>> {
     let text = std::str::from_utf8(document).ok()?;
-    let lines = text.lines().filter(|line| !line.trim().is_empty());
-    lines
+    text.lines()
+        .filter(|line| !line.trim().is_empty())
         .map(|line| {
             let mut words = line.split_whitespace();
             Some((words.next()?, words.next()?))

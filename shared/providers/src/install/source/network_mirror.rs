@@ -69,8 +69,10 @@ pub(super) async fn package(
         )
     };
     let url = from.join(&archive.url).map_err(|_| invalid("URL", &archive.url))?;
-    let hashes = archive.hashes.iter().flatten();
-    let hashes = hashes
+    let hashes = archive
+        .hashes
+        .iter()
+        .flatten()
         .map(|text| text.parse().map_err(|_| invalid("provider hash", text)))
         .collect::<Result<Vec<PackageHash>, _>>()?;
     let expected = if hashes.is_empty() { Expected::Anything } else { Expected::AnyOf(hashes) };

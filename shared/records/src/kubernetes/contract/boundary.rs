@@ -141,20 +141,30 @@ fn difference_from_shipped(policy: &ValidatingAdmissionPolicy) -> Option<String>
     if !covers_secrets(spec) {
         return Some("it does not match every create, update and delete of Secrets".to_owned());
     }
-    let conditions = spec.match_conditions.iter().flatten();
-    let conditions: Vec<_> = conditions.map(|condition| condition.expression.as_str()).collect();
+    let conditions: Vec<_> = spec
+        .match_conditions
+        .iter()
+        .flatten()
+        .map(|condition| condition.expression.as_str())
+        .collect();
     if conditions != [CONDITION] {
         return Some("its match conditions differ".to_owned());
     }
-    let variables = spec.variables.iter().flatten();
-    let variables: Vec<_> =
-        variables.map(|variable| (variable.name.as_str(), variable.expression.as_str())).collect();
+    let variables: Vec<_> = spec
+        .variables
+        .iter()
+        .flatten()
+        .map(|variable| (variable.name.as_str(), variable.expression.as_str()))
+        .collect();
     if variables != [("before", BEFORE), ("after", AFTER)] {
         return Some("its variables differ".to_owned());
     }
-    let validations = spec.validations.iter().flatten();
-    let validations: Vec<_> =
-        validations.map(|validation| validation.expression.as_str()).collect();
+    let validations: Vec<_> = spec
+        .validations
+        .iter()
+        .flatten()
+        .map(|validation| validation.expression.as_str())
+        .collect();
     // Extra validations are fine, because they can only deny more.
     let missing = VALIDATIONS.iter().any(|expression| !validations.contains(expression));
     missing.then(|| "its validations differ".to_owned())

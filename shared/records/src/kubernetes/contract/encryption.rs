@@ -78,9 +78,12 @@ fn of_pods(store: &KubernetesStore, pods: &[Pod]) -> Finding {
 }
 
 fn encrypts(pod: &Pod) -> bool {
-    let containers = pod.spec.iter().flat_map(|spec| &spec.containers);
-    let mut words =
-        containers.flat_map(|container| container.command.iter().chain(&container.args)).flatten();
+    let mut words = pod
+        .spec
+        .iter()
+        .flat_map(|spec| &spec.containers)
+        .flat_map(|container| container.command.iter().chain(&container.args))
+        .flatten();
     // With `sh -c`, a single argument can hold the whole command line.
     words.any(|word| {
         word.split_whitespace().any(|word| {

@@ -203,8 +203,10 @@ fn uncovered_prefixes<'a, 'r>(
     prefixes: &'a Prefixes,
     rules: impl Iterator<Item = &'r Rule> + Clone,
 ) -> Vec<&'a str> {
-    let records = prefixes.records().iter().map(String::as_str);
-    records
+    prefixes
+        .records()
+        .iter()
+        .map(String::as_str)
         .filter(|prefix| !rules.clone().any(|rule| rule.removes_old_versions_under(prefix)))
         .collect()
 }
@@ -292,8 +294,12 @@ fn change(rules: &[Rule], remove: &[&Rule], add: &[Value], commands: &Commands) 
         };
     }
     // JMESPath: raw strings in single quotes, JSON in backticks.
-    let gone = remove.iter().map(|rule| rule.id.as_str()).chain(added_ids.iter().copied());
-    let kept: Vec<String> = gone.map(|id| format!("ID!='{}'", raw_string(id))).collect();
+    let kept: Vec<String> = remove
+        .iter()
+        .map(|rule| rule.id.as_str())
+        .chain(added_ids.iter().copied())
+        .map(|id| format!("ID!='{}'", raw_string(id)))
+        .collect();
     let kept =
         if kept.is_empty() { "Rules".to_owned() } else { format!("Rules[?{}]", kept.join(" && ")) };
     let literal = Value::from(add.to_vec()).to_string().replace('`', "\\`");

@@ -95,8 +95,11 @@ impl BucketContract {
             ]
         };
         let off: Option<Vec<&str>> = block.as_ref().map(|block| {
-            let off = settings(block).into_iter().filter(|(_, on)| *on != Some(true));
-            off.map(|(name, _)| name).collect()
+            settings(block)
+                .into_iter()
+                .filter(|(_, on)| *on != Some(true))
+                .map(|(name, _)| name)
+                .collect()
         });
         let found = match off {
             None => format!("The bucket {bucket} has no public access block."),

@@ -242,8 +242,12 @@ async fn a_missing_or_wrong_part_is_reported() {
     let claimed = put(&store, "prod/a", "claimed").await;
     store.put_in_parts(&key("prod/a"), noise(2 * MAX_STORED_SIZE, 1), &claimed).await.unwrap();
     let secrets = server.world.secrets("team");
-    let names = secrets.iter().map(|secret| secret["metadata"]["name"].as_str().unwrap());
-    let part = names.max_by_key(|name| name.len()).unwrap().to_owned();
+    let part = secrets
+        .iter()
+        .map(|secret| secret["metadata"]["name"].as_str().unwrap())
+        .max_by_key(|name| name.len())
+        .unwrap()
+        .to_owned();
     assert!(part.ends_with("-part-2"), "{part}");
     server.world.edit("team", &part, |secret| secret["data"]["part"] = json!("AAAA"));
     for error in [store.get(&key("prod/a")).await.unwrap_err(), store.list("").await.unwrap_err()] {

@@ -267,8 +267,11 @@ async fn eks_is_asked_with_awss_signature() {
     let cluster: ManagedCluster = "eks:us-west-2/devel".parse().unwrap();
     let headers = credentials.headers(&cluster.address()).await.unwrap();
     let header = |name: &str| {
-        let found = headers.iter().find(|(found, _)| found == name);
-        found.map(|(_, value)| value.as_str()).unwrap_or_default()
+        headers
+            .iter()
+            .find(|(found, _)| found == name)
+            .map(|(_, value)| value.as_str())
+            .unwrap_or_default()
     };
     let signature = header("authorization");
     assert!(signature.starts_with("AWS4-HMAC-SHA256 Credential=AKIDEXAMPLE/"), "{signature}");

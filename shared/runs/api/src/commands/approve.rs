@@ -160,8 +160,10 @@ impl Api<'_> {
         limit: TimeLimit<'_>,
     ) -> Result<Outcome, ApiError> {
         let estate = named(&plan.estate)?;
-        let principals = self.deployment.principals.iter();
-        let principals: Vec<Principal> = principals
+        let principals: Vec<Principal> = self
+            .deployment
+            .principals
+            .iter()
             .filter(|(_, table)| table.has_login(&comment.login))
             .map(|(name, _)| Principal::from_stored(name.as_str()))
             .collect();

@@ -12,8 +12,11 @@ pub(super) fn missing<'a>(
     deployment: &Deployment,
 ) -> Vec<&'a str> {
     let has_groups = deployment.principals.keys().any(|name| deployment.is_group(name));
-    let used = has_groups.then_some(&settings.groups_claim).into_iter();
-    let used = used.chain(&settings.git_login_claims).map(String::as_str);
+    let used = has_groups
+        .then_some(&settings.groups_claim)
+        .into_iter()
+        .chain(&settings.git_login_claims)
+        .map(String::as_str);
     used.filter(|name| claims.get(*name).is_none_or(Value::is_null)).collect()
 }
 

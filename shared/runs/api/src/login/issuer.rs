@@ -211,11 +211,13 @@ impl<'a> Issuer<'a> {
         validation.set_required_spec_claims(&["iss", "aud", "sub"]);
         // The library would read the system's clock. `check_claims` uses ours.
         validation.validate_exp = false;
-        let keys = keys.keys.into_iter().filter_map(|key| serde_json::from_value::<Jwk>(key).ok());
-        let candidates = keys.filter(|key| {
-            key.common.public_key_use != Some(PublicKeyUse::Encryption)
-                && (header.kid.is_none() || key.common.key_id == header.kid)
-        });
+        let candidates =
+            keys.keys.into_iter().filter_map(|key| serde_json::from_value::<Jwk>(key).ok()).filter(
+                |key| {
+                    key.common.public_key_use != Some(PublicKeyUse::Encryption)
+                        && (header.kid.is_none() || key.common.key_id == header.kid)
+                },
+            );
         let mut problem = "the issuer does not publish its key".to_owned();
         for key in candidates {
             let key = DecodingKey::from_jwk(&key);

@@ -32,10 +32,17 @@ impl Api<'_> {
         if !overview.estates.values().any(EstateSummary::is_full) {
             return Ok(displaced);
         }
-        let known = overview.estates.values().flat_map(EstateSummary::recent_runs);
-        let known: BTreeMap<_, _> = known.map(|run| (run.run.as_str(), run)).collect();
-        let rows = rollouts.iter().rev().filter(|row| row.commit.is_some()).take(MAX_ROLLOUTS);
-        let commits: Vec<_> = rows
+        let known: BTreeMap<_, _> = overview
+            .estates
+            .values()
+            .flat_map(EstateSummary::recent_runs)
+            .map(|run| (run.run.as_str(), run))
+            .collect();
+        let commits: Vec<_> = rollouts
+            .iter()
+            .rev()
+            .filter(|row| row.commit.is_some())
+            .take(MAX_ROLLOUTS)
             .filter_map(|row| known.get(row.runs.first()?.run.as_str())?.commit.as_ref())
             .collect();
         let ids: Vec<_> =

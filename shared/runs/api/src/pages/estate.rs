@@ -82,11 +82,12 @@ impl Api<'_> {
 /// The commits that the estate had before its applied one, newest first, each with a description.
 fn earlier_commits(ledger: &Ledger, runs: &[StoredRun]) -> Vec<(String, String)> {
     let described = ledger.earlier_commits().take(LISTED).map(|sha| {
-        let requests = runs.iter().map(|run| run.unverified_request());
-        let mut own = requests
-            .filter(|request| request.commit.as_ref().is_some_and(|commit| commit.sha == *sha));
-        let title =
-            own.find_map(|request| request.title.as_ref()).map_or("", |title| title.as_str());
+        let title = runs
+            .iter()
+            .map(|run| run.unverified_request())
+            .filter(|request| request.commit.as_ref().is_some_and(|commit| commit.sha == *sha))
+            .find_map(|request| request.title.as_ref())
+            .map_or("", |title| title.as_str());
         (sha.to_owned(), format!("{sha:.7} {title}"))
     });
     described.collect()

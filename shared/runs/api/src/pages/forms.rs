@@ -104,8 +104,11 @@ impl Forms<'_> {
         if finding.needs_attention() {
             offered.push((&[Acknowledge], self.acknowledge(finding)));
         }
-        let needed = offered.iter().flat_map(|(actions, _)| actions.iter().copied());
-        let lacking: BTreeSet<Action> = needed.filter(|action| !(self.permits)(*action)).collect();
+        let lacking: BTreeSet<Action> = offered
+            .iter()
+            .flat_map(|(actions, _)| actions.iter().copied())
+            .filter(|action| !(self.permits)(*action))
+            .collect();
         if !lacking.is_empty() {
             let names: Vec<String> = lacking.iter().map(Action::to_string).collect();
             notes.push(format!(

@@ -39,9 +39,10 @@ impl Api<'_> {
         }
         let members = self.members(request, rollout).await?;
         let is_filtered = request.query.contains_key("estate");
-        let parts = members.iter().zip(plans_to_read(&members));
-        let parts =
-            parts.map(|(member, fits)| self.rollout_estate(request, member, fits || is_filtered));
+        let parts = members
+            .iter()
+            .zip(plans_to_read(&members))
+            .map(|(member, fits)| self.rollout_estate(request, member, fits || is_filtered));
         let estates = iter(parts.collect::<Vec<_>>()).buffered(AT_ONCE).try_collect().await?;
         let status = status(rollout, &members);
         let page = RolloutPage {
@@ -173,12 +174,12 @@ fn messages(report: &RunReport) -> impl Iterator<Item = Message> {
     let objections = report
         .verdicts
         .iter()
-        .filter(|verdict| matches!(verdict.outcome, Outcome::Warn | Outcome::Reject));
-    let objections = objections.map(|verdict| {
-        let address =
-            verdict.address.as_ref().map(|address| format!("{address}: ")).unwrap_or_default();
-        Message { error: verdict.is_reject(), text: address + &verdict.message }
-    });
+        .filter(|verdict| matches!(verdict.outcome, Outcome::Warn | Outcome::Reject))
+        .map(|verdict| {
+            let address =
+                verdict.address.as_ref().map(|address| format!("{address}: ")).unwrap_or_default();
+            Message { error: verdict.is_reject(), text: address + &verdict.message }
+        });
     report.messages.iter().cloned().chain(objections)
 }
 
@@ -202,8 +203,11 @@ fn plans_to_read(members: &[Member]) -> Vec<bool> {
 }
 
 fn status(rollout: &Rollout, members: &[Member]) -> StatusLabel {
-    let labels = members.iter().filter_map(|member| Some(member.status()?.label));
-    let label = labels.min().unwrap_or(StatusLabel::NoChanges);
+    let label = members
+        .iter()
+        .filter_map(|member| Some(member.status()?.label))
+        .min()
+        .unwrap_or(StatusLabel::NoChanges);
     // A run that has ended may still start others.
     let has_ended = rollout.estates.iter().all(|(.., phase)| phase.has_ended());
     if has_ended { label } else { label.min(StatusLabel::Queued) }

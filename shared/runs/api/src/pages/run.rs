@@ -138,8 +138,10 @@ impl Api<'_> {
 
 /// Renders a page, and again with fewer attributes while it is too large.
 fn fitting(mut render: impl FnMut(PageOptions) -> ApiResponse) -> ApiResponse {
-    let mut pages = [PAGE_ROOM, PAGE_ROOM / 4].into_iter().map(|room| render(PageOptions { room }));
-    let page = pages.find(|page| response_size::fits(&page.body));
+    let page = [PAGE_ROOM, PAGE_ROOM / 4]
+        .into_iter()
+        .map(|room| render(PageOptions { room }))
+        .find(|page| response_size::fits(&page.body));
     page.unwrap_or_else(|| render(PageOptions { room: 0 }))
 }
 

@@ -100,7 +100,10 @@ impl SearchResults {
                 "Search for another name of the resource, or for its type.",
             ),
         ];
-        let caveats = caveats.into_iter().filter(|(count, ..)| *count > 0);
-        caveats.map(|(count, what, remedy)| format!("{what}: {count}. {remedy}")).collect()
+        caveats
+            .into_iter()
+            .filter(|(count, ..)| *count > 0)
+            .map(|(count, what, remedy)| format!("{what}: {count}. {remedy}"))
+            .collect()
     }
 }

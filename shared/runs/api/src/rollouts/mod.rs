@@ -94,11 +94,11 @@ impl Api<'_> {
         let mut turns = BTreeMap::new();
         for estate in graph.in_order(&readable) {
             // Sort an estate by its own stage, or by the latest stage of the estates upstream.
-            let upstream = graph
+            let turn = graph
                 .upstream(&estate)
                 .into_iter()
-                .map(|upstream| turns.get(&upstream).copied().flatten());
-            let turn = upstream.fold(self.deployment.stages.position(&estate), Option::max);
+                .map(|upstream| turns.get(&upstream).copied().flatten())
+                .fold(self.deployment.stages.position(&estate), Option::max);
             turns.insert(estate.clone(), turn);
             match tally.estates.get(estate.0.as_str()) {
                 Some((_, Phase::Untouched)) => unaffected.push(estate.into()),
@@ -109,8 +109,11 @@ impl Api<'_> {
         estates.sort_by_key(|(estate, ..)| turns.get(estate).copied());
         let affected = tally.estates.values().filter(|(_, phase)| *phase != Phase::Untouched);
         let hidden = if is_filtered { 0 } else { affected.count() - estates.len() };
-        let succeeded = estates.iter().filter(|(.., phase)| *phase == Phase::Succeeded);
-        let succeeded: Vec<_> = succeeded.map(|(estate, ..)| estate.clone()).collect();
+        let succeeded: Vec<_> = estates
+            .iter()
+            .filter(|(.., phase)| *phase == Phase::Succeeded)
+            .map(|(estate, ..)| estate.clone())
+            .collect();
         let mut rollbacks = if succeeded.is_empty() {
             BTreeMap::new()
         } else {
@@ -125,9 +128,11 @@ impl Api<'_> {
         sha: &str,
         estates: &BTreeSet<EstateReference>,
     ) -> Result<Option<(Commit, Tally)>, RunStateError> {
-        let settings = estates.iter().filter_map(|estate| self.deployment.estate(&estate.0).ok());
-        let repositories: BTreeSet<&String> =
-            settings.filter_map(|table| table.repository.as_ref()).collect();
+        let repositories: BTreeSet<&String> = estates
+            .iter()
+            .filter_map(|estate| self.deployment.estate(&estate.0).ok())
+            .filter_map(|table| table.repository.as_ref())
+            .collect();
         for mode in [Mode::Deploy, Mode::Plan] {
             for repository in &repositories {
                 let repository = (*repository).clone();
@@ -278,9 +283,10 @@ impl Rollout {
     /// The rollout's title. An automatic run may be for a later commit, and so have that commit's
     /// title.
     pub(crate) fn title(&self, members: &[Member]) -> Option<String> {
-        let runs = members.iter().filter_map(|member| member.run.as_ref());
-        let mut own =
-            runs.filter(|run| run.commit().is_some_and(|commit| commit.sha == self.commit.sha));
+        let mut own = members
+            .iter()
+            .filter_map(|member| member.run.as_ref())
+            .filter(|run| run.commit().is_some_and(|commit| commit.sha == self.commit.sha));
         own.find_map(|run| run.request.title.as_ref()).map(ToString::to_string)
     }
 }

@@ -83,8 +83,7 @@ async fn package_sources(
         step.redactor.of_secret(&password);
         logins.push(GitLogin { host: host.clone(), username: login.username.clone(), password });
     }
-    let inherited = environment.inherited.iter();
-    let inherited = inherited.filter(|(name, _)| {
+    let inherited = environment.inherited.iter().filter(|(name, _)| {
         GIT_VARIABLES.iter().chain(&Proxies::VARIABLES).any(|known| name == known)
     });
     let https = network.https.clone();
@@ -186,9 +185,11 @@ pub(super) async fn install(
 
 /// Whether a module was loaded through a symbolic link. The manifest then names the link's target.
 fn calls_through_link(configuration: &Configuration, directory: &Path) -> bool {
-    let folders = configuration.modules().flat_map(|node| node.module.directory.ancestors());
-    let mut folders =
-        folders.filter(|folder| folder.file_name().is_some()).map(|folder| directory.join(folder));
+    let mut folders = configuration
+        .modules()
+        .flat_map(|node| node.module.directory.ancestors())
+        .filter(|folder| folder.file_name().is_some())
+        .map(|folder| directory.join(folder));
     // The marker of a left-out directory is a link too, but leads nowhere.
     folders.any(|folder| folder.is_symlink() && folder.is_dir())
 }
@@ -196,8 +197,7 @@ fn calls_through_link(configuration: &Configuration, directory: &Path) -> bool {
 /// Whether the configuration calls a registry or remote module.
 fn calls_elsewhere(configuration: &Configuration) -> bool {
     configuration.modules().any(|node| {
-        let mut calls = node.module.module_calls.values();
-        calls.any(|call| {
+        node.module.module_calls.values().any(|call| {
             matches!(call.source, Some(ModuleSource::Registry(_) | ModuleSource::Remote(_)))
         })
     })

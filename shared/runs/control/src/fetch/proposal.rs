@@ -67,8 +67,11 @@ pub(super) async fn examine_unrelated(
     let changed = proposed_files(step, repository, commit).await?.unwrap_or_default();
     let deployment = step.environment.deployment().await?;
     let estates = deployment.following(&commit.repository, &commit.branch);
-    let paths = estates.iter().flat_map(|(_, estate)| &estate.paths);
-    let listed: ChangedPaths = paths.flat_map(|path| changed.at(Path::new(path))).collect();
+    let listed: ChangedPaths = estates
+        .iter()
+        .flat_map(|(_, estate)| &estate.paths)
+        .flat_map(|path| changed.at(Path::new(path)))
+        .collect();
     if !changed.without(&listed).iter().any(definition_files::is_always_kept) {
         return Ok(());
     }

@@ -63,8 +63,10 @@ pub(super) fn of_estate<'f>(
     estate: &OpenBundle,
     paths: &[String],
 ) -> BTreeSet<&'f str> {
-    let listed = paths.iter().map(|path| normalize(Path::new(path)));
-    let listed = listed.filter(|path| !path.as_os_str().is_empty());
+    let listed = paths
+        .iter()
+        .map(|path| normalize(Path::new(path)))
+        .filter(|path| !path.as_os_str().is_empty());
     let required = listed.flat_map(|path| with_originals(Part::Whole(path).files(files), files));
     let mut kept = BTreeSet::new();
     let mut bytes = 0_u64;

@@ -96,8 +96,11 @@ fn counts(changes: ChangeCounts) -> String {
 fn record_changes(report: &Report) -> String {
     let plan = report.details.as_ref().and_then(|details| details.plan.as_ref());
     let Counts { forget, moved, .. } = plan.map(|plan| plan.counts).unwrap_or_default();
-    let parts = [(forget, "forget"), (moved, "move")].into_iter().filter(|(count, _)| *count > 0);
-    parts.map(|(count, verb)| format!(", {count} to {verb}")).collect()
+    [(forget, "forget"), (moved, "move")]
+        .into_iter()
+        .filter(|(count, _)| *count > 0)
+        .map(|(count, verb)| format!(", {count} to {verb}"))
+        .collect()
 }
 
 pub(super) fn shortened(text: &str, max_length: usize) -> String {

@@ -103,8 +103,13 @@ fn facts(state: &Run, approval: Option<&Approval>) -> Vec<Fact> {
         (StepName::Validate, "Validate ran on"),
         (StepName::Apply, "Apply ran on"),
     ] {
-        let locations = state.progress.ran_on.iter().filter(|location| location.step == step);
-        let places: Vec<String> = locations.map(|location| location.compute.to_string()).collect();
+        let places: Vec<String> = state
+            .progress
+            .ran_on
+            .iter()
+            .filter(|location| location.step == step)
+            .map(|location| location.compute.to_string())
+            .collect();
         if !places.is_empty() {
             facts.push(Fact::new(name, places.join(", then ")));
         }

@@ -180,9 +180,12 @@ fn result(report: &Report, state: &Run, details: &RunReport) -> String {
 /// The result of a preview that leaves all or some of its estate until other estates are applied.
 fn deferred_result(state: &Run, details: &RunReport) -> String {
     let is_plain = |c: char| c.is_alphanumeric() || "-_./".contains(c);
-    let awaited = state.progress.planned_after.iter();
-    let names: Vec<String> =
-        awaited.map(|estate| estate.0.as_str().replace(|c: char| !is_plain(c), "?")).collect();
+    let names: Vec<String> = state
+        .progress
+        .planned_after
+        .iter()
+        .map(|estate| estate.0.as_str().replace(|c: char| !is_plain(c), "?"))
+        .collect();
     let known = match &details.plan {
         Some(plan) if plan.has_changes() => {
             format!("{}; the rest is", capitalized(&summary_line(plan)))

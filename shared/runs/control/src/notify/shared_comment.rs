@@ -117,17 +117,20 @@ impl<'a> CommentInput<'a> {
     /// unfinished ones. Also returns the unchanged estates that fit into those lines by name.
     fn quiet_lines(&self) -> (String, BTreeSet<&'a str>) {
         let with = |weight| {
-            let sections = self
-                .sections
+            self.sections
                 .iter()
-                .filter(|section| section.weight == weight && section.exemption.is_none());
-            sections.map(|section| section.estate.as_str()).collect::<Vec<&'a str>>()
+                .filter(|section| section.weight == weight && section.exemption.is_none())
+                .map(|section| section.estate.as_str())
+                .collect::<Vec<&'a str>>()
         };
         let unchanged = with(Weight::Unchanged);
         let untouched = with(Weight::Untouched).len() + self.unaffected;
         let mut room = self.room / 8;
-        let named = unchanged.iter().take_while(|name| take(&mut room, code(name).len() + 2));
-        let named: BTreeSet<&str> = named.copied().collect();
+        let named: BTreeSet<&str> = unchanged
+            .iter()
+            .take_while(|name| take(&mut room, code(name).len() + 2))
+            .copied()
+            .collect();
         let mut lines = String::new();
         if !unchanged.is_empty() {
             lines.push_str(&format!("No changes: {}.\n\n", names(&unchanged, named.len())));
@@ -220,8 +223,12 @@ fn fold(section: &Section, is_alone: bool) -> String {
 
 fn names(all: &[&str], max_names: usize) -> String {
     let more = all.len().checked_sub(max_names).filter(|more| *more > 0);
-    let named = all.iter().take(max_names).map(|name| code(name));
-    named.chain(more.map(|more| format!("and {more} more"))).collect::<Vec<_>>().join(", ")
+    all.iter()
+        .take(max_names)
+        .map(|name| code(name))
+        .chain(more.map(|more| format!("and {more} more")))
+        .collect::<Vec<_>>()
+        .join(", ")
 }
 
 pub(super) fn estates(count: usize) -> String {

@@ -45,9 +45,11 @@ impl Notifier for SingleCheckNotifier {
         if transitions.is_empty() && !is_first_failure {
             return Ok(());
         }
-        let drifted =
-            findings.iter().filter(|finding| finding.needs_attention() && !is_first_failure);
-        let drifted: BTreeSet<&str> = drifted.map(|finding| &*finding.address).collect();
+        let drifted: BTreeSet<&str> = findings
+            .iter()
+            .filter(|finding| finding.needs_attention() && !is_first_failure)
+            .map(|finding| &*finding.address)
+            .collect();
         let (mut look, _) = look(&self.state, Vec::new(), None);
         look.objects = drifted.len();
         look.link = report.link.clone();

@@ -30,9 +30,10 @@ impl Coordinator<'_> {
             groups.entry(position).or_default().insert(estate, ledger);
         }
         let kept = log.shortened();
-        let work =
-            groups.into_iter().map(|(at, group)| self.follow_from(branch, log, &kept, at, group));
-        let work: Vec<_> = work.collect();
+        let work: Vec<_> = groups
+            .into_iter()
+            .map(|(at, group)| self.follow_from(branch, log, &kept, at, group))
+            .collect();
         let followed: Vec<_> = iter(work).buffer_unordered(PARALLELISM).try_collect().await?;
         Ok(followed.into_iter().flatten().collect())
     }

@@ -374,8 +374,12 @@ impl Coordinator<'_> {
 /// The rollouts of the pushes that may have changed a run's estate and are not applied.
 fn unapplied_rollouts(run: &Run, ledger: &Ledger) -> Vec<Rollout> {
     let Some(own) = run.commit() else { return Vec::new() };
-    let commits = ledger.unapplied_pushes().into_iter().take(MAX_ROLLOUTS);
-    commits.map(|sha| Rollout::of_commit(&Commit { sha: sha.to_owned(), ..own.clone() })).collect()
+    ledger
+        .unapplied_pushes()
+        .into_iter()
+        .take(MAX_ROLLOUTS)
+        .map(|sha| Rollout::of_commit(&Commit { sha: sha.to_owned(), ..own.clone() }))
+        .collect()
 }
 
 /// Whether the run may include the changes of its estate's waiting run, and so waits in its place.

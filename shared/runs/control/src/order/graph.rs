@@ -142,9 +142,12 @@ impl Graph {
         let named = |name: &str| EstateReference::try_from(name.to_owned()).ok();
         for (name, _) in deployment.following(&commit.repository, &commit.branch) {
             let Some((estate, table)) = named(name).zip(tables.get(name)) else { continue };
-            let deployed =
-                table.depends_on.iter().filter(|name| deployment.estates.contains_key(*name));
-            let declared: Estates = deployed.filter_map(|name| named(name)).collect();
+            let declared: Estates = table
+                .depends_on
+                .iter()
+                .filter(|name| deployment.estates.contains_key(*name))
+                .filter_map(|name| named(name))
+                .collect();
             let upstream = self.estates.entry(estate).or_default();
             if upstream.declared != declared && upstream.declared_at <= requested {
                 upstream.declared = declared;
@@ -161,10 +164,9 @@ impl Graph {
         tables: &BTreeMap<String, EstateTable>,
     ) -> Graph {
         self.declare(deployment, commit, tables, PROPOSED);
-        let changed = self.estates.iter().filter(|(_, own)| own.declared_at == PROPOSED);
-        let changed = changed.map(|(estate, own)| {
-            (estate.clone(), Upstream { read: Estates::new(), ..own.clone() })
-        });
+        let changed = self.estates.iter().filter(|(_, own)| own.declared_at == PROPOSED).map(
+            |(estate, own)| (estate.clone(), Upstream { read: Estates::new(), ..own.clone() }),
+        );
         Graph { written: 0, estates: changed.collect() }
     }
 
@@ -255,20 +257,24 @@ impl Graph {
         };
         let before = declared(Direction::Up);
         let after = declared(Direction::Down);
-        let all = reachable(estate, &self.edges(Upstream::all, Direction::Up)).into_iter();
-        all.filter(|estate| {
-            !in_cycle.contains(*estate) || before.contains(estate) && !after.contains(estate)
-        })
-        .cloned()
-        .collect()
+        reachable(estate, &self.edges(Upstream::all, Direction::Up))
+            .into_iter()
+            .filter(|estate| {
+                !in_cycle.contains(*estate) || before.contains(estate) && !after.contains(estate)
+            })
+            .cloned()
+            .collect()
     }
 
     /// The direct dependencies of an estate.
     pub fn dependencies(&self, estate: &EstateReference) -> Dependencies {
         let own = self.estates.get(estate).into_iter();
         let upstream = own.flat_map(|own| own.all().map(|other| own.dependency(other, other)));
-        let others = self.estates.iter().filter(|(other, _)| self.depends_on(other, estate));
-        let downstream = others.map(|(other, its)| its.dependency(estate, other));
+        let downstream = self
+            .estates
+            .iter()
+            .filter(|(other, _)| self.depends_on(other, estate))
+            .map(|(other, its)| its.dependency(estate, other));
         Dependencies { upstream: upstream.collect(), downstream: downstream.collect() }
     }
 

@@ -58,8 +58,11 @@ impl Coordinator<'_> {
     ) -> Result<Option<StoredRun>, StepError> {
         let Origin { estate, run, options, .. } = &state.request;
         let findings = self.states.findings(estate).await?;
-        let open = findings.into_iter().filter(|finding| finding.kind.needs_attention());
-        let mut addresses: BTreeSet<String> = open.map(|finding| finding.address).collect();
+        let mut addresses: BTreeSet<String> = findings
+            .into_iter()
+            .filter(|finding| finding.kind.needs_attention())
+            .map(|finding| finding.address)
+            .collect();
         if addresses.is_empty() {
             return Ok(None);
         }

@@ -174,8 +174,12 @@ impl Coordinator<'_> {
     ) -> Result<Option<(Blocker, i64)>, RunStateError> {
         let rollout = run.rollout();
         let tally = self.states.tally(&TallyId::rollout(&rollout)).await?;
-        let stops = tally.events.iter().filter(|event| event.kind == EventKind::StoppedLate);
-        let stopped: BTreeSet<&str> = stops.map(|event| &*event.estate).collect();
+        let stopped: BTreeSet<&str> = tally
+            .events
+            .iter()
+            .filter(|event| event.kind == EventKind::StoppedLate)
+            .map(|event| &*event.estate)
+            .collect();
         for estate in awaited {
             let name = estate.0.as_str();
             let may_have_failed =

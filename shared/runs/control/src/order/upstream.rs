@@ -70,8 +70,12 @@ impl Coordinator<'_> {
                 }
                 return Ok(Verdict::Block(run.blocker()));
             }
-            let open = snapshot.entries.iter().filter(|(_, entry)| entry.ending().is_none());
-            let open: Vec<&UpstreamRun> = open.map(|(upstream, _)| upstream).collect();
+            let open: Vec<&UpstreamRun> = snapshot
+                .entries
+                .iter()
+                .filter(|(_, entry)| entry.ending().is_none())
+                .map(|(upstream, _)| upstream)
+                .collect();
             let is_stable = previous.as_ref() == Some(&snapshot);
             match open.first() {
                 None if is_stable || snapshot.entries.is_empty() => return Ok(Verdict::Admit),

@@ -117,8 +117,12 @@ async fn render_result(
     let hold = hold_of(step.origin()?, &ledger);
     let reminder = overruled_hold(step.origin()?, &ledger).map(|hold| hold.reminder());
     let hold_warning = hold.as_ref().map(|hold| hold.warning(None)).or(reminder);
-    let warnings = rollback_warning(&step.state).into_iter().chain(hold_warning);
-    let messages = warnings.map(|text| Message { error: false, text }).chain(messages).collect();
+    let messages = rollback_warning(&step.state)
+        .into_iter()
+        .chain(hold_warning)
+        .map(|text| Message { error: false, text })
+        .chain(messages)
+        .collect();
     if rendering.has_changes {
         let policy = hosts.deployment.approvals(&step.run.estate.0);
         if !policy.author_may_approve {
@@ -140,8 +144,8 @@ fn messages(part: &StepReport) -> Vec<Message> {
     let objections = part
         .verdicts
         .iter()
-        .filter(|verdict| matches!(verdict.outcome, Outcome::Warn | Outcome::Reject));
-    let objections = objections.map(|verdict| (verdict.is_reject(), &verdict.message));
+        .filter(|verdict| matches!(verdict.outcome, Outcome::Warn | Outcome::Reject))
+        .map(|verdict| (verdict.is_reject(), &verdict.message));
     let all = objections.chain(part.messages.iter().map(|message| (message.error, &message.text)));
     let shorten = |(error, text): (bool, &String)| Message {
         error,

@@ -113,11 +113,14 @@ impl<'p> Transfer<'p> {
             _ if plan.imports.contains_key(address) => None,
             _ => return None,
         };
-        let read = plan.refreshed.get(address).and_then(|instance| match &change.deposed {
-            Some(key) => instance.deposed.get(key),
-            None => instance.current.as_ref(),
-        });
-        let identity = read.and_then(|object| object.identity.as_ref());
+        let identity = plan
+            .refreshed
+            .get(address)
+            .and_then(|instance| match &change.deposed {
+                Some(key) => instance.deposed.get(key),
+                None => instance.current.as_ref(),
+            })
+            .and_then(|object| object.identity.as_ref());
         let object = ObjectIdentity::from_object(&resource.ty, &change.before, identity)?;
         Some(Transfer { change, object, removal })
     }
@@ -141,9 +144,12 @@ impl<'p> Ownership<'p> {
     /// Compares a plan with the other estates. This costs no request unless the plan imports,
     /// destroys or forgets an object that can be identified.
     pub(super) async fn check(step: &Step<'_>, plan: &'p Plan) -> Ownership<'p> {
-        let changes = plan.changes.resources.iter();
-        let transfers: Vec<_> =
-            changes.filter_map(|change| Transfer::from_change(plan, change)).collect();
+        let transfers: Vec<_> = plan
+            .changes
+            .resources
+            .iter()
+            .filter_map(|change| Transfer::from_change(plan, change))
+            .collect();
         let mut ownership = Ownership::default();
         if !transfers.is_empty()
             && let Err(error) = ownership.compare(step, &transfers).await
@@ -237,11 +243,17 @@ impl<'p> Ownership<'p> {
         deployment: &Deployment,
         own: &[Transfer<'_>],
     ) -> Result<BTreeMap<ObjectIdentity, Vec<Other>>, StepError> {
-        let wanted = own.iter().filter(|transfer| transfer.removal != Some(Removal::Forget));
-        let objects: BTreeSet<&ObjectIdentity> = wanted.map(|transfer| &transfer.object).collect();
-        let all = deployment.estates.keys().filter_map(|name| name.clone().try_into().ok());
-        let others: Vec<EstateReference> =
-            all.filter(|estate| *estate != step.run.estate).collect();
+        let objects: BTreeSet<&ObjectIdentity> = own
+            .iter()
+            .filter(|transfer| transfer.removal != Some(Removal::Forget))
+            .map(|transfer| &transfer.object)
+            .collect();
+        let others: Vec<EstateReference> = deployment
+            .estates
+            .keys()
+            .filter_map(|name| name.clone().try_into().ok())
+            .filter(|estate| *estate != step.run.estate)
+            .collect();
         let mut owners = BTreeMap::<_, Vec<_>>::new();
         if objects.is_empty() || others.is_empty() {
             return Ok(owners);

@@ -118,8 +118,13 @@ impl<'a> PlanChanges<'a> {
         let key = key.bytes(self.plan);
         let objects = self.plan.digests_by_change(&key);
         let objects = objects.into_iter().map(|(name, digest)| (name, digest.to_string()));
-        let outputs = self.plan.plan.changes.outputs.iter();
-        let outputs = outputs.filter(|(_, output)| output.action != Action::NoOp);
+        let outputs = self
+            .plan
+            .plan
+            .changes
+            .outputs
+            .iter()
+            .filter(|(_, output)| output.action != Action::NoOp);
         let outputs = outputs.map(|(name, output)| {
             let values = Hasher::new()
                 .add(key)

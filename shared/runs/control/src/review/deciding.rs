@@ -265,8 +265,10 @@ impl Search<'_> {
         if self.origin.requested - request.merged.as_second() > expiry.seconds() {
             return Err(refused(&format!("the merge is more than {expiry} old")));
         }
-        let comment = request.comment.as_ref();
-        let comment = comment.ok_or_else(|| refused("no comment showed a plan of this estate"))?;
+        let comment = request
+            .comment
+            .as_ref()
+            .ok_or_else(|| refused("no comment showed a plan of this estate"))?;
         let pull_request = PullRequest {
             states: self.store.states,
             repository: &self.commit.repository,
@@ -274,9 +276,9 @@ impl Search<'_> {
         };
         let shown = match pull_request.previews_in(&comment.body).await? {
             Some(previews) => {
-                let run = previews.get(self.origin.estate.0.as_str());
-                let run =
-                    run.ok_or_else(|| refused("the comment did not show a plan of this estate"))?;
+                let run = previews
+                    .get(self.origin.estate.0.as_str())
+                    .ok_or_else(|| refused("the comment did not show a plan of this estate"))?;
                 self.store.of_run(run).await?
             }
             None => self.store.of_comment(&comment.body).await?,

@@ -18,19 +18,21 @@ pub(super) fn describe(
     approved: &BTreeSet<String>,
 ) -> Vec<String> {
     let names: BTreeSet<&String> = reviewed.0.keys().chain(planned.0.keys()).collect();
-    let differences = names.into_iter().filter_map(|name| {
-        Some(match (reviewed.0.get(name), planned.0.get(name)) {
-            (Some(old), Some(new)) if old.hashes() != new.hashes() => changed(name, old, new),
-            (Some(old), None) => {
-                format!("{name}: {} was reviewed, but is not planned now.", old.verb)
-            }
-            (None, Some(new)) if !approved.contains(name) => {
-                format!("{name}: {} is planned now, but was not reviewed.", new.verb)
-            }
-            _ => return None,
+    let mut differences: Vec<String> = names
+        .into_iter()
+        .filter_map(|name| {
+            Some(match (reviewed.0.get(name), planned.0.get(name)) {
+                (Some(old), Some(new)) if old.hashes() != new.hashes() => changed(name, old, new),
+                (Some(old), None) => {
+                    format!("{name}: {} was reviewed, but is not planned now.", old.verb)
+                }
+                (None, Some(new)) if !approved.contains(name) => {
+                    format!("{name}: {} is planned now, but was not reviewed.", new.verb)
+                }
+                _ => return None,
+            })
         })
-    });
-    let mut differences: Vec<String> = differences.collect();
+        .collect();
     let more = differences.len().saturating_sub(MAX_CHANGES);
     if more > 0 {
         differences.truncate(MAX_CHANGES);

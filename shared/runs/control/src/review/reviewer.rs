@@ -60,9 +60,12 @@ impl<'a> ReviewRules<'a> {
         if self.authors.iter().any(|author| reviewer.has_login(author)) {
             return Err("is by an author of the changes");
         }
-        let mut entries =
-            self.deployment.principals.iter().filter(|(_, table)| table.has_login(&review.login));
-        let approver = entries.find(|(_, table)| table.may(Action::Approve, self.estate));
+        let approver = self
+            .deployment
+            .principals
+            .iter()
+            .filter(|(_, table)| table.has_login(&review.login))
+            .find(|(_, table)| table.may(Action::Approve, self.estate));
         let (name, _) = approver.ok_or("is not by a principal who may approve this estate")?;
         Ok(Principal::from_stored(name.as_str()))
     }

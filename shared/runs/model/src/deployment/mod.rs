@@ -302,8 +302,7 @@ impl Deployment {
 
     /// The approval rules of an estate.
     pub fn approvals(&self, estate: &EstateName) -> &Approvals {
-        let own = self.entry(estate).and_then(|estate| estate.approvals.as_ref());
-        own.unwrap_or(&self.approvals)
+        self.entry(estate).and_then(|estate| estate.approvals.as_ref()).unwrap_or(&self.approvals)
     }
 
     /// Whether an estate reverts drift automatically. A read-only estate never does.
@@ -320,8 +319,10 @@ impl Deployment {
 
     /// The configured durations of an estate's provider calls.
     pub fn durations(&self, estate: &EstateName) -> DurationSettings {
-        let own = self.entry(estate).map(|estate| &estate.durations);
-        own.into_iter().fold(self.durations.clone(), DurationSettings::overridden_by)
+        self.entry(estate)
+            .map(|estate| &estate.durations)
+            .into_iter()
+            .fold(self.durations.clone(), DurationSettings::overridden_by)
     }
 
     /// The policy of an estate, if it has one.
@@ -331,9 +332,12 @@ impl Deployment {
 
     /// The estates that follow this branch of a repository.
     pub fn following(&self, repository: &str, branch: &str) -> Vec<(&str, &DeployedEstate)> {
-        let following = self.estates.iter().filter(|(_, estate)| {
-            estate.repository.as_deref() == Some(repository) && estate.branch == branch
-        });
-        following.map(|(name, estate)| (name.as_str(), estate)).collect()
+        self.estates
+            .iter()
+            .filter(|(_, estate)| {
+                estate.repository.as_deref() == Some(repository) && estate.branch == branch
+            })
+            .map(|(name, estate)| (name.as_str(), estate))
+            .collect()
     }
 }

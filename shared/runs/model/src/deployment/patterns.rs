@@ -26,10 +26,11 @@ pub(super) fn expand(file: &mut Table) -> Result<(), DeploymentError> {
             .map_err(|problem| DeploymentError::Entry { table: DEFAULTS.to_owned(), problem })?;
     }
     let names: Vec<String> = estates.keys().cloned().collect();
-    let read_only = estates
+    let read_only: BTreeSet<String> = estates
         .iter()
-        .filter(|(_, settings)| settings.get("read_only") == Some(&Value::Boolean(true)));
-    let read_only: BTreeSet<String> = read_only.map(|(name, _)| name.clone()).collect();
+        .filter(|(_, settings)| settings.get("read_only") == Some(&Value::Boolean(true)))
+        .map(|(name, _)| name.clone())
+        .collect();
     if let Some(Value::Table(principals)) = file.get_mut("principals") {
         for (_, principal) in principals.iter_mut() {
             expand_list(principal, &names, |pattern| pattern != EVERY_ESTATE);
@@ -152,9 +153,12 @@ fn expand_list(table: &mut Value, names: &[String], is_pattern: impl Fn(&str) ->
     let expanded = list.drain(..).flat_map(|item| {
         let pattern =
             item.as_str().filter(|text| is_pattern(text) && !names.iter().any(|name| name == text));
-        let matching =
-            names.iter().filter(|name| pattern.is_some_and(|pattern| matches(pattern, name)));
-        let matching: Vec<Value> = matching.cloned().map(Value::String).collect();
+        let matching: Vec<Value> = names
+            .iter()
+            .filter(|name| pattern.is_some_and(|pattern| matches(pattern, name)))
+            .cloned()
+            .map(Value::String)
+            .collect();
         if matching.is_empty() { vec![item] } else { matching }
     });
     *list = expanded.collect::<Vec<_>>();

@@ -196,8 +196,11 @@ impl Deployment {
     /// Whether a principal may do something to an estate, by its own entry or that of one of its
     /// groups.
     pub fn permits(&self, principal: &Principal, action: Action, estate: &EstateName) -> bool {
-        let groups = self.identity_of(principal).into_iter().flat_map(|caller| &caller.groups);
-        let groups = groups.filter_map(|group| self.principals.get(group));
+        let groups = self
+            .identity_of(principal)
+            .into_iter()
+            .flat_map(|caller| &caller.groups)
+            .filter_map(|group| self.principals.get(group));
         self.principal(principal).into_iter().chain(groups).any(|table| table.may(action, estate))
     }
 

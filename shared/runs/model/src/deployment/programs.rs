@@ -154,10 +154,11 @@ impl EstatePatterns {
 
 impl Deployment {
     pub fn tools_of(&self, estate: &EstateName) -> Vec<(Tool, &ToolLocation)> {
-        let tables = self.tools.iter().filter(|(_, table)| table.estates.include(estate));
-        let tools = tables.map(|(name, ToolTable { url, sha256, bin, .. })| {
-            (Tool { name: name.clone(), sha256: sha256.clone(), bin: bin.clone() }, url)
-        });
+        let tools = self.tools.iter().filter(|(_, table)| table.estates.include(estate)).map(
+            |(name, ToolTable { url, sha256, bin, .. })| {
+                (Tool { name: name.clone(), sha256: sha256.clone(), bin: bin.clone() }, url)
+            },
+        );
         tools.collect()
     }
 
@@ -179,8 +180,11 @@ impl Deployment {
     }
 
     pub fn checks_of(&self, estate: &EstateName) -> Vec<(&str, &CommandTable)> {
-        let tables = self.checks.iter().filter(|(_, table)| table.estates.include(estate));
-        tables.map(|(name, table)| (name.as_str(), table)).collect()
+        self.checks
+            .iter()
+            .filter(|(_, table)| table.estates.include(estate))
+            .map(|(name, table)| (name.as_str(), table))
+            .collect()
     }
 
     /// The `environment` of each command and check.
@@ -195,8 +199,11 @@ impl Deployment {
             problem.map_or(Ok(()), |problem| Err(DeploymentError::Entry { table, problem }))
         };
         for (name, tool) in &self.tools {
-            let outside = tool.bin.as_ref().filter(|bin| !is_inside(bin));
-            let outside = outside.map(|_| "`bin` must be a folder inside the archive".to_owned());
+            let outside = tool
+                .bin
+                .as_ref()
+                .filter(|bin| !is_inside(bin))
+                .map(|_| "`bin` must be a folder inside the archive".to_owned());
             refuse("tools", name, outside.or_else(|| tool.estates.problem(self)))?;
         }
         for (table, commands) in [("commands", &self.commands), ("checks", &self.checks)] {

@@ -34,8 +34,12 @@ impl Deployment {
         let repository =
             |estate: &EstateReference| self.estates.get(estate.0.as_str())?.repository.as_ref();
         let earlier = &self.stages.0[..self.stages.position(estate).unwrap_or(0)];
-        let earlier = earlier.iter().flat_map(|stage| &stage.estates);
-        earlier.filter(|other| repository(other) == repository(estate)).cloned().collect()
+        earlier
+            .iter()
+            .flat_map(|stage| &stage.estates)
+            .filter(|other| repository(other) == repository(estate))
+            .cloned()
+            .collect()
     }
 
     /// Writes each stage's `own_approval` into the approval rules of its estates, so that every

@@ -86,8 +86,12 @@ impl Ledger {
     /// If the ledger begins at a run's commit, takes that commit for a push of unknown files.
     fn take_for_push(&mut self, run: &RunFacts) {
         let is_start = |change: &&mut Change| change.push.is_none() && change.state == State::New;
-        let mut starts = self.changes.iter_mut().filter(is_start);
-        let Some(change) = starts.find(|change| Some(&change.commit) == run.commit.as_ref()) else {
+        let Some(change) = self
+            .changes
+            .iter_mut()
+            .filter(is_start)
+            .find(|change| Some(&change.commit) == run.commit.as_ref())
+        else {
             return;
         };
         change.impact = Impact::Affected;

@@ -270,8 +270,7 @@ impl Change {
             others.extend(self.pushers.iter().cloned());
         }
         let others = (!others.is_empty()).then(|| contribution(None, others));
-        let added = self.added.iter();
-        let added = added.map(move |commit| {
+        let added = self.added.iter().map(move |commit| {
             contribution(Some(commit.sha.clone()), &commit.authors | &self.pushers)
         });
         others.into_iter().chain(added)

@@ -193,9 +193,10 @@ impl Ledger {
             return;
         }
         let start = Change { commit: first.before.clone(), ..Change::default() };
-        let moves =
-            moves.iter().filter(|step| oldest.push.is_none() || step.after != oldest.commit);
-        let moves = moves.filter(|step| self.impact_of(estate, step) != Impact::Unaffected);
+        let moves = moves
+            .iter()
+            .filter(|step| oldest.push.is_none() || step.after != oldest.commit)
+            .filter(|step| self.impact_of(estate, step) != Impact::Unaffected);
         let mut earlier = vec![start];
         earlier.extend(moves.filter_map(|step| self.change_of(estate, step)));
         // If the estate has applied no commit here, it may have done so from the CLI.
@@ -253,9 +254,10 @@ impl Ledger {
         self.uses.covered = judged.max(planned);
         let force_pushes: Vec<Number> =
             self.changes.iter().filter_map(|change| change.removed_by).collect();
-        let mut uncovered =
-            self.changes.iter().filter(|change| Some(change.number) > self.uses.covered);
-        let unplanned = uncovered
+        let unplanned = self
+            .changes
+            .iter()
+            .filter(|change| Some(change.number) > self.uses.covered)
             .find(|change| change.impact == Impact::Affected)
             .map(|change| change.push.clone());
         let mut knows_all_files = self.uses.covered.is_some();

@@ -167,9 +167,12 @@ impl Ledger {
 
     /// The commits that the estate had before its applied one, newest first.
     pub fn earlier_commits(&self) -> impl Iterator<Item = &str> {
-        let applied = self.commits.iter().rev().filter(|known| known.state == State::Applied);
-        let earlier =
-            applied.filter(|known| self.applied_commit().is_some_and(|own| own != known.commit));
+        let earlier = self
+            .commits
+            .iter()
+            .rev()
+            .filter(|known| known.state == State::Applied)
+            .filter(|known| self.applied_commit().is_some_and(|own| own != known.commit));
         earlier.map(|known| &*known.commit)
     }
 
@@ -198,9 +201,11 @@ impl Ledger {
     /// The newest unapplied commit that has changed the estate since a run's.
     pub fn later_commit(&self, run: &RunFacts) -> Option<&str> {
         let reach = self.reach_of_commit(run.commit.as_deref()?)?;
-        let mut later =
-            self.changes.iter().filter(|change| change.number > reach.last && change.is_pending());
-        later.rfind(|change| change.impact == Impact::Affected).map(|change| &*change.commit)
+        self.changes
+            .iter()
+            .filter(|change| change.number > reach.last && change.is_pending())
+            .rfind(|change| change.impact == Impact::Affected)
+            .map(|change| &*change.commit)
     }
 
     /// Whether a run's commit lacks no later change of the estate.
@@ -216,12 +221,14 @@ impl Ledger {
     /// The unapplied work that a run's plan may include, oldest first. What has caused the run
     /// itself is left out, so that the authors of an upstream change may review this estate's.
     pub fn contributions(&self, run: &RunFacts) -> Vec<Contribution> {
-        let inputs =
-            self.inputs.iter().filter(|input| input.run != run.id && !input.authors.is_empty());
-        let inputs = inputs.map(|input| Contribution {
-            authors: input.authors.clone(),
-            ..Contribution::default()
-        });
+        let inputs = self
+            .inputs
+            .iter()
+            .filter(|input| input.run != run.id && !input.authors.is_empty())
+            .map(|input| Contribution {
+                authors: input.authors.clone(),
+                ..Contribution::default()
+            });
         inputs.chain(self.included(run).flat_map(Change::contributions)).collect()
     }
 
@@ -265,12 +272,12 @@ impl Ledger {
         if self.position() == Some(commit) {
             return Some(Reach::until(self.last));
         }
-        let known =
-            self.commits.iter().find(|known| known.commit == commit).map(|known| known.reach);
-        known.or_else(|| {
-            let index = self.changes.iter().rposition(|change| change.commit == commit)?;
-            Some(self.reach_after(index))
-        })
+        self.commits.iter().find(|known| known.commit == commit).map(|known| known.reach).or_else(
+            || {
+                let index = self.changes.iter().rposition(|change| change.commit == commit)?;
+                Some(self.reach_after(index))
+            },
+        )
     }
 
     /// It extends to the next change, past the numbers of moves that have proved unrelated.

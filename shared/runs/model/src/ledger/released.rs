@@ -322,8 +322,11 @@ impl ReleasedLedger {
         let mut reasons = Vec::from_iter(declined.map(|run| HoldReason::Declined { run }));
         // Format 1 kept flags in the place of the hold. Those of an ended run are in its origin.
         if self.format == 1 {
-            let last = self.unapplied.last().and_then(|change| related.origins.get(&change.run));
-            let last = last.filter(|origin| !origin.is_requested());
+            let last = self
+                .unapplied
+                .last()
+                .and_then(|change| related.origins.get(&change.run))
+                .filter(|origin| !origin.is_requested());
             if self.runs.iter().any(|open| open.unconfirmed)
                 || last.is_some_and(|origin| origin.hold.is_some())
             {
@@ -372,9 +375,12 @@ fn add_hold(ledger: &mut Ledger, reason: HoldReason, since: Option<i64>) {
 
 /// Those releases asked the host for each run whether it needs an override.
 fn add_overrides(ledger: &mut Ledger, related: &Related) {
-    let judged = related.origins.values().filter(|origin| origin.promotion.is_some());
-    let newest =
-        judged.max_by_key(|origin| origin.requested).and_then(|origin| origin.promotion.as_ref());
+    let newest = related
+        .origins
+        .values()
+        .filter(|origin| origin.promotion.is_some())
+        .max_by_key(|origin| origin.requested)
+        .and_then(|origin| origin.promotion.as_ref());
     for gap in newest
         .iter()
         .flat_map(|promotion| &promotion.gaps)

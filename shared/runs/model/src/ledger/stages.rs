@@ -56,8 +56,11 @@ fn pushes<'c>(changes: impl Iterator<Item = &'c Change>) -> Vec<(&'c str, Change
 
 /// Those of these pushes that change some of `files`, with which of them.
 fn fixes_of(files: &ChangedPaths, pushes: &[(&str, ChangedPaths)]) -> Vec<(String, ChangedPaths)> {
-    let fixes = pushes.iter().map(|(push, changed)| ((*push).to_owned(), changed.within(files)));
-    fixes.filter(|(_, fixed)| !fixed.is_empty()).collect()
+    pushes
+        .iter()
+        .map(|(push, changed)| ((*push).to_owned(), changed.within(files)))
+        .filter(|(_, fixed)| !fixed.is_empty())
+        .collect()
 }
 
 /// Replaces the note about a push with `new`.
@@ -299,8 +302,11 @@ impl Ledger {
     pub fn lacks(&self, later: &LaterHeads) -> Option<(GapReason, Vec<String>)> {
         let last = self.changes.iter().rfind(|change| !later.contains(&change.commit));
         let reach = last.map_or(Reach::NOTHING, |change| Reach::until(change.number));
-        let known = later.unlogged.as_ref().and_then(|commit| self.reach_of_commit(commit));
-        let reach = known.unwrap_or(reach);
+        let reach = later
+            .unlogged
+            .as_ref()
+            .and_then(|commit| self.reach_of_commit(commit))
+            .unwrap_or(reach);
         let lacked: Vec<_> = self
             .changes_if_enabled()
             .filter(|change| reach.contains(change) && change.is_pending())
@@ -309,10 +315,13 @@ impl Ledger {
             return None;
         }
         let is_rolled_back = matches!(self.hold(), Some(HoldReason::RolledBack { .. }));
-        let undone = lacked.iter().filter(|change| {
-            change.state == State::Undone || (is_rolled_back && change.is_in_place())
-        });
-        let mut commits: Vec<_> = undone.map(|change| change.commit.clone()).collect();
+        let mut commits: Vec<_> = lacked
+            .iter()
+            .filter(|change| {
+                change.state == State::Undone || (is_rolled_back && change.is_in_place())
+            })
+            .map(|change| change.commit.clone())
+            .collect();
         let reason = if commits.is_empty() { GapReason::Behind } else { GapReason::RolledBack };
         if commits.is_empty() {
             let Some(applied) = self.applied_commit() else {
@@ -322,8 +331,8 @@ impl Ledger {
                 .inputs
                 .iter()
                 .filter(|input| input.is_upstream)
-                .flat_map(|input| &input.commit);
-            let inputs = inputs.filter(|commit| !later.contains(commit));
+                .flat_map(|input| &input.commit)
+                .filter(|commit| !later.contains(commit));
             commits.extend(lacked.iter().map(|change| &change.commit).chain(inputs).cloned());
             // If the branch was reset to this ledger's position, the ledger never sees that commit.
             if commits.is_empty()

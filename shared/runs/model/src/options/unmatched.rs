@@ -13,10 +13,14 @@ impl RunOptions {
         if !plan.complete || self.targets.is_empty() && self.replace.is_empty() {
             return Diagnostics::new();
         }
-        let changed = plan.changes.resources.iter().map(|change| change.address.to_string());
-        let mut known: BTreeSet<String> = changed.collect();
-        let replace = self.replace.iter().filter(|address| !known.contains(*address));
-        let mut warnings: Vec<_> = replace.map(|address| warning("replace", address)).collect();
+        let mut known: BTreeSet<String> =
+            plan.changes.resources.iter().map(|change| change.address.to_string()).collect();
+        let mut warnings: Vec<_> = self
+            .replace
+            .iter()
+            .filter(|address| !known.contains(*address))
+            .map(|address| warning("replace", address))
+            .collect();
         let recorded = plan.previous.instances.keys().chain(plan.prior.instances.keys());
         known.extend(recorded.chain(plan.refreshed.keys()).map(ToString::to_string));
         let targets = self.targets.iter().filter(|target| !matches_any(target, &known));

@@ -87,8 +87,10 @@ impl Stage {
     }
 
     pub fn options(self) -> RunOptions {
-        let named = Stage::PROBING.iter().filter(|(stage, _)| *stage == self);
-        let variables = named.map(|(_, name)| (STAGE_VARIABLE.to_owned(), (*name).to_owned()));
+        let variables = Stage::PROBING
+            .iter()
+            .filter(|(stage, _)| *stage == self)
+            .map(|(_, name)| (STAGE_VARIABLE.to_owned(), (*name).to_owned()));
         RunOptions {
             variables: variables.collect(),
             new_estate: matches!(self, Stage::Preview | Stage::Create),

@@ -107,8 +107,11 @@ impl Oracle {
 
     /// Whether the objects that a plan changes are still as it found them.
     pub(crate) fn can_apply(&self, stage: Stage, run: &Shown) -> bool {
-        let objects = self.wanted(stage, run).into_iter().zip(self.objects(stage));
-        objects.zip(run.basis).all(|((new, now), old)| now == old || (new == old && !run.destroys))
+        self.wanted(stage, run)
+            .into_iter()
+            .zip(self.objects(stage))
+            .zip(run.basis)
+            .all(|((new, now), old)| now == old || (new == old && !run.destroys))
     }
 
     pub(crate) fn shown_as_applied(&mut self, stage: Stage, run: &Shown) {
@@ -161,8 +164,11 @@ impl Oracle {
         let has_had = |file, content| {
             self.git.line(run.commit).any(|commit| self.git.content(commit, file) == content)
         };
-        let mut objects = stage.sources().into_iter().zip(self.objects(stage));
-        objects.any(|(file, content)| content.is_some_and(|content| !has_had(file, content)))
+        stage
+            .sources()
+            .into_iter()
+            .zip(self.objects(stage))
+            .any(|(file, content)| content.is_some_and(|content| !has_had(file, content)))
     }
 
     fn check_authors(&mut self, stage: Stage, run: &Shown, authors: &[Commit]) {

@@ -42,8 +42,8 @@ impl Push {
 
     /// Includes the files that it changes back, and those that the estate does not use just now.
     fn touched(self, git: &Repository, stage: Stage) -> Vec<File> {
-        let commits = git.added(self.before, self.after).into_iter();
-        commits
+        git.added(self.before, self.after)
+            .into_iter()
             .flat_map(|commit| git.changed_by(commit))
             .filter(|file| stage.may_use(*file))
             .collect()
@@ -59,8 +59,10 @@ impl Success {
 
     /// Whether a later success has applied a force push that removes one of staging's changes.
     fn is_rewound_by(self, git: &Repository, later: Success) -> bool {
-        let removed = git.added(later.commit, self.commit).into_iter();
-        let mut files = removed.flat_map(|commit| git.changed_by(commit));
+        let mut files = git
+            .added(later.commit, self.commit)
+            .into_iter()
+            .flat_map(|commit| git.changed_by(commit));
         self.commit < later.commit && files.any(|file| Staging.may_use(file))
     }
 }
@@ -155,8 +157,11 @@ impl StageTable {
             let is_ahead = differs && !has_passed && !pushes.is_empty();
             return if is_ahead { Need::Override } else { Need::Either };
         }
-        let needs = pushes.into_iter().map(|push| self.need_of(git, push, planned));
-        let need = needs.max().unwrap_or(Need::Continues);
+        let need = pushes
+            .into_iter()
+            .map(|push| self.need_of(git, push, planned))
+            .max()
+            .unwrap_or(Need::Continues);
         // Staging may have yet to apply a force push.
         if git.lost.is_some() && staging != planned { need.max(Need::Either) } else { need }
     }

@@ -23,7 +23,9 @@ impl FunctionEnvironment {
     /// How many estates a drift scan checks at once. Never 0, which Step Functions reads as
     /// unlimited.
     pub fn drift_concurrency(&self) -> u16 {
-        let given = self.variables.get(DRIFT_VARIABLE).and_then(|text| text.parse().ok());
-        given.map_or(DRIFT_DEFAULT, NonZeroU16::get)
+        self.variables
+            .get(DRIFT_VARIABLE)
+            .and_then(|text| text.parse().ok())
+            .map_or(DRIFT_DEFAULT, NonZeroU16::get)
     }
 }

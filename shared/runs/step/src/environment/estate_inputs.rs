@@ -187,9 +187,10 @@ impl EstateInputs {
     }
 
     fn stores(&self) -> EstateStores {
-        let all = self.environment(&self.inherited).into_iter();
-        let texts =
-            all.filter_map(|(name, text)| name.into_string().ok().zip(text.into_string().ok()));
+        let texts = self
+            .environment(&self.inherited)
+            .into_iter()
+            .filter_map(|(name, text)| name.into_string().ok().zip(text.into_string().ok()));
         // A role's sessions are renewed, but the keys in the variables are those of its first one.
         let texts =
             texts.filter(|(name, _)| self.role.is_none() || !OWN_IDENTITY.contains(&name.as_str()));
@@ -239,8 +240,11 @@ impl EstateInputs {
     /// providers.
     pub fn backends(&self, bundle: &OpenBundle) -> BackendReader {
         let variables = self.environment(&self.inherited);
-        let texts = variables.iter().filter_map(|(name, text)| name.to_str().zip(text.to_str()));
-        let texts: BTreeMap<&str, &str> = texts.filter(|(_, text)| !text.is_empty()).collect();
+        let texts: BTreeMap<&str, &str> = variables
+            .iter()
+            .filter_map(|(name, text)| name.to_str().zip(text.to_str()))
+            .filter(|(_, text)| !text.is_empty())
+            .collect();
         let https = Arc::new(self.https(BackendReader::TIMEOUT));
         let hosts = Ok(Services::new(https.clone(), Credentials::of_environment(texts)));
         let confinement = Some(Confinement {
@@ -321,11 +325,13 @@ impl EstateInputs {
 
     /// The secrets to hide in all output.
     pub fn secrets(&self) -> Vec<Secret> {
-        let texts = self.variables.values().chain(self.environment.values());
-        let given = texts.filter_map(|text| match text {
-            InputText::Plain(_) => None,
-            InputText::Secret(secret) => Some(secret.clone()),
-        });
+        let given =
+            self.variables.values().chain(self.environment.values()).filter_map(
+                |text| match text {
+                    InputText::Plain(_) => None,
+                    InputText::Secret(secret) => Some(secret.clone()),
+                },
+            );
         let token = self.endpoint.iter().map(|endpoint| endpoint.token.clone());
         given.chain(token).chain(self.role.iter().flat_map(|role| role.secrets())).collect()
     }

@@ -34,13 +34,15 @@ impl<'a> MirroredArchive<'a> {
 
     /// The other objects whose keys start with this one's, each with the rest of its key.
     pub(super) fn companions(&self) -> Vec<(&str, MirroredArchive<'a>)> {
-        let found = self.companions.iter().filter_map(|ArtifactEntry { key, size }| {
-            let rest = key.as_str().strip_prefix(self.key.as_str())?;
-            let mirror = self.mirror;
-            let companions = Vec::new();
-            Some((rest, MirroredArchive { mirror, key: key.clone(), size: *size, companions }))
-        });
-        found.collect()
+        self.companions
+            .iter()
+            .filter_map(|ArtifactEntry { key, size }| {
+                let rest = key.as_str().strip_prefix(self.key.as_str())?;
+                let mirror = self.mirror;
+                let companions = Vec::new();
+                Some((rest, MirroredArchive { mirror, key: key.clone(), size: *size, companions }))
+            })
+            .collect()
     }
 
     /// The archive's `zh:` checksum.

@@ -92,13 +92,18 @@ impl ProviderSources {
     fn unpacked(&self, provider: &ProviderAddress, version: &Version) -> Option<PathBuf> {
         let ProviderAddress { host, namespace, ty } = provider;
         let relative = format!("{host}/{namespace}/{ty}/{version}/{}", self.installer.platform);
-        let methods = self.installer.config.installation.iter().flatten();
-        methods.filter(|method| method.handles(provider)).find_map(|method| match &method.kind {
-            InstallationKind::FilesystemMirror(root) => {
-                Some(root.join(&relative)).filter(|folder| folder.is_dir())
-            }
-            InstallationKind::NetworkMirror(_) | InstallationKind::Direct => None,
-        })
+        self.installer
+            .config
+            .installation
+            .iter()
+            .flatten()
+            .filter(|method| method.handles(provider))
+            .find_map(|method| match &method.kind {
+                InstallationKind::FilesystemMirror(root) => {
+                    Some(root.join(&relative)).filter(|folder| folder.is_dir())
+                }
+                InstallationKind::NetworkMirror(_) | InstallationKind::Direct => None,
+            })
     }
 }
 

@@ -33,8 +33,11 @@ impl StepDisk {
     /// The real location of a path, unless that is in a checkout, a provider package or a tool.
     pub fn outside(&self, path: &Path) -> Option<PathBuf> {
         let real = resolve(&self.directory.join(path));
-        let mut names = real.strip_prefix(&self.scratch).into_iter().flatten();
-        let is_unpacked = names.any(|name| UNPACKED.iter().any(|unpacked| name == *unpacked));
+        let is_unpacked = real
+            .strip_prefix(&self.scratch)
+            .into_iter()
+            .flatten()
+            .any(|name| UNPACKED.iter().any(|unpacked| name == *unpacked));
         (!is_unpacked && !real.starts_with(&self.root)).then_some(real)
     }
 }

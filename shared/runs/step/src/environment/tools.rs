@@ -91,8 +91,13 @@ impl SearchPath {
     /// The environment that the function's child processes inherit, with these folders.
     pub fn added_to(&self, function: &FunctionEnvironment) -> Vec<(OsString, OsString)> {
         let path = self.around(function.inherited_variable("PATH"));
-        let others = function.inherited.iter().filter(|(name, _)| name != "PATH");
-        others.cloned().chain([("PATH".into(), path.into())]).collect()
+        function
+            .inherited
+            .iter()
+            .filter(|(name, _)| name != "PATH")
+            .cloned()
+            .chain([("PATH".into(), path.into())])
+            .collect()
     }
 }
 

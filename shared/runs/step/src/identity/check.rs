@@ -93,15 +93,19 @@ fn callers<'u, 'p>(
     wanted: Credentials,
 ) -> Vec<&'u IdentityRead<'p>> {
     let mut by_provider = BTreeMap::new();
-    let reads = usage.reads.iter().filter(|read| read.ty() == source.ty).filter(|read| {
-        configuration.provider_for(&read.address.config()).is_some_and(|provider| {
-            let credentials = by_provider.entry(provider).or_insert_with_key(|provider| {
-                provider_block::credentials(configuration, provider, source.arguments)
-            });
-            *credentials == wanted
+    usage
+        .reads
+        .iter()
+        .filter(|read| read.ty() == source.ty)
+        .filter(|read| {
+            configuration.provider_for(&read.address.config()).is_some_and(|provider| {
+                let credentials = by_provider.entry(provider).or_insert_with_key(|provider| {
+                    provider_block::credentials(configuration, provider, source.arguments)
+                });
+                *credentials == wanted
+            })
         })
-    });
-    reads.collect()
+        .collect()
 }
 
 /// The session contexts that were given one of the wanted ARNs.
@@ -109,8 +113,12 @@ fn contexts<'u, 'p>(
     usage: &'u Usage<'p>,
     is_wanted: impl Fn(&str) -> bool,
 ) -> Vec<&'u IdentityRead<'p>> {
-    let all = usage.reads.iter().filter(|read| read.ty() == SESSION_CONTEXT);
-    all.filter(|read| read.text("arn").is_some_and(&is_wanted)).collect()
+    usage
+        .reads
+        .iter()
+        .filter(|read| read.ty() == SESSION_CONTEXT)
+        .filter(|read| read.text("arn").is_some_and(&is_wanted))
+        .collect()
 }
 
 /// The data sources that report the applying role, or that will when the apply reads them.
@@ -198,10 +206,16 @@ fn report_applying_role<'p>(
 fn check_outputs(saved: &SavedPlan) -> Option<Diagnostic> {
     let is_placeholder =
         |text: &str| text.contains(FIXED_SESSION) || text.contains(UNKNOWN_ROLE_ID);
-    let outputs = saved.plan.changes.outputs.iter().filter(|(_, change)| {
-        change.action != Action::NoOp && strings([&change.after]).any(is_placeholder)
-    });
-    let names: Vec<_> = outputs.map(|(name, _)| format!("output.{name}")).collect();
+    let names: Vec<_> = saved
+        .plan
+        .changes
+        .outputs
+        .iter()
+        .filter(|(_, change)| {
+            change.action != Action::NoOp && strings([&change.after]).any(is_placeholder)
+        })
+        .map(|(name, _)| format!("output.{name}"))
+        .collect();
     (!names.is_empty()).then(|| {
         let detail = format!(
             "The caller's session name or unique ID is a placeholder in {}, so that it is the same \

@@ -29,9 +29,13 @@ pub(super) fn credentials(
 ) -> Credentials {
     let found = configuration.get(&provider.module).zip(configuration.provider_config(provider));
     let Some((node, block)) = found else { return Credentials::Inherited };
-    let attributes =
-        block.config.attributes.iter().filter(|attribute| arguments.contains(&&*attribute.name));
-    let mut selecting: Vec<_> = attributes.map(|attribute| &attribute.expression).collect();
+    let mut selecting: Vec<_> = block
+        .config
+        .attributes
+        .iter()
+        .filter(|attribute| arguments.contains(&&*attribute.name))
+        .map(|attribute| &attribute.expression)
+        .collect();
     for nested in &block.config.blocks {
         let name = nested.labels.first().map_or(&nested.type_name, |dynamic| &dynamic.text);
         if arguments.contains(&&**name) {

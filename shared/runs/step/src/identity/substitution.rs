@@ -143,8 +143,12 @@ impl Provider for SubstitutingProvider {
 /// `role_arn`.
 fn names_role(config: &Value) -> bool {
     let lists = ["assume_role", "assume_role_with_web_identity"].map(|name| config.attribute(name));
-    let mut blocks = lists.iter().flatten().filter_map(Value::as_slice).flatten();
-    blocks.any(|block| text(block, "role_arn").is_some_and(|arn| !arn.is_empty()))
+    lists
+        .iter()
+        .flatten()
+        .filter_map(Value::as_slice)
+        .flatten()
+        .any(|block| text(block, "role_arn").is_some_and(|arn| !arn.is_empty()))
 }
 
 pub(super) fn text<'v>(object: &'v Value, attribute: &str) -> Option<&'v str> {

@@ -95,8 +95,11 @@ pub(super) struct Usage<'p> {
 
 impl<'p> Usage<'p> {
     pub(super) fn from_plan(saved: &'p SavedPlan) -> Usage<'p> {
-        let members = saved.read_set.iter().chain(&saved.write_set);
-        let members = members.map(|(address, member)| (address, &member.looked_at));
+        let members = saved
+            .read_set
+            .iter()
+            .chain(&saved.write_set)
+            .map(|(address, member)| (address, &member.looked_at));
         Usage::new(saved, User::Changes, members)
     }
 
@@ -115,13 +118,14 @@ impl<'p> Usage<'p> {
         user: User,
         members: impl Iterator<Item = (&'p ResourceInstance, &'p LookedAt)>,
     ) -> Usage<'p> {
-        let reads =
-            members.filter(|(address, _)| is_identity(address)).map(|(address, looked_at)| {
+        let reads: Vec<_> = members
+            .filter(|(address, _)| is_identity(address))
+            .map(|(address, looked_at)| {
                 let object =
                     saved.plan.refreshed.get(address).and_then(|read| read.current.as_ref());
                 IdentityRead { address, looked_at, value: object.map(|object| &object.value) }
-            });
-        let reads: Vec<_> = reads.collect();
+            })
+            .collect();
         let contexts = reads.iter().filter(|read| read.ty() == SESSION_CONTEXT);
         Usage {
             saved,
@@ -191,8 +195,9 @@ impl<'p> Usage<'p> {
     /// own data sources; or the changed outputs.
     fn changed_values(&self) -> impl Iterator<Item = &'p Value> {
         let changes = &self.saved.plan.changes;
-        let resources = changes.resources.iter();
-        let changed = resources
+        let changed = changes
+            .resources
+            .iter()
             .filter(|change| change.action != Action::NoOp && !is_identity(&change.address));
         let arguments = changes.actions.all.iter().map(|action| &action.config);
         let outputs = changes.outputs.values().filter(|output| output.action != Action::NoOp);
@@ -213,8 +218,12 @@ pub fn needs_fixed_session(saved: &SavedPlan) -> bool {
             && is_substituted
             && SESSION_ATTRIBUTES.iter().any(|attribute| read.covers(attribute))
     };
-    let resources = saved.plan.changes.resources.iter();
-    let managed = resources.filter(|change| change.address.resource.mode == ResourceMode::Managed);
+    let managed = saved
+        .plan
+        .changes
+        .resources
+        .iter()
+        .filter(|change| change.address.resource.mode == ResourceMode::Managed);
     let objects = managed.flat_map(|change| [&change.before, &change.after]);
     Usage::from_plan(saved).reads.iter().any(reads_name)
         || strings(objects).any(|text| text.contains(FIXED_SESSION))
@@ -232,9 +241,10 @@ fn select<'p>(
     attributes: &[&str],
     is_selected: impl Fn(&IdentityRead<'p>, &str) -> bool,
 ) -> Vec<String> {
-    let pairs =
-        reads.iter().flat_map(|read| attributes.iter().map(move |attribute| (*read, *attribute)));
-    let selected = pairs.filter(|(read, attribute)| is_selected(read, attribute));
+    let selected = reads
+        .iter()
+        .flat_map(|read| attributes.iter().map(move |attribute| (*read, *attribute)))
+        .filter(|(read, attribute)| is_selected(read, attribute));
     selected.map(|(read, attribute)| format!("{}.{attribute}", read.address)).collect()
 }
 

@@ -24,11 +24,15 @@ impl Environment {
         let inherited = inherited.iter().filter_map(|(name, text)| {
             Some((name.to_str()?.to_owned(), Value::string(text.to_str()?)))
         });
-        let given = estate.environment.iter().chain(&estate.plan.environment);
-        let given = given.map(|(name, input)| match input {
-            Input::Plain(text) => (name.clone(), Value::string(text)),
-            Input::Secret { .. } | Input::Parameter { .. } => (name.clone(), Value::dynamic()),
-        });
+        let given =
+            estate.environment.iter().chain(&estate.plan.environment).map(|(name, input)| {
+                match input {
+                    Input::Plain(text) => (name.clone(), Value::string(text)),
+                    Input::Secret { .. } | Input::Parameter { .. } => {
+                        (name.clone(), Value::dynamic())
+                    }
+                }
+            });
         let own = ("PLUMB_ESTATE".to_owned(), Value::string(name.as_str()));
         Environment(Some(inherited.chain(given).chain([own]).collect()))
     }

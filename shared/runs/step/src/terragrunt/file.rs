@@ -68,8 +68,8 @@ impl<'a> Reader<'a> {
             };
             let is_merged = text("merge_strategy").as_deref() != Some("no_merge");
             let path = text("path").map(|path| normalize(&directory.join(path)));
-            let found = path.and_then(|path| Some((self.included(&path, directory, block)?, path)));
-            let (settings, path) = found.unzip();
+            let (settings, path) =
+                path.and_then(|path| Some((self.included(&path, directory, block)?, path))).unzip();
             if is_merged && let Some(settings) = &settings {
                 merge(&mut merged, settings.clone(), 0);
             }
@@ -182,18 +182,19 @@ impl<'a> File<'a> {
 
     fn settings(&self) -> Object {
         let mut settings = self.object(self.body);
-        let locals = blocks(self.body, "locals").flat_map(|block| &block.body.attributes);
-        let locals = locals.map(|local| (local.name.clone(), self.local(&local.name)));
+        let locals = blocks(self.body, "locals")
+            .flat_map(|block| &block.body.attributes)
+            .map(|local| (local.name.clone(), self.local(&local.name)));
         settings.insert("locals".into(), Value::object(locals));
         settings
     }
 
     fn object(&self, body: &Body) -> Object {
-        let attributes = body
+        let mut object: Object = body
             .attributes
             .iter()
-            .map(|attribute| (attribute.name.clone(), self.attribute(attribute)));
-        let mut object: Object = attributes.collect();
+            .map(|attribute| (attribute.name.clone(), self.attribute(attribute)))
+            .collect();
         let mut labelled = BTreeMap::<Arc<str>, Object>::new();
         for block in
             body.blocks.iter().filter(|block| !["locals", "include"].contains(&&*block.type_name))

@@ -72,11 +72,14 @@ impl Unit {
 
     /// The directories of the enabled `dependency` blocks whose paths are known.
     fn dependencies(&self) -> Vec<PathBuf> {
-        let blocks = self.blocks(&["dependency"]).into_iter().map(|(_, block)| block);
-        let enabled = blocks.filter(|block| {
-            block.attribute("enabled").and_then(|enabled| enabled.as_bool()) != Some(false)
-        });
-        enabled.filter_map(|block| self.unit_at(&block.attribute("config_path")?)).collect()
+        self.blocks(&["dependency"])
+            .into_iter()
+            .map(|(_, block)| block)
+            .filter(|block| {
+                block.attribute("enabled").and_then(|enabled| enabled.as_bool()) != Some(false)
+            })
+            .filter_map(|block| self.unit_at(&block.attribute("config_path")?))
+            .collect()
     }
 
     /// The directory of the unit that a path in this one names.
@@ -107,9 +110,12 @@ impl Unit {
 
     /// The blocks of one type, with their labels.
     pub fn blocks(&self, path: &[&str]) -> Vec<(String, Value)> {
-        let all = self.get(path);
-        let blocks = all.iter().filter_map(Value::as_map).flatten();
-        blocks.map(|(label, block)| (label.to_string(), block.clone())).collect()
+        self.get(path)
+            .iter()
+            .filter_map(Value::as_map)
+            .flatten()
+            .map(|(label, block)| (label.to_string(), block.clone()))
+            .collect()
     }
 
     /// `None` if it has no source, or that is unknown.

@@ -19,9 +19,12 @@ impl FileSystem for ObservedFiles {
 
     fn read_directory(&self, path: &Path) -> io::Result<Vec<DirectoryEntry>> {
         let entries = self.files.read_directory(path);
-        let directories =
-            entries.iter().flatten().filter(|entry| entry.kind == FileKind::Directory);
-        let names = directories.filter_map(|entry| entry.name.to_str()).map(str::to_owned);
+        let names = entries
+            .iter()
+            .flatten()
+            .filter(|entry| entry.kind == FileKind::Directory)
+            .filter_map(|entry| entry.name.to_str())
+            .map(str::to_owned);
         self.recorder.add_listing(path, names.collect());
         entries
     }

@@ -29,8 +29,12 @@ impl Recorder {
         let directory = root.join(bundle.real_directory());
         let own = settings_files::own_directory(bundle);
         let others = settings_files::of_others(bundle, &Links::default());
-        let inside = others.iter().filter_map(|file| file.strip_prefix(&own).ok());
-        let foreign = inside.flat_map(Path::ancestors).map(Path::to_owned).collect();
+        let foreign = others
+            .iter()
+            .filter_map(|file| file.strip_prefix(&own).ok())
+            .flat_map(Path::ancestors)
+            .map(Path::to_owned)
+            .collect();
         Recorder { root, directory, foreign, paths: Mutex::default() }
     }
 

@@ -11,15 +11,24 @@ use std::path::PathBuf;
 const LOADED: [&str; 4] = [".tf", ".tofu", ".auto.tfvars", "terraform.tfvars"];
 
 pub fn for_estate(estate: &EstateTable) -> impl Iterator<Item = PathBuf> {
-    let files = estate.var_files.iter().chain(&estate.backend_files);
-    files.map(|file| normalize(&estate.directory.join(file)))
+    estate
+        .var_files
+        .iter()
+        .chain(&estate.backend_files)
+        .map(|file| normalize(&estate.directory.join(file)))
 }
 
 /// Those of the bundle's estate. If its directory is a link, they start at the link's target.
 pub fn of_own(bundle: &OpenBundle) -> BTreeSet<PathBuf> {
     let directory = own_directory(bundle);
-    let files = bundle.settings.var_files.iter().chain(&bundle.settings.backend_files);
-    files.map(|file| normalize(&directory.join(file))).chain(for_estate(&bundle.settings)).collect()
+    bundle
+        .settings
+        .var_files
+        .iter()
+        .chain(&bundle.settings.backend_files)
+        .map(|file| normalize(&directory.join(file)))
+        .chain(for_estate(&bundle.settings))
+        .collect()
 }
 
 /// The estate's directory without links. For Terragrunt, that is the unit and not its copy.

@@ -20,11 +20,12 @@ pub(super) type Attributes = BTreeMap<String, Json>;
 /// Masks every value in an object that is marked sensitive or contains a known secret.
 pub(super) fn masked(object: &Value, secrets: &SecretDetector) -> Attributes {
     let is_secret = object.marks().is_secret();
-    let set = object.as_map().into_iter().flatten().filter(|(_, value)| !value.is_null());
-    let shown = set.map(|(name, value)| {
-        let json = if is_secret { MASK.into() } else { json(value, secrets, MAX_DEPTH) };
-        (json.to_string().len(), name.to_string(), json)
-    });
+    let shown = object.as_map().into_iter().flatten().filter(|(_, value)| !value.is_null()).map(
+        |(name, value)| {
+            let json = if is_secret { MASK.into() } else { json(value, secrets, MAX_DEPTH) };
+            (json.to_string().len(), name.to_string(), json)
+        },
+    );
     let mut shown: Vec<_> = shown.collect();
     shown.sort_by_key(|(size, ..)| *size);
     let mut used = 0;
@@ -64,9 +65,10 @@ fn json(value: &Value, secrets: &SecretDetector, depth: usize) -> Json {
 /// Masks every attribute value that is masked in `earlier`, a previous copy of the same object. The
 /// step that wrote that copy may have known more secrets.
 pub(super) fn keep_masks(attributes: &mut Attributes, earlier: &Attributes) {
-    let pairs =
-        attributes.iter_mut().filter_map(|(name, attribute)| Some((attribute, earlier.get(name)?)));
-    let mut open: Vec<(&mut Json, &Json)> = pairs.collect();
+    let mut open: Vec<(&mut Json, &Json)> = attributes
+        .iter_mut()
+        .filter_map(|(name, attribute)| Some((attribute, earlier.get(name)?)))
+        .collect();
     while let Some((value, earlier)) = open.pop() {
         match (value, earlier) {
             (value, Json::String(text)) if text == MASK => *value = MASK.into(),

@@ -106,11 +106,14 @@ impl Directory {
         min_terms: usize,
     ) -> Vec<&EstateReference> {
         let wanted: HashSet<&[u8]> = terms.iter().map(|term| term.0.as_bytes()).collect();
-        let found = self.terms.iter().filter(|(_, packed)| {
-            let own = packed.as_bytes().chunks(LENGTH);
-            own.filter(|term| wanted.contains(term)).take(min_terms).count() == min_terms
-        });
-        found.map(|(estate, _)| estate).collect()
+        self.terms
+            .iter()
+            .filter(|(_, packed)| {
+                let own = packed.as_bytes().chunks(LENGTH);
+                own.filter(|term| wanted.contains(term)).take(min_terms).count() == min_terms
+            })
+            .map(|(estate, _)| estate)
+            .collect()
     }
 }
 

@@ -26,8 +26,13 @@ pub(super) struct OutsideChanges<'a> {
 
 impl<'a> OutsideChanges<'a> {
     pub(super) fn from_plan(run: &'a RunId, plan: &Plan) -> OutsideChanges<'a> {
-        let current = plan.changes.resources.iter().filter(|change| change.deposed.is_none());
-        let planned: BTreeMap<_, _> = current.map(|change| (&change.address, change)).collect();
+        let planned: BTreeMap<_, _> = plan
+            .changes
+            .resources
+            .iter()
+            .filter(|change| change.deposed.is_none())
+            .map(|change| (&change.address, change))
+            .collect();
         let found = plan.drift.iter().filter_map(|drift| {
             let own = planned.get(&drift.address).filter(|change| change.action != Action::NoOp);
             let found = match (drift.action, own) {
@@ -95,6 +100,9 @@ fn differences(change: &ResourceInstanceChange) -> BTreeSet<String> {
     let (Some(before), Some(after)) = (before.as_map(), after.as_map()) else {
         return BTreeSet::new();
     };
-    let differing = after.iter().filter(|(name, value)| before.get(*name) != Some(*value));
-    differing.map(|(name, _)| name.to_string()).collect()
+    after
+        .iter()
+        .filter(|(name, value)| before.get(*name) != Some(*value))
+        .map(|(name, _)| name.to_string())
+        .collect()
 }

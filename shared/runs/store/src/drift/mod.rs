@@ -54,8 +54,13 @@ impl RunStates {
         check: &Check,
     ) -> Result<bool, RunStateError> {
         let Some(ledger) = self.stored_ledger(estate).await? else { return Ok(false) };
-        let open = ledger.runs().iter().filter(|open| open.applies_branch()).map(|open| &open.run);
-        let runs: Vec<&RunId> = open.chain(ledger.applied().map(|applied| &applied.run)).collect();
+        let runs: Vec<&RunId> = ledger
+            .runs()
+            .iter()
+            .filter(|open| open.applies_branch())
+            .map(|open| &open.run)
+            .chain(ledger.applied().map(|applied| &applied.run))
+            .collect();
         for run in runs {
             match self.stored_run(estate, run).await {
                 Ok(run) if !run.status().is_final() || run.progress.updated > check.began() => {

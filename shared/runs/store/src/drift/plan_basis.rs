@@ -139,8 +139,11 @@ impl RunStates {
             return Ok(None);
         }
         let basis = self.plan_basis(estate, run).await?.unwrap_or_default();
-        let drifted = findings.iter().filter(|finding| basis.is_outdated_by(finding));
-        let drifted: BTreeSet<String> = drifted.map(|finding| finding.address.clone()).collect();
+        let drifted: BTreeSet<String> = findings
+            .iter()
+            .filter(|finding| basis.is_outdated_by(finding))
+            .map(|finding| finding.address.clone())
+            .collect();
         Ok((!drifted.is_empty()).then_some(DriftSincePlan(drifted)))
     }
 }

@@ -162,13 +162,16 @@ impl FindingsRecord {
         if began < self.checked || self.recent.iter().any(|recent| recent.run == *run) {
             return;
         }
-        let entries = std::mem::take(&mut self.entries).into_iter();
-        let mut earlier: BTreeMap<_, _> =
-            entries.map(|entry| (entry.finding.id.clone(), entry)).collect();
+        let mut earlier: BTreeMap<_, _> = std::mem::take(&mut self.entries)
+            .into_iter()
+            .map(|entry| (entry.finding.id.clone(), entry))
+            .collect();
         let mut recent =
             RecentCheck { run: run.clone(), began, new: BTreeSet::new(), resolved: Vec::new() };
-        let later = self.recent.iter().filter(|other| other.began > began);
-        let resolved_later: BTreeSet<_> = later
+        let resolved_later: BTreeSet<_> = self
+            .recent
+            .iter()
+            .filter(|other| other.began > began)
             .flat_map(|recent| &recent.resolved)
             .map(|resolved| (&resolved.id, &resolved.fingerprint))
             .collect();
@@ -261,8 +264,10 @@ impl FindingsRecord {
     /// Chooses the new findings of a check that are reverted automatically.
     pub fn choose_revert(&mut self, check: &RunId, now: i64) {
         let Some(recent) = self.recent.iter().find(|recent| recent.run == *check) else { return };
-        let findings = self.entries.iter_mut().map(|entry| &mut entry.finding);
-        let new = findings
+        let new = self
+            .entries
+            .iter_mut()
+            .map(|entry| &mut entry.finding)
             .filter(|finding| recent.new.contains(&finding.id) && finding.needs_attention());
         self.reverts.choose(check, new, now);
     }

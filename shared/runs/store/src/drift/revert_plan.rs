@@ -81,9 +81,11 @@ fn update_objection(
         ));
     }
     // The provider may compute values that the configuration leaves to it.
-    let mut members = planned.as_map().into_iter().flat_map(|members| members.iter());
-    let unknown =
-        members.find(|(name, value)| !value.is_wholly_known() && configures(&block.config, name));
+    let unknown = planned
+        .as_map()
+        .into_iter()
+        .flat_map(|members| members.iter())
+        .find(|(name, value)| !value.is_wholly_known() && configures(&block.config, name));
     unknown
         .map(|(name, _)| format!("It sets {name} of {address} to a value that is not known yet."))
 }

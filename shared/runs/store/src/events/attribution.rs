@@ -56,14 +56,21 @@ impl Calls {
         // anything else.
         let is_tag = is_tag(&instance.resource.ty, attribute);
         let candidates = if is_tag && !tagging.is_empty() { tagging } else { others };
-        let words = instance.resource.ty.split('_').chain(attribute.unwrap_or("").split('_'));
-        let words: BTreeSet<&str> = words.filter(|word| word.len() > 2).collect();
+        let words: BTreeSet<&str> = instance
+            .resource
+            .ty
+            .split('_')
+            .chain(attribute.unwrap_or("").split('_'))
+            .filter(|word| word.len() > 2)
+            .collect();
         // Among equally likely calls, the last one wins.
         let cause =
             candidates.iter().max_by_key(|call| (call.names_part, call.shared_words(&words)))?;
-        let principals = candidates.iter().map(|call| call.principal.clone());
-        let others: BTreeSet<_> =
-            principals.filter(|principal| *principal != cause.principal).collect();
+        let others: BTreeSet<_> = candidates
+            .iter()
+            .map(|call| call.principal.clone())
+            .filter(|principal| *principal != cause.principal)
+            .collect();
         Some(Attribution {
             principal: cause.principal.clone(),
             call: cause.name.clone(),

@@ -148,9 +148,12 @@ fn printable(text: &str, max_length: usize) -> String {
 }
 
 fn references(record: &Value, scope: Scope<'_>) -> BTreeMap<Digest, Reference> {
-    let resources = record["resources"].as_array().into_iter().flatten().take(MAX_STRINGS);
-    let resources =
-        resources.filter_map(|resource| Some((resource["ARN"].as_str()?, Reference::Subject)));
+    let resources = record["resources"]
+        .as_array()
+        .into_iter()
+        .flatten()
+        .take(MAX_STRINGS)
+        .filter_map(|resource| Some((resource["ARN"].as_str()?, Reference::Subject)));
     let mut request = Vec::new();
     let mut response = Vec::new();
     collect_strings(&record["requestParameters"], Reference::Subject, &mut request);
@@ -171,8 +174,12 @@ fn references(record: &Value, scope: Scope<'_>) -> BTreeMap<Digest, Reference> {
 /// The digests that an index may have for an object that two of a request's top-level strings name
 /// together.
 fn pair_digests(request: &[(&str, Reference)], scope: Scope<'_>) -> impl Iterator<Item = Digest> {
-    let top_level = request.iter().filter(|(_, position)| *position == Reference::Subject);
-    let names: Vec<_> = top_level.map(|(text, _)| *text).take(MAX_PAIRED_STRINGS).collect();
+    let names: Vec<_> = request
+        .iter()
+        .filter(|(_, position)| *position == Reference::Subject)
+        .map(|(text, _)| *text)
+        .take(MAX_PAIRED_STRINGS)
+        .collect();
     let mut digests = Vec::new();
     for (at, first) in names.iter().enumerate() {
         for second in &names[at + 1..] {

@@ -36,10 +36,13 @@ impl Directory {
         digests: impl Iterator<Item = &'d Digest>,
     ) -> Vec<EstateReference> {
         let wanted: HashSet<&[u8]> = digests.map(|digest| digest.as_str().as_bytes()).collect();
-        let found = self.estates.iter().filter(|(_, packed)| {
-            packed.as_bytes().chunks(Digest::LENGTH).any(|digest| wanted.contains(digest))
-        });
-        found.map(|(estate, _)| estate.clone()).collect()
+        self.estates
+            .iter()
+            .filter(|(_, packed)| {
+                packed.as_bytes().chunks(Digest::LENGTH).any(|digest| wanted.contains(digest))
+            })
+            .map(|(estate, _)| estate.clone())
+            .collect()
     }
 
     /// Copies an estate's index into the directory, and drops the estates that the deployment no

@@ -24,10 +24,14 @@ impl Marks {
     /// hour.
     pub fn recover(&mut self, now: i64) {
         let Some(failure) = &mut self.failure else { return };
-        let unread = self.instances.iter().filter(|(_, mark)| {
-            mark.received <= failure.last && !mark.history.was_read_after(mark.received)
-        });
-        let unread: BTreeSet<String> = unread.map(|(address, _)| address.clone()).collect();
+        let unread: BTreeSet<String> = self
+            .instances
+            .iter()
+            .filter(|(_, mark)| {
+                mark.received <= failure.last && !mark.history.was_read_after(mark.received)
+            })
+            .map(|(address, _)| address.clone())
+            .collect();
         if unread.is_empty() {
             self.failure = None;
         } else if failure.retried.is_none_or(|retried| now - retried >= RETRY_GAP) {

@@ -67,8 +67,11 @@ impl ResourceIndex {
         for (address, provider, identifiers) in resources {
             // A resource without an ARN is assumed to be in the same account as its provider's
             // other resources, if those are all in one.
-            let account = accounts.get(provider).filter(|all| all.len() == 1);
-            let account = account.and_then(BTreeSet::first).map_or("", String::as_str);
+            let account = accounts
+                .get(provider)
+                .filter(|all| all.len() == 1)
+                .and_then(BTreeSet::first)
+                .map_or("", String::as_str);
             for digest in identifiers.digests(account) {
                 digests.entry(digest).or_default().push(addresses.len());
             }
@@ -115,14 +118,22 @@ impl ResourceIndex {
     }
 
     pub fn addresses(&self, digest: &Digest) -> impl Iterator<Item = &str> {
-        let positions = self.digests.get(digest).into_iter().flatten();
-        positions.filter_map(|at| self.addresses.get(*at)).map(String::as_str)
+        self.digests
+            .get(digest)
+            .into_iter()
+            .flatten()
+            .filter_map(|at| self.addresses.get(*at))
+            .map(String::as_str)
     }
 
     /// The digests in order, without separators.
     pub(super) fn packed_digests(&self) -> String {
-        let digests = self.digests.keys().map(Digest::as_str);
-        digests.filter(|digest| digest.len() == Digest::LENGTH).take(MAX_DIGESTS).collect()
+        self.digests
+            .keys()
+            .map(Digest::as_str)
+            .filter(|digest| digest.len() == Digest::LENGTH)
+            .take(MAX_DIGESTS)
+            .collect()
     }
 }
 
@@ -146,9 +157,11 @@ fn identifiers<'a>(
 /// The members of a JSON object that are strings and could be identifiers.
 fn strings(object: &str) -> BTreeMap<String, String> {
     let members: BTreeMap<String, Value> = serde_json::from_str(object).unwrap_or_default();
-    let strings = members.into_iter().filter_map(|(name, value)| match value {
-        Value::String(text) if Identifier::parse(&text).is_some() => Some((name, text)),
-        _ => None,
-    });
-    strings.collect()
+    members
+        .into_iter()
+        .filter_map(|(name, value)| match value {
+            Value::String(text) if Identifier::parse(&text).is_some() => Some((name, text)),
+            _ => None,
+        })
+        .collect()
 }

@@ -21,8 +21,9 @@ fn digests(question: &Question) -> Vec<Digest> {
     let own = || question.identifiers().iter().map(String::as_str);
     let unknown = Scope { service: "", account: "", region: "" };
     let scope = own().find_map(Arn::parse).map_or(unknown, |arn| arn.scope);
-    let identifiers = own().chain(question.values()).filter_map(Identifier::parse);
-    identifiers
+    own()
+        .chain(question.values())
+        .filter_map(Identifier::parse)
         .flat_map(|identifier| scope.with_wider().map(|scope| identifier.digest(scope)))
         .collect()
 }

@@ -112,16 +112,22 @@ impl<'a> ResourceIdentifiers<'a> {
     /// The values of the provider's resource identity. One with more than two values has no order,
     /// so no pair of them is known to identify the resource.
     fn names_in_identity(&self) -> Vec<&str> {
-        let values = self.identity.iter().map(|name| self.attributes.get(name).map(String::as_str));
-        let values: Option<Vec<_>> = values.collect();
+        let values: Option<Vec<_>> = self
+            .identity
+            .iter()
+            .map(|name| self.attributes.get(name).map(String::as_str))
+            .collect();
         values.filter(|values| values.len() <= 2).unwrap_or_default()
     }
 
     /// The parts of the resource's ARN that are also its attributes, outermost first. Most types
     /// have no identity schema.
     fn names_in_arn(&self) -> Vec<&str> {
-        let segments = self.arn().into_iter().flat_map(Arn::segments);
-        segments.filter(|segment| self.attributes.values().any(|value| value == segment)).collect()
+        self.arn()
+            .into_iter()
+            .flat_map(Arn::segments)
+            .filter(|segment| self.attributes.values().any(|value| value == segment))
+            .collect()
     }
 
     /// The digests of the attributes that most types use for themselves and their parents.
@@ -170,8 +176,10 @@ impl<'a> ResourceIdentifiers<'a> {
 
     fn scope_without_arn<'s>(&'s self, account: &'s str) -> Scope<'s> {
         let ty = self.ty.split_once('_').map_or(self.ty, |(_, rest)| rest);
-        let listed = SERVICES.iter().find(|(prefix, _)| ty.starts_with(prefix));
-        let service = listed.map_or_else(|| ty.split('_').next().unwrap_or(ty), |row| row.1);
+        let service = SERVICES
+            .iter()
+            .find(|(prefix, _)| ty.starts_with(prefix))
+            .map_or_else(|| ty.split('_').next().unwrap_or(ty), |row| row.1);
         match service {
             // Bucket names are global, as in their ARNs.
             "s3" => Scope { service, account: "", region: "" },

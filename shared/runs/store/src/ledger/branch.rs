@@ -23,10 +23,14 @@ impl Branch {
 
     /// The branches whose pushes start runs.
     pub fn all_followed(deployment: &Deployment) -> BTreeSet<Branch> {
-        let branches = deployment.estates.values().filter_map(|estate| {
-            Some(Branch { repository: estate.repository.clone()?, name: estate.branch.clone() })
-        });
-        branches.filter(|branch| branch.is_followed(deployment)).collect()
+        deployment
+            .estates
+            .values()
+            .filter_map(|estate| {
+                Some(Branch { repository: estate.repository.clone()?, name: estate.branch.clone() })
+            })
+            .filter(|branch| branch.is_followed(deployment))
+            .collect()
     }
 
     /// Whether pushes start runs. In a repository without webhooks, only people do.

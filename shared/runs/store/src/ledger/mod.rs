@@ -96,9 +96,11 @@ impl RunStates {
     pub async fn renew_ledgers(&self) -> Result<BTreeMap<EstateReference, Ledger>, RunStateError> {
         let all = self.some_ledgers(&self.estates_with_ledgers().await?, usize::MAX).await?;
         let now = self.clock().seconds();
-        let old = all.iter().filter(|(_, stored)| stored.format != 0 && !stored.is_fresh(now));
-        let writes: Vec<_> =
-            old.map(|(estate, _)| self.change_ledger_of(estate, None, |_| ())).collect();
+        let writes: Vec<_> = all
+            .iter()
+            .filter(|(_, stored)| stored.format != 0 && !stored.is_fresh(now))
+            .map(|(estate, _)| self.change_ledger_of(estate, None, |_| ()))
+            .collect();
         iter(writes).buffer_unordered(cache::AT_ONCE).try_collect::<Vec<_>>().await?;
         Ok(all.into_iter().map(|(estate, stored)| (estate, stored.ledger)).collect())
     }

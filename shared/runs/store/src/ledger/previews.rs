@@ -61,9 +61,10 @@ impl Previews {
 
     /// Whether a change of these files needs no run in this mode.
     pub fn spare(&self, mode: Mode, changed: &ChangedPaths) -> bool {
-        let known =
-            self.previews.as_ref().filter(|previews| mode == Mode::Plan || previews.covers_branch);
-        known.is_some_and(|previews| !previews.paths.has_any(changed))
+        self.previews
+            .as_ref()
+            .filter(|previews| mode == Mode::Plan || previews.covers_branch)
+            .is_some_and(|previews| !previews.paths.has_any(changed))
     }
 }
 

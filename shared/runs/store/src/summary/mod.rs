@@ -191,8 +191,11 @@ impl EstateSummary {
 
     /// The unfinished and the last few finished runs that are meant to apply.
     pub fn recent_runs(&self) -> impl Iterator<Item = &RunSummary> {
-        let runs = self.unfinished.iter().chain(&self.finished).chain(&self.earlier);
-        runs.filter(|run| run.mode != Mode::Plan && run.code.as_deref() != Some(NOT_ENABLED))
+        self.unfinished
+            .iter()
+            .chain(&self.finished)
+            .chain(&self.earlier)
+            .filter(|run| run.mode != Mode::Plan && run.code.as_deref() != Some(NOT_ENABLED))
     }
 
     /// Whether newer runs may have displaced others from [`Self::recent_runs`].

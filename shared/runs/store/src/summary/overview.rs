@@ -43,8 +43,11 @@ impl RunStates {
         let cache = SummaryCache::<VersionedSummary>::read(self.store(), key);
         let (mut cache, versions) = try_join(cache, listing).await?;
         let version_of = |estate: &EstateReference| {
-            let listed = keys::summary(estate).ok().and_then(|key| versions.get(&key));
-            listed.cloned().unwrap_or_else(Version::absent)
+            keys::summary(estate)
+                .ok()
+                .and_then(|key| versions.get(&key))
+                .cloned()
+                .unwrap_or_else(Version::absent)
         };
         cache.entries.retain(|estate, copy| copy.version == version_of(estate));
 
@@ -55,8 +58,11 @@ impl RunStates {
         let read: Vec<_> = iter(reads).buffer_unordered(AT_ONCE).try_collect().await?;
         cache.entries.extend(read.into_iter().flatten());
         cache.save_if_worthwhile(self.store(), budget.spent(), budget).await;
-        let found = estates.iter().filter_map(|estate| cache.entries.remove_entry(estate));
-        let found: BTreeMap<_, _> = found.map(|(estate, copy)| (estate, copy.summary)).collect();
+        let found: BTreeMap<_, _> = estates
+            .iter()
+            .filter_map(|estate| cache.entries.remove_entry(estate))
+            .map(|(estate, copy)| (estate, copy.summary))
+            .collect();
         Ok(Overview { loading: estates.len() - found.len(), estates: found })
     }
 

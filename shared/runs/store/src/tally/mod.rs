@@ -175,11 +175,14 @@ impl Tally {
 
     /// Counts the events that the comments are known to show.
     pub fn published(&self) -> EventCount {
-        let counts = self.notes.iter().filter_map(|note| match note {
-            Note::Published(count) => Some(*count),
-            _ => None,
-        });
-        counts.max_by_key(|count| (count.all, count.urgent)).unwrap_or_default()
+        self.notes
+            .iter()
+            .filter_map(|note| match note {
+                Note::Published(count) => Some(*count),
+                _ => None,
+            })
+            .max_by_key(|count| (count.all, count.urgent))
+            .unwrap_or_default()
     }
 
     pub fn ended_timers(&self) -> usize {

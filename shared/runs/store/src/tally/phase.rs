@@ -48,8 +48,11 @@ pub(super) fn of_estates(
     events: &[Event],
     is_preview: bool,
 ) -> BTreeMap<String, Standing> {
-    let ends = events.iter().filter(|event| event.kind.is_end());
-    let ended: BTreeSet<String> = ends.map(|event| short(event.run.as_str())).collect();
+    let ended: BTreeSet<String> = events
+        .iter()
+        .filter(|event| event.kind.is_end())
+        .map(|event| short(event.run.as_str()))
+        .collect();
     let mut runs: BTreeMap<&RunId, Vec<&Event>> = BTreeMap::new();
     for event in events {
         runs.entry(&event.run).or_default().push(event);

@@ -86,8 +86,10 @@ pub(crate) fn check_response(request: &ApiRequest, response: &ApiResponse) {
     };
     let what = format!("{} {}: {}", request.method, request.path, response.status);
     let reference = &described["content"]["application/json"]["schema"]["$ref"];
-    let body = bodies().into_iter().find(|body| *reference == body.reference);
-    let body = body.unwrap_or_else(|| panic!("{what} has no schema"));
+    let body = bodies()
+        .into_iter()
+        .find(|body| *reference == body.reference)
+        .unwrap_or_else(|| panic!("{what} has no schema"));
     let sent: Value = serde_json::from_str(&response.body).unwrap();
     assert_eq!((body.round_trip)(&response.body).expect(&what), sent, "{what}");
 }

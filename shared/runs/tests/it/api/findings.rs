@@ -123,8 +123,11 @@ impl Scene {
         }
         let states = self.environment.run_states().await.unwrap();
         let found = states.drift_transitions(&run.estate, &run.run).await.unwrap();
-        let new = found.new.iter().map(|finding| format!("+{}", finding.address));
-        let all = new.chain(found.resolved.iter().map(|finding| format!("-{}", finding.address)));
+        let all = found
+            .new
+            .iter()
+            .map(|finding| format!("+{}", finding.address))
+            .chain(found.resolved.iter().map(|finding| format!("-{}", finding.address)));
         (self.state(run.run.as_str(), "network").await.status, all.collect())
     }
 
@@ -142,8 +145,12 @@ impl Scene {
     /// The findings in the report on all estates, which has to agree with the estate's own.
     async fn shown_findings(&self) -> Value {
         let all = body(&self.get(Some(GRACE), "/drift", None).await);
-        let mut estates = all["estates"].as_array().unwrap().iter();
-        let listed = estates.find(|estate| estate["estate"] == "network").unwrap();
+        let listed = all["estates"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .find(|estate| estate["estate"] == "network")
+            .unwrap();
         let own = body(&self.get(Some(GRACE), "/estates/network/drift", None).await);
         assert_eq!(listed["findings"], own["findings"]);
         own["findings"].clone()

@@ -180,8 +180,11 @@ async fn written(scene: &Scene) -> BTreeSet<String> {
     let root = scene.folder.path();
     let stores = DeploymentStores { project: &project, root, store_environment: &Nowhere };
     let entries = stores.runs().await.unwrap().list("").await.unwrap();
-    let states = entries.iter().filter(|entry| entry.key.as_str().ends_with("/state"));
-    states.filter_map(|entry| entry.key.segments().nth_back(1).map(str::to_owned)).collect()
+    entries
+        .iter()
+        .filter(|entry| entry.key.as_str().ends_with("/state"))
+        .filter_map(|entry| entry.key.segments().nth_back(1).map(str::to_owned))
+        .collect()
 }
 
 fn started(requests: &[String]) -> BTreeSet<String> {
@@ -220,8 +223,12 @@ async fn whoever_looks_at_an_estate_finishes_what_a_delivery_was_kept_from() {
         let found: BTreeSet<_> =
             network.iter().chain(&service).map(|s| s.run.to_string()).collect();
         assert_eq!(found, written, "at {events}: a run is in no list");
-        let requested = network.iter().chain(&service).filter(|s| s.status == Status::Requested);
-        let requested: BTreeSet<_> = requested.map(|state| state.run.to_string()).collect();
+        let requested: BTreeSet<_> = network
+            .iter()
+            .chain(&service)
+            .filter(|s| s.status == Status::Requested)
+            .map(|state| state.run.to_string())
+            .collect();
         assert!(started(&requests).is_superset(&requested), "at {events}: {requests:?}");
     })
     .await;

@@ -134,8 +134,8 @@ impl Repository {
 
     /// The states of a commit's status, without repetitions.
     fn states(&self, commit: usize) -> Vec<&str> {
-        let written = self.statuses.get(&commit).into_iter().flatten();
-        let mut states: Vec<&str> = written.map(String::as_str).collect();
+        let mut states: Vec<&str> =
+            self.statuses.get(&commit).into_iter().flatten().map(String::as_str).collect();
         states.dedup();
         states
     }
@@ -196,8 +196,10 @@ impl Repository {
         let pointer = |commit| json!({"object": {"type": "commit", "sha": sha(commit)}});
         let body = match *path {
             ["tarball", commit] => {
-                let files = self.changes(&self.history(position(commit))).into_iter();
-                let files = files.map(|(path, text)| (format!("top/{path}"), text.clone()));
+                let files = self
+                    .changes(&self.history(position(commit)))
+                    .into_iter()
+                    .map(|(path, text)| (format!("top/{path}"), text.clone()));
                 return Response::new(files.collect::<BundleFiles>().to_archive().unwrap());
             }
             ["git", "ref", "heads", "main"] => pointer(self.main),
@@ -210,8 +212,12 @@ impl Repository {
             ["compare", range] => self.comparison(range),
             ["commits", commit, "pulls"] => {
                 let merge = Some(position(commit));
-                let found = self.pull_requests.iter().position(|request| request.merge == merge);
-                found.into_iter().map(|number| self.pull_request(number)).collect()
+                self.pull_requests
+                    .iter()
+                    .position(|request| request.merge == merge)
+                    .into_iter()
+                    .map(|number| self.pull_request(number))
+                    .collect()
             }
             ["pulls", id] => self.pull_request(number(id)),
             ["pulls", id, "commits"] => {

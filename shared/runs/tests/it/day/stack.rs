@@ -60,8 +60,10 @@ pub(super) enum Function {
 impl Function {
     fn named(name: &str) -> Function {
         use Function::{Apply, Fetch, Plan, Preview, Report, Validate};
-        let mut all = [Fetch, Preview, Plan, Validate, Apply, Report].into_iter();
-        all.find(|function| format!("{function:?}Function") == name).unwrap()
+        [Fetch, Preview, Plan, Validate, Apply, Report]
+            .into_iter()
+            .find(|function| format!("{function:?}Function") == name)
+            .unwrap()
     }
 
     /// The assumed time of an invocation, apart from its requests.
@@ -319,9 +321,12 @@ fn parsed<T: DeserializeOwned>(payload: Value) -> T {
 
 /// The function and its kind of request, such as `Report render`.
 fn step_name(function: Function, payload: &Value) -> String {
-    let mut fields = payload.as_object().unwrap().keys().map(String::as_str);
-    let kind =
-        fields.find(|field| !["run", "machine", "code", "response", "task_token"].contains(field));
+    let kind = payload
+        .as_object()
+        .unwrap()
+        .keys()
+        .map(String::as_str)
+        .find(|field| !["run", "machine", "code", "response", "task_token"].contains(field));
     let kind = payload["order"].as_str().or(kind).or(payload["run"]["mode"].as_str());
     format!("{function:?} {}", kind.unwrap())
 }

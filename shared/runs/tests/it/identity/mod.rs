@@ -184,8 +184,13 @@ impl Case {
         let session = self.apply(&saved).await.expect(&self.main);
         let (next, later) = self.plan("fourth").await;
         assert!(!next.plan.changes_anything() && later.is_empty(), "{:?}", next.plan.changes);
-        let mut changes = next.plan.changes.resources.iter();
-        let resource = changes.find(|change| &*change.address.resource.name == "a").unwrap();
+        let resource = next
+            .plan
+            .changes
+            .resources
+            .iter()
+            .find(|change| &*change.address.resource.name == "a")
+            .unwrap();
         Deployed {
             value: resource.after.attribute("input").unwrap().as_str().unwrap().to_owned(),
             warnings: diagnostics.iter().map(|warning| warning.detail.to_string()).collect(),

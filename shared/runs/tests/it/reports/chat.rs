@@ -84,8 +84,12 @@ impl Rig {
         let mut chats = self.host.take_chats();
         let message = chats.remove("everything").unwrap_or_default();
         assert!(chats.is_empty() && !message.to_string().contains("canary"), "{chats:?} {message}");
-        let blocks = message["blocks"].as_array().into_iter().flatten();
-        blocks.map(|block| block["text"]["text"].as_str().unwrap().to_owned()).collect()
+        message["blocks"]
+            .as_array()
+            .into_iter()
+            .flatten()
+            .map(|block| block["text"]["text"].as_str().unwrap().to_owned())
+            .collect()
     }
 }
 

@@ -322,8 +322,12 @@ async fn a_local_clone_gets_a_submodule_from_the_allowed_clone() {
         String::from_utf8(output.stdout).unwrap().trim().to_owned()
     };
     let add = |clone: &std::path::Path, files: &[(&str, &str)]| {
-        let files = files.iter().map(|(path, text)| (*path, (*text).to_owned()));
-        files.collect::<BundleFiles>().write_to(clone).unwrap();
+        files
+            .iter()
+            .map(|(path, text)| (*path, (*text).to_owned()))
+            .collect::<BundleFiles>()
+            .write_to(clone)
+            .unwrap();
         git(clone, "init -b main");
         git(clone, "add .");
     };

@@ -129,8 +129,11 @@ impl Https for FakeHost {
         let about_comments = line.contains("/comments") || line.contains("/notes");
         match request.method().as_str() {
             "GET" if about_comments => {
-                let comments = state.comments.iter().enumerate();
-                let comments = comments.map(|(id, body)| json!({"id": id, "body": body}));
+                let comments = state
+                    .comments
+                    .iter()
+                    .enumerate()
+                    .map(|(id, body)| json!({"id": id, "body": body}));
                 return Ok(response(200, &[], &comments.collect()));
             }
             "GET" => return Ok(response(404, &[], &json!({"message": "Not Found"}))),

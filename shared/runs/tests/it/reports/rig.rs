@@ -128,8 +128,12 @@ impl Rig {
 
     /// Serves the archive of a commit.
     pub(super) fn archive(&self, digit: char, files: &[(&str, &str)]) {
-        let nested = files.iter().map(|(path, text)| (format!("infra/{path}"), (*text).to_owned()));
-        let archive: Bytes = nested.collect::<BundleFiles>().to_archive().unwrap();
+        let archive: Bytes = files
+            .iter()
+            .map(|(path, text)| (format!("infra/{path}"), (*text).to_owned()))
+            .collect::<BundleFiles>()
+            .to_archive()
+            .unwrap();
         for path in ["tarball/", "archive.tar.gz?sha="] {
             self.host.page(&format!("{path}{}", sha(digit)), Response::new(archive.clone()));
         }

@@ -21,8 +21,12 @@ fn function() -> Scene {
 }
 
 fn variable(scene: &Scene, name: &str) -> Option<PathBuf> {
-    let found = scene.environment.inherited.iter().find(|(known, _)| known == name);
-    found.map(|(_, value)| value.into())
+    scene
+        .environment
+        .inherited
+        .iter()
+        .find(|(known, _)| known == name)
+        .map(|(_, value)| value.into())
 }
 
 /// Plans an output with this value. Returns the text of the report, as an error if the plan failed.

@@ -32,8 +32,11 @@ async fn a_pull_request_names_the_estates_downstream_and_changes_no_dependencies
             run_store::stores::DeploymentStores { project: &project, root, store_environment };
         let found = stores.runs().await.unwrap().get_all("~order/").await.unwrap();
         // A proposal orders only the previews of its own commit.
-        let shared = found.into_iter().filter(|(key, _)| !key.as_str().contains("/proposals/"));
-        shared.map(|(_, record)| record.body).collect::<Vec<_>>()
+        found
+            .into_iter()
+            .filter(|(key, _)| !key.as_str().contains("/proposals/"))
+            .map(|(_, record)| record.body)
+            .collect::<Vec<_>>()
     };
     let push = scene.begin("r1", Mode::Deploy).await;
     success(scene.fetch(&push, &[("plumb.toml", &merged), ("network/main.tf", "")]).await);

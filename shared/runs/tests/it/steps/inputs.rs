@@ -127,9 +127,11 @@ async fn a_session_is_tagged_and_is_requested_without_tags_if_that_is_denied() {
     let denied = "<ErrorResponse><Error><Code>AccessDenied</Code></Error></ErrorResponse>";
     aws.put("/", Page { status: 403, ..Page::file(denied) });
     scene.plan(&fetched(&scene, "").await).await;
-    let visits = aws.take_visits().into_iter();
-    let bodies: Vec<_> =
-        visits.map(|visit| String::from_utf8_lossy(&visit.body).into_owned()).collect();
+    let bodies: Vec<_> = aws
+        .take_visits()
+        .into_iter()
+        .map(|visit| String::from_utf8_lossy(&visit.body).into_owned())
+        .collect();
     let [tagged, plain] = bodies.as_slice() else { panic!("{bodies:?}") };
     for field in ["Key=plumbline%3Aestate", "Value=network", "Key=plumbline%3Arun", "Value=r1"] {
         assert!(tagged.contains(field), "{tagged}");

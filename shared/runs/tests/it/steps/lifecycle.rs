@@ -275,8 +275,11 @@ resource "terraform_data" "c" {
     let place = "on main.tf line 8, in resource \"terraform_data\" \"b\"";
     assert!(report.text.contains(place), "{}", report.text);
     assert!(details.messages.iter().any(|message| message.text.contains(place)), "{details:?}");
-    let standings = details.standings().into_iter();
-    let standings: Vec<_> = standings.map(|at| (at.change.address.as_str(), at.standing)).collect();
+    let standings: Vec<_> = details
+        .standings()
+        .into_iter()
+        .map(|at| (at.change.address.as_str(), at.standing))
+        .collect();
     assert_eq!(standings.first(), Some(&("terraform_data.a", ChangeStanding::Recorded)));
     assert_eq!(standings.last(), Some(&("terraform_data.c", ChangeStanding::NotBegun)));
     let (_, command) = &details.next.as_ref().unwrap().commands[0];

@@ -56,8 +56,9 @@ fn only_fetch_and_report_join_the_network_of_the_repositories() {
 fn the_code_of_a_function_is_granted_nothing_in_ec2() {
     let stack = Stack::full();
     let managed = stack.of_type("AWS::IAM::ManagedPolicy").into_iter();
-    let inline = functions().flat_map(|role| stack.inline_policies(role));
-    let policies = inline.chain(managed.map(|(_, policy)| &policy["PolicyDocument"]));
+    let policies = functions()
+        .flat_map(|role| stack.inline_policies(role))
+        .chain(managed.map(|(_, policy)| &policy["PolicyDocument"]));
     for statement in policies.flat_map(|policy| policy["Statement"].as_array().unwrap()) {
         let actions = strings(&statement["Action"]);
         let expected = match actions.as_slice() {

@@ -21,8 +21,8 @@ fn no_call_by_a_role_of_the_stack_becomes_an_event() {
     let issuer = &pattern["detail"]["userIdentity"]["sessionContext"]["sessionIssuer"]["arn"];
     assert_eq!(issuer[0], json!({"exists": false}), "users have no issuer");
     let mut ignored = strings(&issuer[1]["anything-but"]);
-    let roles = stack.of_type("AWS::IAM::Role").into_iter();
-    let mut roles: Vec<_> = roles.map(|(name, _)| arn(name)).collect();
+    let mut roles: Vec<_> =
+        stack.of_type("AWS::IAM::Role").into_iter().map(|(name, _)| arn(name)).collect();
     ignored.sort_unstable();
     roles.sort_unstable();
     assert_eq!(ignored, roles);

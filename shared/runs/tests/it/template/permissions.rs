@@ -17,8 +17,10 @@ fn who(stack: &Stack, account: AccountPolicy, action: &str, resource: &str) -> S
 fn table(header: &str) -> Vec<Vec<String>> {
     let lines = SECURITY.lines().skip_while(|line| !line.starts_with(header)).skip(2);
     let code = |cell: &str| cell.split('`').skip(1).step_by(2).collect::<Vec<_>>().join(" ");
-    let rows = lines.take_while(|line| line.starts_with('|'));
-    let rows: Vec<_> = rows.map(|row| row.split('|').skip(1).map(code).collect()).collect();
+    let rows: Vec<_> = lines
+        .take_while(|line| line.starts_with('|'))
+        .map(|row| row.split('|').skip(1).map(code).collect())
+        .collect();
     assert!(!rows.is_empty(), "security.md has no table {header}");
     rows
 }
@@ -51,11 +53,14 @@ fn the_documented_access_to_the_bucket_holds_for_any_account_policy_and_estate_n
 fn every_grant_in_the_bucket_is_documented() {
     let stack = Stack::full();
     let rows = table("| Key | Contents | Read by | Written by |");
-    let keys = rows.iter().flat_map(|row| row[0].split(' '));
-    let documented: Vec<_> = keys.map(|key| example(key, "network")).collect();
+    let documented: Vec<_> =
+        rows.iter().flat_map(|row| row[0].split(' ')).map(|key| example(key, "network")).collect();
     for policy in functions().flat_map(|role| stack.inline_policies(role)) {
-        let statements = policy["Statement"].as_array().unwrap().iter();
-        let patterns = statements.flat_map(|statement| strings(&statement["Resource"]));
+        let patterns = policy["Statement"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .flat_map(|statement| strings(&statement["Resource"]));
         for pattern in patterns.filter(|pattern| pattern.starts_with(&object(""))) {
             assert!(documented.iter().any(|key| matches(pattern, key)), "{pattern}");
         }

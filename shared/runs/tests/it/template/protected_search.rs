@@ -90,8 +90,11 @@ fn keys_of(estate: &EstateName, records: &EstateName, label: &str) -> Vec<String
         let store = row.pattern.split('/').next().unwrap();
         for format in row.formats.iter().filter(|format| format.contains("{estate}")) {
             let key = format.replace("{estate}", &encode(estate.as_str())).replace("{shard}", "2");
-            let parts = key.split(['{', '}']).enumerate();
-            let key: String = parts.map(|(at, part)| if at % 2 == 0 { part } else { ID }).collect();
+            let key: String = key
+                .split(['{', '}'])
+                .enumerate()
+                .map(|(at, part)| if at % 2 == 0 { part } else { ID })
+                .collect();
             let name = if key.ends_with('/') { ID } else { "" };
             all.push(format!("{store}/{key}{name}"));
         }

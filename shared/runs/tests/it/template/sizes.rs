@@ -71,9 +71,10 @@ fn assert_roles_fit(stack: &Stack) {
         );
         let trust = size(&role["AssumeRolePolicyDocument"]);
         assert!(trust <= 2_048, "the trust policy of {name} has {trust} characters");
-        let managed = stack.of_type("AWS::IAM::ManagedPolicy").into_iter();
-        let attached =
-            managed.filter(|(_, policy)| strings(&policy["Roles"]).contains(&&*arn(name)));
+        let attached = stack
+            .of_type("AWS::IAM::ManagedPolicy")
+            .into_iter()
+            .filter(|(_, policy)| strings(&policy["Roles"]).contains(&&*arn(name)));
         let count = attached.count() + strings(&role["ManagedPolicyArns"]).len();
         assert!(count <= 10, "{name} has {count} managed policies");
     }

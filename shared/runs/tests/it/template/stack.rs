@@ -172,8 +172,11 @@ impl Stack {
     }
 
     fn resolve(resolver: &Resolver<'_>) -> Stack {
-        let all = resolver.template["Resources"].as_object().unwrap().iter();
-        let created = all.filter(|(_, resource)| resolver.exists(resource));
+        let created = resolver.template["Resources"]
+            .as_object()
+            .unwrap()
+            .iter()
+            .filter(|(_, resource)| resolver.exists(resource));
         let resolved = created.map(|(name, resource)| (name.clone(), resolver.resolve(resource)));
         Stack { resources: resolved.collect() }
     }
@@ -194,31 +197,44 @@ impl Stack {
 
     fn full_except(entries: usize, values: &[(&str, &str)]) -> Stack {
         let template = super::template();
-        let parameters = template["Parameters"].as_object().unwrap().iter();
-        let optional = parameters.filter(|(_, parameter)| {
-            parameter["Default"] == "" || parameter["Default"] == "disabled"
-        });
-        let given: Vec<_> = optional.map(|(name, _)| name.as_str()).collect();
+        let given: Vec<_> = template["Parameters"]
+            .as_object()
+            .unwrap()
+            .iter()
+            .filter(|(_, parameter)| {
+                parameter["Default"] == "" || parameter["Default"] == "disabled"
+            })
+            .map(|(name, _)| name.as_str())
+            .collect();
         Stack::resolve(&Resolver { template: &template, given: &given, entries, values })
     }
 
     /// The names and properties of the resources of a type.
     pub(super) fn of_type(&self, kind: &str) -> Vec<(&str, &Value)> {
-        let found = self.resources.iter().filter(|(_, resource)| resource["Type"] == kind);
-        found.map(|(name, resource)| (name.as_str(), &resource["Properties"])).collect()
+        self.resources
+            .iter()
+            .filter(|(_, resource)| resource["Type"] == kind)
+            .map(|(name, resource)| (name.as_str(), &resource["Properties"]))
+            .collect()
     }
 
     fn attached(&self, kind: &str, role: &str) -> Vec<&Value> {
         let role = arn(&format!("{role}Role"));
-        let policies = self.of_type(kind).into_iter().map(|(_, policy)| policy);
-        policies.filter(|policy| strings(&policy["Roles"]).contains(&&*role)).collect()
+        self.of_type(kind)
+            .into_iter()
+            .map(|(_, policy)| policy)
+            .filter(|policy| strings(&policy["Roles"]).contains(&&*role))
+            .collect()
     }
 
     /// The documents of a role's inline policies.
     pub(super) fn inline_policies(&self, role: &str) -> Vec<&Value> {
         let own = self.resources[&format!("{role}Role")]["Properties"]["Policies"].as_array();
-        let all = own.unwrap().iter().chain(self.attached("AWS::IAM::Policy", role));
-        all.map(|policy| &policy["PolicyDocument"]).collect()
+        own.unwrap()
+            .iter()
+            .chain(self.attached("AWS::IAM::Policy", role))
+            .map(|policy| &policy["PolicyDocument"])
+            .collect()
     }
 
     /// Whether a role's request is allowed by its policies and the bucket's. Requests use TLS and

@@ -39,8 +39,9 @@ pub(super) fn of_app(events: &[String]) -> Vec<AccessGap> {
         ("issue_comment", "Issue comment", "Issues", "commands in comments"),
         ("merge_group", "Merge group", "Merge queues", "plans in a merge queue"),
     ];
-    let missing = needed.into_iter().filter(|(name, ..)| has("push") && !has(name));
-    missing
+    needed
+        .into_iter()
+        .filter(|(name, ..)| has("push") && !has(name))
         .map(|(_, event, permission, feature)| AccessGap::AppEvent { event, permission, feature })
         .collect()
 }

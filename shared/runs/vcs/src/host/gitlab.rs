@@ -283,9 +283,12 @@ impl RepositoryHost for GitLab {
 /// The cursor in the link to the next page. The link itself is not followed, so the token goes only
 /// to the configured API.
 fn next_page_token(headers: &HeaderMap) -> Option<String> {
-    let values = headers.get_all(LINK).iter().filter_map(|value| value.to_str().ok());
-    let next =
-        values.flat_map(|links| links.split(',')).find(|link| link.contains("rel=\"next\""))?;
+    let next = headers
+        .get_all(LINK)
+        .iter()
+        .filter_map(|value| value.to_str().ok())
+        .flat_map(|links| links.split(','))
+        .find(|link| link.contains("rel=\"next\""))?;
     let url = Url::parse(next.split_once('<')?.1.split_once('>')?.0).ok()?;
     url.query_pairs().find(|(name, _)| name == "page_token").map(|(_, token)| token.into_owned())
 }

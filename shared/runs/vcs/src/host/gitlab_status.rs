@@ -165,8 +165,7 @@ impl Status<'_> {
         if status == StatusCode::BAD_REQUEST && message.contains(ALREADY_PENDING) {
             return Ok(());
         }
-        let written = api.successful(&Method::POST, &path, response).map(drop);
-        written.map_err(|error| match status {
+        api.successful(&Method::POST, &path, response).map(drop).map_err(|error| match status {
             StatusCode::FORBIDDEN if error.kind == HostErrorKind::Forbidden => {
                 HostError { problem: format!("{}. {STATUS_ROLE}", error.problem), ..error }
             }

@@ -71,8 +71,13 @@ impl ListedCommit {
         let logins = [&self.author, &self.committer].map(|user| login(user.as_ref()));
         let addresses =
             [&self.commit.author, &self.commit.committer].map(|by| address(by.as_ref()));
-        let names = logins.into_iter().chain(addresses).flatten().map(str::to_owned);
-        names.chain(co_authors(&self.commit.message)).collect()
+        logins
+            .into_iter()
+            .chain(addresses)
+            .flatten()
+            .map(str::to_owned)
+            .chain(co_authors(&self.commit.message))
+            .collect()
     }
 
     /// Whether it has the author, date and subject of `original`, which a rebase keeps.

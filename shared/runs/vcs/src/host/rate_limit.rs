@@ -57,8 +57,9 @@ fn requested_pause(response: &Response<Bytes>, now: i64) -> Option<i64> {
         return None;
     }
     let retry_after = header(response, RETRY_AFTER.as_str());
-    let retry_after = retry_after.and_then(|value| retries::retry_after(value, now));
-    let retry_after = retry_after.and_then(|pause| i64::try_from(pause.as_secs()).ok());
+    let retry_after = retry_after
+        .and_then(|value| retries::retry_after(value, now))
+        .and_then(|pause| i64::try_from(pause.as_secs()).ok());
     let reset = if is_used_up(response) { header(response, "x-ratelimit-reset") } else { None };
     let reset = reset.and_then(|time| Some(time.parse::<i64>().ok()?.saturating_sub(now)));
     let pause = retry_after.or(reset).or(limited.then_some(DEFAULT_PAUSE))?;

@@ -146,8 +146,7 @@ impl<'a> GitHubWebhook<'a> {
     /// # Errors
     /// If either is missing, or the body is malformed.
     pub fn read(delivery: Delivery<'a>) -> Result<GitHubWebhook<'a>, WebhookError> {
-        let event = delivery.headers.get("x-github-event");
-        let event = event.ok_or_else(|| {
+        let event = delivery.headers.get("x-github-event").ok_or_else(|| {
             WebhookError::Malformed("the X-GitHub-Event header is missing".into())
         })?;
         // The body decides, because some clients send JSON under the content type of a form.
@@ -182,12 +181,15 @@ impl<'a> GitHubWebhook<'a> {
         if secret.expose().is_empty() {
             return Err(WebhookError::Unauthentic("the configured secret is empty"));
         }
-        let header = self.delivery.headers.get("x-hub-signature-256");
-        let header =
-            header.ok_or(WebhookError::Unauthentic("the X-Hub-Signature-256 header is missing"))?;
-        let signature =
-            header.strip_prefix("sha256=").and_then(|hexadecimal| hex::decode(hexadecimal).ok());
-        let signature = signature.ok_or(WebhookError::Unauthentic("the signature is malformed"))?;
+        let header = self
+            .delivery
+            .headers
+            .get("x-hub-signature-256")
+            .ok_or(WebhookError::Unauthentic("the X-Hub-Signature-256 header is missing"))?;
+        let signature = header
+            .strip_prefix("sha256=")
+            .and_then(|hexadecimal| hex::decode(hexadecimal).ok())
+            .ok_or(WebhookError::Unauthentic("the signature is malformed"))?;
         let mac = Hmac::<Sha256>::new_from_slice(secret.expose().as_bytes());
         let mut mac =
             mac.map_err(|_| WebhookError::Unauthentic("the configured secret is invalid"))?;
@@ -294,8 +296,10 @@ impl<'a> GitHubWebhook<'a> {
             return Ok(Event::Nothing("not a new comment on a pull request"));
         }
         let Comment { id, body, user, created_at } = event.comment;
-        let author = user.filter(|user| user.kind != "Bot" && user.id >= 0);
-        let Some((author, command)) = author.zip(body.as_deref().and_then(Command::find)) else {
+        let Some((author, command)) = user
+            .filter(|user| user.kind != "Bot" && user.id >= 0)
+            .zip(body.as_deref().and_then(Command::find))
+        else {
             return Ok(Event::Nothing("the comment has no plumb command"));
         };
         Ok(Event::Command(CommandComment {

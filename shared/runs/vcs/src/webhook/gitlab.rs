@@ -130,8 +130,7 @@ impl<'a> GitLabWebhook<'a> {
     /// # Errors
     /// If either is missing, or the body is malformed.
     pub fn read(delivery: Delivery<'a>) -> Result<GitLabWebhook<'a>, WebhookError> {
-        let event = delivery.headers.get("x-gitlab-event");
-        let event = event.ok_or_else(|| {
+        let event = delivery.headers.get("x-gitlab-event").ok_or_else(|| {
             WebhookError::Malformed("the X-Gitlab-Event header is missing".into())
         })?;
         let about: About =
@@ -161,9 +160,11 @@ impl<'a> GitLabWebhook<'a> {
         if secret.expose().is_empty() {
             return Err(WebhookError::Unauthentic("the configured secret is empty"));
         }
-        let token = self.delivery.headers.get("x-gitlab-token");
-        let token =
-            token.ok_or(WebhookError::Unauthentic("the X-Gitlab-Token header is missing"))?;
+        let token = self
+            .delivery
+            .headers
+            .get("x-gitlab-token")
+            .ok_or(WebhookError::Unauthentic("the X-Gitlab-Token header is missing"))?;
         if !is_same(token, secret.expose()) {
             return Err(WebhookError::Unauthentic("the token does not match"));
         }

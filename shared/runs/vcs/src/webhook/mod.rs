@@ -111,10 +111,12 @@ struct CommitAuthor {
 fn authors(commits: &[PushedCommit]) -> BTreeSet<String> {
     let authors = commits.iter().filter_map(|commit| commit.author.as_ref());
     let known = |name: &&String| !name.is_empty();
-    let names = authors.filter_map(|author| {
-        author.username.as_ref().filter(known).or(author.email.as_ref().filter(known))
-    });
-    names.cloned().collect()
+    authors
+        .filter_map(|author| {
+            author.username.as_ref().filter(known).or(author.email.as_ref().filter(known))
+        })
+        .cloned()
+        .collect()
 }
 
 /// The title of the commit `sha`, if it is listed.
@@ -125,8 +127,10 @@ fn title(commits: &[PushedCommit], sha: &str) -> Option<Title> {
 }
 
 fn files(commits: Vec<PushedCommit>) -> Vec<String> {
-    let commits = commits.into_iter();
-    commits.flat_map(|commit| [commit.added, commit.modified, commit.removed].concat()).collect()
+    commits
+        .into_iter()
+        .flat_map(|commit| [commit.added, commit.modified, commit.removed].concat())
+        .collect()
 }
 
 /// Builds `HOST/PATH`, taking the host from the URL of the repository's web page.

@@ -49,8 +49,10 @@ impl PlanArguments {
 
 /// The values of `-backend-config` in the arguments of `init`.
 pub(super) fn backend_config(arguments: &[String]) -> Vec<String> {
-    let given = options(arguments).filter(|(name, _)| *name == "backend-config");
-    given.map(|(_, value)| value.to_owned()).collect()
+    options(arguments)
+        .filter(|(name, _)| *name == "backend-config")
+        .map(|(_, value)| value.to_owned())
+        .collect()
 }
 
 /// Each option's name, without dashes, and its value.

@@ -32,8 +32,11 @@ impl Deferral {
         // Terragrunt may also have failed in the files of a dependency.
         let awaited = awaited(terragrunt, if is_rendered { &used } else { &UsedOutputs::All });
         let may_exist = |name: &String| {
-            let mut reads = terragrunt.calls.outputs.values();
-            reads.any(|read| is_deferred(read) || read.outputs.contains_key(name.as_str()))
+            terragrunt
+                .calls
+                .outputs
+                .values()
+                .any(|read| is_deferred(read) || read.outputs.contains_key(name.as_str()))
         };
         let lacks_output =
             matches!(&used, UsedOutputs::Named(names) if !names.iter().all(may_exist));
@@ -49,11 +52,16 @@ impl Deferral {
 
 /// The estates that have an unknown output among `used`.
 fn awaited(terragrunt: &Terragrunt<'_>, used: &UsedOutputs) -> BTreeSet<EstateName> {
-    let awaited = terragrunt.calls.outputs.values().filter(|read| {
-        let unknown = read.outputs.iter().filter(|(_, value)| !value.is_wholly_known());
-        is_deferred(read) || used.any_of(&unknown.map(|(name, _)| name.to_string()).collect())
-    });
-    awaited.filter_map(|read| Some(read.planned.as_ref()?.estate.clone())).collect()
+    terragrunt
+        .calls
+        .outputs
+        .values()
+        .filter(|read| {
+            let unknown = read.outputs.iter().filter(|(_, value)| !value.is_wholly_known());
+            is_deferred(read) || used.any_of(&unknown.map(|(name, _)| name.to_string()).collect())
+        })
+        .filter_map(|read| Some(read.planned.as_ref()?.estate.clone()))
+        .collect()
 }
 
 fn is_deferred(read: &Read) -> bool {

@@ -92,13 +92,14 @@ impl Dependency {
     fn verdicts(&self, now: &Dependency) -> Vec<Verdict> {
         let unit = self.unit.display();
         let names: BTreeSet<&String> = self.outputs.keys().chain(now.outputs.keys()).collect();
-        let changed =
-            names.into_iter().filter(|name| self.outputs.get(*name) != now.outputs.get(*name));
-        let rejections = changed.map(|name| {
-            stale(format!(
-                "the output {name} of the dependency {unit} has changed since the plan was made"
-            ))
-        });
+        let rejections = names
+            .into_iter()
+            .filter(|name| self.outputs.get(*name) != now.outputs.get(*name))
+            .map(|name| {
+                stale(format!(
+                    "the output {name} of the dependency {unit} has changed since the plan was made"
+                ))
+            });
         let mut verdicts: Vec<Verdict> = rejections.collect();
         if verdicts.is_empty() {
             let message = format!("the outputs of the dependency {unit} are as planned");

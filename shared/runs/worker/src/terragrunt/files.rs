@@ -53,8 +53,12 @@ impl UnitFiles {
         let own = found.into_iter().find(|file| file.path == Path::new("."));
         let own = own.ok_or("`terragrunt find` does not list it. Check that it has a terragrunt.hcl, and that no filter excludes it")?;
         let resolve = |path: PathBuf| normalize(&unit.join(path));
-        let rendered = OWN_FILES.map(PathBuf::from).into_iter().chain(own.include.into_values());
-        let rendered: BTreeSet<PathBuf> = rendered.map(resolve).collect();
+        let rendered: BTreeSet<PathBuf> = OWN_FILES
+            .map(PathBuf::from)
+            .into_iter()
+            .chain(own.include.into_values())
+            .map(resolve)
+            .collect();
         Ok(UnitFiles::new(&rendered, own.reading.into_iter().map(resolve).collect(), checkout))
     }
 
@@ -128,17 +132,19 @@ impl UnitFiles {
                 && sets("mock_outputs")
                 && MOCKING.into_iter().any(sets)
         };
-        let hidden = self.configuration.iter().filter(move |file| {
-            if file.is_rendered {
-                return false;
-            }
-            if file.name.extension().is_some_and(|extension| extension == "json") {
-                return file.text.contains("\"mock_outputs\"");
-            }
-            let sources = Sources::new();
-            let source = sources.add(&*file.name.to_string_lossy(), file.text.as_bytes());
-            parse_body(&sources, source).0.blocks.iter().any(may_mock)
-        });
-        hidden.map(|file| &*file.name)
+        self.configuration
+            .iter()
+            .filter(move |file| {
+                if file.is_rendered {
+                    return false;
+                }
+                if file.name.extension().is_some_and(|extension| extension == "json") {
+                    return file.text.contains("\"mock_outputs\"");
+                }
+                let sources = Sources::new();
+                let source = sources.add(&*file.name.to_string_lossy(), file.text.as_bytes());
+                parse_body(&sources, source).0.blocks.iter().any(may_mock)
+            })
+            .map(|file| &*file.name)
     }
 }

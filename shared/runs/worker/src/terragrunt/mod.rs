@@ -150,9 +150,11 @@ pub(crate) fn refusals_by_parsing(unit: &ParsedUnit, settings: &DeployedEstate) 
 
 /// The environment variables that have another value in the apply.
 fn differing_variables(DeployedEstate { plan, apply, .. }: &DeployedEstate) -> BTreeSet<&str> {
-    let names = plan.environment.keys().chain(apply.environment.keys());
-    let differing =
-        names.filter(|name| plan.environment.get(*name) != apply.environment.get(*name));
+    let differing = plan
+        .environment
+        .keys()
+        .chain(apply.environment.keys())
+        .filter(|name| plan.environment.get(*name) != apply.environment.get(*name));
     let mut differing: BTreeSet<&str> = differing.map(String::as_str).collect();
     if plan.role.is_some() {
         differing.extend([ACCESS_KEY, "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN"]);
@@ -246,9 +248,10 @@ pub(crate) fn refuse_ephemeral(
     let value = |given: &engine_apply::context::Variables, name: &str| {
         given.get(name).map(|input| input.value.clone())
     };
-    let ephemeral = module.variables.values().filter(|variable| variable.ephemeral);
-    let given = ephemeral
-        .filter(|variable| value(with_unit, &variable.name) != value(without_unit, &variable.name));
+    let given =
+        module.variables.values().filter(|variable| variable.ephemeral).filter(|variable| {
+            value(with_unit, &variable.name) != value(without_unit, &variable.name)
+        });
     let refusals = given.map(|variable| {
         let detail = format!(
             "Terragrunt sets the ephemeral variable \"{}\", but does not run again for the apply. Set it in `variables` in deployment.toml.",

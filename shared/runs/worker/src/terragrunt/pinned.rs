@@ -43,11 +43,14 @@ impl PinnedSources {
                 || source.address.contains("://")
                 || !source.address.contains(':')
         });
-        let fetched =
-            units().filter_map(|unit| git_source(unit).filter(|source| is_fetched(unit, source)));
-        let fetched: Vec<GitSource> = fetched.collect();
-        let mapped = fetched.iter().filter(|source| allows_map && source.subdirectory.is_some());
-        let mut mapped: BTreeSet<String> = mapped.map(|source| source.address.clone()).collect();
+        let fetched: Vec<GitSource> = units()
+            .filter_map(|unit| git_source(unit).filter(|source| is_fetched(unit, source)))
+            .collect();
+        let mut mapped: BTreeSet<String> = fetched
+            .iter()
+            .filter(|source| allows_map && source.subdirectory.is_some())
+            .map(|source| source.address.clone())
+            .collect();
         // The map would also catch a unit that has the same URL and no archive. Terragrunt then
         // clones for all of them.
         for (unit, source) in units().filter_map(|unit| Some((unit, git_source(unit)?))) {

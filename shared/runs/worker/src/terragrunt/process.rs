@@ -119,8 +119,12 @@ impl<'a> Terragrunt<'a> {
             ran = program.run(step.environment) => ran?,
             error = self.calls.serve(&self.listener) => return Err(machine(error)),
         };
-        let outputs = self.calls.outputs.values().flat_map(|read| read.outputs.values());
-        outputs.chain(&self.calls.replaced).for_each(|output| step.redactor.add_marked(output));
+        self.calls
+            .outputs
+            .values()
+            .flat_map(|read| read.outputs.values())
+            .chain(&self.calls.replaced)
+            .for_each(|output| step.redactor.add_marked(output));
         let finished = ran.redact(&step.redactor);
         let remedy = match finished.end {
             End::Success => {

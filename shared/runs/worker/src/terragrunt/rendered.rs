@@ -125,9 +125,10 @@ impl Rendered {
             let blocks = unit.blocks(&["terraform", kind]).into_iter();
             Some(blocks.filter_map(|(name, block)| Some((name, parse_hook(&block)?))).collect())
         };
-        let blocks = unit.blocks(&["terraform", "extra_arguments"]).into_iter();
-        let extra_arguments =
-            blocks.filter_map(|(name, block)| Some((name, parse_extra_arguments(&block)?)));
+        let extra_arguments = unit
+            .blocks(&["terraform", "extra_arguments"])
+            .into_iter()
+            .filter_map(|(name, block)| Some((name, parse_extra_arguments(&block)?)));
         let exclude = unit.get(&["exclude"]).and_then(|block| {
             let condition = block.attribute("if")?.as_bool()?;
             Some(ExcludeBlock { condition, actions: strings(&block, "actions")? })
@@ -177,8 +178,10 @@ impl Rendered {
     }
 
     fn extra_arguments(&self) -> impl Iterator<Item = &ExtraArguments> {
-        let blocks = self.terraform.iter().flat_map(|terraform| &terraform.extra_arguments);
-        blocks.flat_map(BTreeMap::values)
+        self.terraform
+            .iter()
+            .flat_map(|terraform| &terraform.extra_arguments)
+            .flat_map(BTreeMap::values)
     }
 
     /// The names of the environment variables that the unit gives to providers. Their values cannot
@@ -191,8 +194,11 @@ impl Rendered {
 
     /// The directory of each dependency, by its label.
     pub(super) fn dependencies(&self, unit: &Path) -> BTreeMap<&str, PathBuf> {
-        let blocks = self.dependency.iter().flatten();
-        blocks.map(|(label, block)| (label.as_str(), block.directory(unit))).collect()
+        self.dependency
+            .iter()
+            .flatten()
+            .map(|(label, block)| (label.as_str(), block.directory(unit)))
+            .collect()
     }
 
     /// The dependencies whose mock outputs Terragrunt has used, given the outputs that it has read
@@ -201,8 +207,11 @@ impl Rendered {
         // Terragrunt accepts a dependency without outputs only if it has mock outputs. So looking
         // for empty outputs also finds the dependency blocks in files that `read_terragrunt_config`
         // reads, which are not rendered.
-        let empty = read.iter().filter(|(_, read)| read.outputs.is_empty());
-        let mut mocked: BTreeSet<PathBuf> = empty.map(|(unit, _)| unit.clone()).collect();
+        let mut mocked: BTreeSet<PathBuf> = read
+            .iter()
+            .filter(|(_, read)| read.outputs.is_empty())
+            .map(|(unit, _)| unit.clone())
+            .collect();
         for block in self.dependency.iter().flat_map(BTreeMap::values) {
             let path = block.directory(unit);
             if block.uses_mocks(read.get(&path)) {

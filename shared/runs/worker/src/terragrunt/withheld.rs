@@ -17,8 +17,10 @@ pub(super) fn check(
 ) -> Result<(), String> {
     let withheld = |Use { label, output }: Use<'_>| {
         let unit = labels.get(label).filter(|unit| read.contains_key(*unit));
-        let units = read.iter().filter(|(path, _)| unit.is_none_or(|unit| unit == *path));
-        let outputs = units.flat_map(|(_, read)| &read.outputs);
+        let outputs = read
+            .iter()
+            .filter(|(path, _)| unit.is_none_or(|unit| unit == *path))
+            .flat_map(|(_, read)| &read.outputs);
         let mut used = outputs.filter(|(name, _)| output.is_none_or(|output| *output == ***name));
         used.find_map(|(_, value)| subject(value).map(str::to_owned))
     };

@@ -13,8 +13,9 @@ fn no_code_looks_into_the_map_of_additional_fields() {
     let mut users = Vec::new();
     let folders = ["shared/engine", "shared/operations", "shared/runs", "functions"];
     for folder in folders.into_iter().flat_map(crates_in) {
-        let files = sources(&folder).into_iter();
-        let files = files.filter(|(_, text)| tokens(text).windows(4).any(looks_into));
+        let files = sources(&folder)
+            .into_iter()
+            .filter(|(_, text)| tokens(text).windows(4).any(looks_into));
         users.extend(files.map(|(file, _)| folder.join("src").join(file)));
     }
     assert!(users.is_empty(), "declare the field in record_format::body::fields: {users:#?}");

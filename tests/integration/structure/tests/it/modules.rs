@@ -79,8 +79,10 @@ impl<'a> Modules<'a> {
     /// names.
     pub(crate) fn uses(&self) -> impl Iterator<Item = (&Path<'a>, &Path<'a>, Path<'a>)> {
         self.0.iter().flat_map(move |(user, module)| {
-            let paths = module.paths.iter();
-            paths.filter_map(move |path| Some((user, path, self.resolve(user.clone(), path, 0)?)))
+            module
+                .paths
+                .iter()
+                .filter_map(move |path| Some((user, path, self.resolve(user.clone(), path, 0)?)))
         })
     }
 

@@ -63,9 +63,12 @@ fn findings(estate: &Estate) -> Vec<String> {
 }
 
 fn reads_of_server(estate: &Estate) -> usize {
-    let calls =
-        estate.calls().into_iter().filter(|call| call.call == "read" && call.phase == "started");
-    calls.filter(|call| call.object.as_deref() == Some("server")).count()
+    estate
+        .calls()
+        .into_iter()
+        .filter(|call| call.call == "read" && call.phase == "started")
+        .filter(|call| call.object.as_deref() == Some("server"))
+        .count()
 }
 
 #[test]

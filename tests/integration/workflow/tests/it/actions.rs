@@ -44,11 +44,15 @@ fn applied(estate: &Estate) -> RunOutput {
 
 /// The provider calls that changed something, in order, as `call object phase`.
 fn done(estate: &Estate) -> Vec<String> {
-    let calls = estate.calls().into_iter().filter(|logged| {
-        matches!(&*logged.call, "create" | "update" | "delete" | "invoke")
-            && logged.phase != "started"
-    });
-    calls.map(|c| format!("{} {} {}", c.call, c.object.unwrap_or_default(), c.phase)).collect()
+    estate
+        .calls()
+        .into_iter()
+        .filter(|logged| {
+            matches!(&*logged.call, "create" | "update" | "delete" | "invoke")
+                && logged.phase != "started"
+        })
+        .map(|c| format!("{} {} {}", c.call, c.object.unwrap_or_default(), c.phase))
+        .collect()
 }
 
 fn invocations(estate: &Estate) -> usize {

@@ -27,8 +27,12 @@ resource "test_thing" "later" {
 /// The provider's calls for ephemeral tokens, as `call object`, ignoring the first `since` calls in
 /// the log.
 fn calls(estate: &Estate, since: usize) -> Vec<String> {
-    let calls = estate.calls().into_iter().skip(since).filter(|call| call.phase != "started");
-    let calls = calls.filter(|call| call.ty.as_deref() == Some("test_token"));
+    let calls = estate
+        .calls()
+        .into_iter()
+        .skip(since)
+        .filter(|call| call.phase != "started")
+        .filter(|call| call.ty.as_deref() == Some("test_token"));
     calls.map(|call| format!("{} {}", call.call, call.object.unwrap_or_default())).collect()
 }
 
@@ -105,8 +109,12 @@ fn another_process_that_goes_on_opens_it_again() {
     assert!(output.status.success(), "{}", output.said());
     assert_eq!(calls(&estate, since), ["open canary", "close canary"]);
     assert_eq!(estate.names(), ["later", "user"]);
-    let created = estate.calls().into_iter().filter(|call| call.call == "create");
-    let passwords: Vec<_> = created.filter_map(|call| call.password).collect();
+    let passwords: Vec<_> = estate
+        .calls()
+        .into_iter()
+        .filter(|call| call.call == "create")
+        .filter_map(|call| call.password)
+        .collect();
     assert!(!passwords.is_empty() && passwords.iter().all(|p| p == TOKEN), "{passwords:?}");
 }
 

@@ -196,8 +196,11 @@ impl Estate {
     }
 
     fn addresses(&self, of: impl Fn(&Value) -> bool) -> BTreeSet<String> {
-        let bodies = self.bodies().into_iter().filter(|body| of(body));
-        bodies.map(|body| body["address"].as_str().unwrap().to_owned()).collect()
+        self.bodies()
+            .into_iter()
+            .filter(|body| of(body))
+            .map(|body| body["address"].as_str().unwrap().to_owned())
+            .collect()
     }
 
     /// The instances whose records show a create that was requested and has no result.
@@ -242,8 +245,11 @@ impl Estate {
 
     /// Addresses of the tainted instances of the root module.
     pub(crate) fn tainted(&self) -> Vec<String> {
-        let tainted = self.shown().into_iter().filter(|shown| shown.get("tainted").is_some());
-        tainted.map(|shown| shown["address"].as_str().unwrap().to_owned()).collect()
+        self.shown()
+            .into_iter()
+            .filter(|shown| shown.get("tainted").is_some())
+            .map(|shown| shown["address"].as_str().unwrap().to_owned())
+            .collect()
     }
 
     /// How many calls of a kind the provider has received.
@@ -380,8 +386,11 @@ impl RunOutput {
 
     /// Messages of one kind in a JSON stream.
     pub(crate) fn messages(&self, kind: &str) -> Vec<Value> {
-        let messages = self.stdout.lines().map(|line| serde_json::from_str::<Value>(line).unwrap());
-        messages.filter(|message| message["type"] == kind).collect()
+        self.stdout
+            .lines()
+            .map(|line| serde_json::from_str::<Value>(line).unwrap())
+            .filter(|message| message["type"] == kind)
+            .collect()
     }
 
     /// Addresses and actions of a plan in a JSON stream.

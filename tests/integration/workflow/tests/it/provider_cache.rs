@@ -14,8 +14,12 @@ fn estate() -> Estate {
 
 fn entries(estate: &Estate, kind: &str) -> Vec<PathBuf> {
     let files = std::fs::read_dir(estate.path().join(".cache/plumb/providers"));
-    let paths = files.into_iter().flatten().map(|file| file.unwrap().path());
-    paths.filter(|path| path.file_name().unwrap().to_str().unwrap().starts_with(kind)).collect()
+    files
+        .into_iter()
+        .flatten()
+        .map(|file| file.unwrap().path())
+        .filter(|path| path.file_name().unwrap().to_str().unwrap().starts_with(kind))
+        .collect()
 }
 
 #[track_caller]

@@ -27,8 +27,12 @@ fn applied(configuration: &str) -> Estate {
 fn findings(estate: &Estate, options: &[&str]) -> Vec<Value> {
     let output = estate.run(&[options, &["drift", "-json", "-detailed-exitcode"]].concat());
     let estates = output.json()["estates"].as_array().unwrap().clone();
-    let all = estates.iter().flat_map(|estate| estate["findings"].as_array().unwrap());
-    let found: Vec<_> = all.filter(|finding| finding["kind"] != "unmanaged").cloned().collect();
+    let found: Vec<_> = estates
+        .iter()
+        .flat_map(|estate| estate["findings"].as_array().unwrap())
+        .filter(|finding| finding["kind"] != "unmanaged")
+        .cloned()
+        .collect();
     assert_eq!(
         output.status.code(),
         Some(if found.is_empty() { 0 } else { 2 }),

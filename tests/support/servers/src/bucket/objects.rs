@@ -79,8 +79,11 @@ impl State {
             Some(token) => Bound::Excluded(token),
             None => Bound::Included(prefix.clone()),
         };
-        let found = self.objects.range((from, Bound::Unbounded));
-        let mut found = found.take_while(|(key, _)| key.starts_with(&prefix)).peekable();
+        let mut found = self
+            .objects
+            .range((from, Bound::Unbounded))
+            .take_while(|(key, _)| key.starts_with(&prefix))
+            .peekable();
         let mut contents = String::new();
         let mut last = "";
         for (key, object) in found.by_ref().take(PAGE) {

@@ -155,8 +155,8 @@ impl State {
                 return bad_request(&format!("{refused} hides what must be seen"));
             }
         }
-        let limit = asked.parameter("limit").and_then(|limit| limit.parse().ok());
-        let limit: usize = limit.unwrap_or(usize::MAX);
+        let limit: usize =
+            asked.parameter("limit").and_then(|limit| limit.parse().ok()).unwrap_or(usize::MAX);
         let mut fault = None;
         let continued = asked.parameter("continue");
         let (mut version, mut left) = match &continued {
@@ -173,8 +173,12 @@ impl State {
                 listing
             }
             None => {
-                let of_namespace = self.secrets.iter().filter(|((ns, _), _)| ns == namespace);
-                let secrets = of_namespace.map(|(_, secret)| secret.clone()).collect();
+                let secrets = self
+                    .secrets
+                    .iter()
+                    .filter(|((ns, _), _)| ns == namespace)
+                    .map(|(_, secret)| secret.clone())
+                    .collect();
                 (self.revision.to_string(), secrets)
             }
         };

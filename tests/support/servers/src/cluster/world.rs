@@ -142,8 +142,12 @@ impl World {
     /// The current Secrets of a namespace.
     pub fn secrets(&self, namespace: &str) -> Vec<Value> {
         let state = self.state();
-        let of_namespace = state.secrets.iter().filter(|((ns, _), _)| ns == namespace);
-        of_namespace.map(|(_, secret)| secret.clone()).collect()
+        state
+            .secrets
+            .iter()
+            .filter(|((ns, _), _)| ns == namespace)
+            .map(|(_, secret)| secret.clone())
+            .collect()
     }
 
     /// Changes a Secret as another client would, with a new version.
@@ -250,8 +254,12 @@ impl State {
                 "localsubjectaccessreviews",
             ] => {
                 let groups = asked.body["spec"]["groups"].as_array();
-                let allowed = groups.into_iter().flatten().filter_map(Value::as_str);
-                let allowed = allowed.into_iter().any(|group| self.groups.contains(group));
+                let allowed = groups
+                    .into_iter()
+                    .flatten()
+                    .filter_map(Value::as_str)
+                    .into_iter()
+                    .any(|group| self.groups.contains(group));
                 let mut answer = asked.body.clone();
                 answer["status"] = json!({ "allowed": allowed });
                 (201, answer)

@@ -71,19 +71,23 @@ impl<'d> MuteRules<'d> {
 
 impl Resources {
     fn instances(&self) -> impl Iterator<Item = (&ResourceInstance, &Arc<InstanceState>)> {
-        let all = self.state.iter().flat_map(|state| &state.instances);
-        all.filter(|(address, _)| address.resource.mode == ResourceMode::Managed)
+        self.state
+            .iter()
+            .flat_map(|state| &state.instances)
+            .filter(|(address, _)| address.resource.mode == ResourceMode::Managed)
     }
 
     /// The resource blocks that have no instance yet. Their keys and attributes are not known.
     fn new_blocks(&self) -> impl Iterator<Item = ConfigResource> {
         let recorded: BTreeSet<_> = self.instances().map(|(address, _)| address.config()).collect();
-        let blocks = self.configuration.modules().flat_map(|node| {
-            node.module.resources.keys().map(|resource| resource.in_module(&node.path))
-        });
-        blocks.filter(move |block| {
-            block.resource.mode == ResourceMode::Managed && !recorded.contains(block)
-        })
+        self.configuration
+            .modules()
+            .flat_map(|node| {
+                node.module.resources.keys().map(|resource| resource.in_module(&node.path))
+            })
+            .filter(move |block| {
+                block.resource.mode == ResourceMode::Managed && !recorded.contains(block)
+            })
     }
 
     fn best_match(&self, rule: &MuteRule) -> Match {

@@ -197,11 +197,15 @@ impl Profiles {
 fn defined_in(files: &[PathBuf]) -> BTreeSet<String> {
     let texts: Vec<_> =
         files.iter().filter_map(|file| std::fs::read_to_string(file).ok()).collect();
-    let headers = texts.iter().flat_map(|text| text.lines()).filter_map(|line| {
-        let (header, _) = line.trim().strip_prefix('[')?.split_once(']')?;
-        Some(header.trim().strip_prefix("profile ").unwrap_or(header).trim().trim_matches('"'))
-    });
-    headers.map(str::to_owned).collect()
+    texts
+        .iter()
+        .flat_map(|text| text.lines())
+        .filter_map(|line| {
+            let (header, _) = line.trim().strip_prefix('[')?.split_once(']')?;
+            Some(header.trim().strip_prefix("profile ").unwrap_or(header).trim().trim_matches('"'))
+        })
+        .map(str::to_owned)
+        .collect()
 }
 
 fn aws_providers(module: &Module) -> impl Iterator<Item = &ProviderConfig> {
@@ -210,16 +214,18 @@ fn aws_providers(module: &Module) -> impl Iterator<Item = &ProviderConfig> {
 
 /// The address of each `terraform_remote_state` whose settings name a profile, and that expression.
 fn remote_state_profiles(module: &Module) -> impl Iterator<Item = (String, &Expression)> {
-    let states =
-        module.resources.iter().filter(|(resource, _)| &*resource.ty == "terraform_remote_state");
-    states.filter_map(|(address, block)| {
-        let ExpressionKind::Object(items) = &block.config.attribute("config")?.expression.kind
-        else {
-            return None;
-        };
-        let profile = items.iter().find(|item| item.key.literal_name() == Some(PROFILE))?;
-        Some((address.to_string(), &profile.value))
-    })
+    module
+        .resources
+        .iter()
+        .filter(|(resource, _)| &*resource.ty == "terraform_remote_state")
+        .filter_map(|(address, block)| {
+            let ExpressionKind::Object(items) = &block.config.attribute("config")?.expression.kind
+            else {
+                return None;
+            };
+            let profile = items.iter().find(|item| item.key.literal_name() == Some(PROFILE))?;
+            Some((address.to_string(), &profile.value))
+        })
 }
 
 fn names_profile(node: &ModuleNode) -> bool {

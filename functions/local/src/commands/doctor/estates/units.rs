@@ -108,8 +108,11 @@ fn missing_units(unit: &Unit) -> Vec<String> {
         }
     }
     needed.push(("The estate".to_owned(), unit.directory.clone()));
-    let missing = needed.iter().filter(|(_, path)| path.starts_with(&unit.root) && !is_unit(path));
-    missing.map(|(what, path)| format!("{what} has no {}.", path.join(FILE).display())).collect()
+    needed
+        .iter()
+        .filter(|(_, path)| path.starts_with(&unit.root) && !is_unit(path))
+        .map(|(what, path)| format!("{what} has no {}.", path.join(FILE).display()))
+        .collect()
 }
 
 fn is_unit(path: &Path) -> bool {

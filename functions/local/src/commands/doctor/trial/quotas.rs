@@ -57,8 +57,11 @@ pub(super) fn check_lambda(quotas: &TrialQuotas, findings: &mut Findings) {
 }
 
 pub(super) fn check_builds(probes: &[Probe], findings: &mut Findings) {
-    let builds = probes.iter().filter(|probe| probe.place.on_long_runner);
-    let timeouts: Vec<_> = builds.map(|probe| probe.build_timeout).collect();
+    let timeouts: Vec<_> = probes
+        .iter()
+        .filter(|probe| probe.place.on_long_runner)
+        .map(|probe| probe.build_timeout)
+        .collect();
     let shortened = timeouts.iter().filter_map(|timeout| match timeout {
         BuildTimeout::Shortened { minutes } => Some(*minutes),
         BuildTimeout::AsRequested | BuildTimeout::Unknown => None,

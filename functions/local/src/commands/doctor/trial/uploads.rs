@@ -20,9 +20,10 @@ pub(super) fn check(probes: &[Probe], findings: &mut Findings) {
         return findings.skip(Area::Store, message, "See the failure under Trial.");
     }
     let failure = |result: fn(&Uploads) -> &Result<(), String>| {
-        let mut failures =
-            tried.iter().map(|(place, uploads)| (place, result(uploads).as_ref().err()));
-        failures.find_map(|(place, error)| Some(format!("failed in {place}: {}", error?)))
+        tried
+            .iter()
+            .map(|(place, uploads)| (place, result(uploads).as_ref().err()))
+            .find_map(|(place, error)| Some(format!("failed in {place}: {}", error?)))
     };
     match failure(|uploads| &uploads.conditional) {
         Some(how) => findings.fail(Area::Store, format!("A conditional upload {how}"), FIX),

@@ -48,8 +48,14 @@ impl Document {
 
     /// Adds to a table's `environments`. Returns false if the file has no such list.
     pub(super) fn add_environment(&mut self, table: &str, environment: &str) -> bool {
-        let last = self.estates.get(table).and_then(|estate| estate.environments.last());
-        let Some(last) = last.map(Spanned::span) else { return false };
+        let Some(last) = self
+            .estates
+            .get(table)
+            .and_then(|estate| estate.environments.last())
+            .map(Spanned::span)
+        else {
+            return false;
+        };
         let indent = self.original[..last.start].rsplit('\n').next().unwrap_or_default();
         // In a list with a line for each item, the last one keeps its comma and its comment.
         let (offset, text) = if indent.trim().is_empty() {

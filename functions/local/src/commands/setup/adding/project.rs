@@ -41,8 +41,8 @@ pub(super) async fn extend(
         .estates
         .values()
         .map(|table| (table.name.clone(), table.depends_on.iter().cloned().collect()));
-    let sharing = dependencies::with_same_state(&estates).into_iter().flatten();
-    let sharing: BTreeSet<String> = sharing.map(str::to_owned).collect();
+    let sharing: BTreeSet<String> =
+        dependencies::with_same_state(&estates).into_iter().flatten().map(str::to_owned).collect();
     estates.retain(|name, _| old.estates.contains_key(name) || !sharing.contains(name));
     let (upstream, mut unmatched) = dependencies::add_to(declared.collect(), &estates);
     for directory in &mut directories {
@@ -135,8 +135,11 @@ fn has_files_of(
     shared: &Shared,
 ) -> bool {
     let files: BTreeSet<PathBuf> = files.map(|file| normalize(&file)).collect();
-    let mut all = found.var_files.iter().chain(&found.backend_files);
-    all.any(|file| !shared.contains(file) && files.contains(&normalize(Path::new(file))))
+    found
+        .var_files
+        .iter()
+        .chain(&found.backend_files)
+        .any(|file| !shared.contains(file) && files.contains(&normalize(Path::new(file))))
 }
 
 /// A new entry of a table's `environments`.
@@ -172,8 +175,10 @@ fn name_estates(
                 name
             } else {
                 let numbered = (2..).map(|number| format!("{usual}-{number}"));
-                let mut choices = std::iter::once(usual.clone()).chain(numbered);
-                choices.find(|name| !taken.contains(name)).unwrap_or_default()
+                std::iter::once(usual.clone())
+                    .chain(numbered)
+                    .find(|name| !taken.contains(name))
+                    .unwrap_or_default()
             };
             taken.insert(name.clone());
             if name != *usual || is_pattern_taken {
@@ -199,9 +204,12 @@ fn environment_in(
         return project_settings::check_environment(name).is_ok().then(|| name.to_owned());
     };
     let own = |text: &String| text.replace(PLACEHOLDER, environment);
-    let files = table.var_files.iter().chain(&table.backend_files);
-    let files =
-        files.filter(|file| file.contains(PLACEHOLDER)).map(|file| PathBuf::from(own(file)));
+    let files = table
+        .var_files
+        .iter()
+        .chain(&table.backend_files)
+        .filter(|file| file.contains(PLACEHOLDER))
+        .map(|file| PathBuf::from(own(file)));
     let workspace = table.workspace.as_ref().map(own);
     let has_state = match found.workspace.as_deref() {
         Some(known) if found.doubt.is_none() => {

@@ -168,8 +168,11 @@ pub(super) fn for_module<'f>(
     }
     let mut candidates = Vec::new();
     for &(file, kind) in &fitting {
-        let others = fitting.iter().filter(|(other, of)| *of == kind && other.path != file.path);
-        let others: Vec<_> = others.map(|(other, _)| *other).collect();
+        let others: Vec<_> = fitting
+            .iter()
+            .filter(|(other, of)| *of == kind && other.path != file.path)
+            .map(|(other, _)| *other)
+            .collect();
         let role = file.role(directory, &others);
         candidates.push(Candidate { file, kind, path: relative(&file.path, directory), role });
     }
@@ -203,9 +206,11 @@ impl Candidate<'_> {
 impl SettingsFile {
     /// Whether it is below a folder that has root modules, but not the one in `directory`.
     fn is_in_other_tree(&self, directory: &Path, config_dirs: &ConfigDirectories) -> bool {
-        let mut folders =
-            self.path.ancestors().skip(1).filter(|folder| !directory.starts_with(folder));
-        folders.any(|folder| config_dirs.roots.keys().any(|other| other.starts_with(folder)))
+        self.path
+            .ancestors()
+            .skip(1)
+            .filter(|folder| !directory.starts_with(folder))
+            .any(|folder| config_dirs.roots.keys().any(|other| other.starts_with(folder)))
     }
 
     /// Whether a file outside the module in `directory` is near it, and belongs to no other root
@@ -215,8 +220,12 @@ impl SettingsFile {
             let is_between = self.folder() != owner && directory.starts_with(self.folder());
             is_between || !config_dirs.roots.contains_key(owner)
         });
-        let mut folders = self.path.ancestors().skip(1).take(DEPTH + 1);
-        let is_near = folders.any(|folder| directory.starts_with(folder));
+        let is_near = self
+            .path
+            .ancestors()
+            .skip(1)
+            .take(DEPTH + 1)
+            .any(|folder| directory.starts_with(folder));
         is_free && is_near && !self.is_for_sibling(directory, config_dirs)
     }
 
@@ -346,8 +355,10 @@ impl SettingsFile {
 
 /// A path of the repository, as seen from one of its directories.
 fn relative(path: &Path, directory: &Path) -> String {
-    let mut parents = directory.ancestors().enumerate();
-    let found = parents.find_map(|(up, parent)| Some((up, path.strip_prefix(parent).ok()?)));
+    let found = directory
+        .ancestors()
+        .enumerate()
+        .find_map(|(up, parent)| Some((up, path.strip_prefix(parent).ok()?)));
     let (up, rest) = found.unwrap_or((0, path));
     format!("{}{}", "../".repeat(up), rest.display())
 }

@@ -80,8 +80,11 @@ pub(super) fn find(
             root.environments_of([name.as_str()], &candidates).into_values().next()
         });
     let in_path = root.directory.iter().rev().filter_map(|part| part.to_str());
-    let mut own_names = of_block.as_deref().into_iter().chain(in_path);
-    let own = own_names.find(|part| of_backends.contains(part) || of_variables.contains(part));
+    let own = of_block
+        .as_deref()
+        .into_iter()
+        .chain(in_path)
+        .find(|part| of_backends.contains(part) || of_variables.contains(part));
     let mut environments = Environments::default();
     if own.is_none() {
         for &name in &of_backends {
@@ -191,18 +194,18 @@ fn names<'c>(candidates: &'c [Candidate<'_>], kind: Kind) -> BTreeSet<&'c str> {
     let has_parts = |folder: &str| {
         candidates.iter().filter_map(Candidate::environment).any(|name| is_part_of(name, folder))
     };
-    let names =
-        candidates.iter().filter(|candidate| candidate.kind == kind).filter_map(|candidate| {
-            match &candidate.role {
-                Role::Alternative(name) => Some(name.as_str()),
-                Role::Single(Some(name)) if kind == Kind::Backend && has_variables(name) => {
-                    Some(name.as_str())
-                }
-                Role::SharedIn(name) if !has_parts(name) => Some(name.as_str()),
-                Role::Single(_) | Role::Shared | Role::SharedIn(_) => None,
+    candidates
+        .iter()
+        .filter(|candidate| candidate.kind == kind)
+        .filter_map(|candidate| match &candidate.role {
+            Role::Alternative(name) => Some(name.as_str()),
+            Role::Single(Some(name)) if kind == Kind::Backend && has_variables(name) => {
+                Some(name.as_str())
             }
-        });
-    names.collect()
+            Role::SharedIn(name) if !has_parts(name) => Some(name.as_str()),
+            Role::Single(_) | Role::Shared | Role::SharedIn(_) => None,
+        })
+        .collect()
 }
 
 impl Environments {
@@ -223,10 +226,10 @@ impl Environments {
 
     /// The files that no estate reads.
     fn unused<'c, 'f>(&self, candidates: &'c [Candidate<'f>]) -> Vec<&'c Candidate<'f>> {
-        let used = self
+        let used: BTreeSet<&String> = self
             .all()
-            .flat_map(|(_, settings)| settings.var_files.iter().chain(&settings.backend_files));
-        let used: BTreeSet<&String> = used.collect();
+            .flat_map(|(_, settings)| settings.var_files.iter().chain(&settings.backend_files))
+            .collect();
         candidates.iter().filter(|candidate| !used.contains(&candidate.path)).collect()
     }
 }
@@ -341,11 +344,13 @@ impl Root<'_> {
     /// Whether the module reads `terraform.workspace`, or its backend has settings that only
     /// workspaces use.
     fn uses_workspace(&self, block: &BackendSettings) -> bool {
-        let entries =
-            std::fs::read_dir(self.repository.join(self.directory)).into_iter().flatten().flatten();
-        let files = entries.filter(|entry| {
-            language::Dialect::OpenTofu.is_module_file(&entry.file_name().to_string_lossy())
-        });
+        let files = std::fs::read_dir(self.repository.join(self.directory))
+            .into_iter()
+            .flatten()
+            .flatten()
+            .filter(|entry| {
+                language::Dialect::OpenTofu.is_module_file(&entry.file_name().to_string_lossy())
+            });
         let mut texts = files.filter_map(|file| std::fs::read_to_string(file.path()).ok());
         let reads = |line: &str| {
             line.contains("terraform.workspace") && !line.trim_start().starts_with(['#', '/'])

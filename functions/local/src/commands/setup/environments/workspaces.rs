@@ -45,8 +45,9 @@ pub(super) fn environments<'w>(
 
 /// Each way to divide a name into a component and the rest.
 fn splits(name: &str) -> impl Iterator<Item = (&str, &str)> {
-    let all = name.match_indices(SEPARATORS).map(|(at, _)| (&name[..at], &name[at + 1..]));
-    all.filter(|(component, rest)| !component.is_empty() && !rest.is_empty())
+    name.match_indices(SEPARATORS)
+        .map(|(at, _)| (&name[..at], &name[at + 1..]))
+        .filter(|(component, rest)| !component.is_empty() && !rest.is_empty())
 }
 
 /// A name with a dash before each word, so that `ends_with` compares whole words.

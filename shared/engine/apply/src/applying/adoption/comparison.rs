@@ -105,8 +105,11 @@ impl Settling<'_> {
                     && (!updated.is_known() || contradicts(&found, &updated))
             })
         };
-        let attributes = found.as_map().into_iter().flatten();
-        let differing = attributes.filter(|(name, value)| differs(name, value).unwrap_or(true));
+        let differing = found
+            .as_map()
+            .into_iter()
+            .flatten()
+            .filter(|(name, value)| differs(name, value).unwrap_or(true));
         differing.map(|(name, _)| name.clone()).collect()
     }
 }

@@ -25,8 +25,10 @@ pub(crate) enum CreationTime {
 
 impl CreationTime {
     pub(crate) fn from_object(schema: &TypedSchema, object: &Value) -> CreationTime {
-        let attributes = schema.block.attributes.iter();
-        let reported = attributes
+        let reported = schema
+            .block
+            .attributes
+            .iter()
             .filter(|(name, a)| a.computed && !a.optional && is_creation_time(name))
             .filter_map(|(name, _)| object.attribute(name))
             .find(|value| !is_blank(value));

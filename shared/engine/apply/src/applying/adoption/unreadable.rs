@@ -42,8 +42,10 @@ impl Settling<'_> {
     ) -> Result<Reread, Vec<Diagnostic>> {
         let conceal = |value: &Value| write_only::conceal(&create.config, value, self.schema);
         let first = conceal(&imported.value);
-        let attributes = first.as_map().into_iter().flatten();
-        let seeds: Vec<_> = attributes
+        let seeds: Vec<_> = first
+            .as_map()
+            .into_iter()
+            .flatten()
             .filter_map(|(name, read)| Some((name, read, self.seed(name, read, create, seeding)?)))
             .collect();
         let value = with_attributes(&first, seeds.iter().map(|(n, _, seed)| (&***n, seed.clone())));
@@ -56,11 +58,14 @@ impl Settling<'_> {
             |again: &Object| again.value.unmark_deep().attribute("id") == first.attribute("id");
         let again = again.filter(is_same).ok_or_else(|| vec![self.not_found_again()])?;
         object = Object { value: conceal(&again.value), ..again };
-        let unread = seeds.into_iter().filter(|(name, read, seed)| {
-            let is_kept = object.value.attribute(name).as_ref() == Some(seed);
-            is_kept && is_blank(read) && !is_blank(seed) && &***name != "timeouts"
-        });
-        let unread = unread.map(|(name, read, _)| (name.clone(), read.clone())).collect();
+        let unread = seeds
+            .into_iter()
+            .filter(|(name, read, seed)| {
+                let is_kept = object.value.attribute(name).as_ref() == Some(seed);
+                is_kept && is_blank(read) && !is_blank(seed) && &***name != "timeouts"
+            })
+            .map(|(name, read, _)| (name.clone(), read.clone()))
+            .collect();
         Ok(Reread { object, unread })
     }
 

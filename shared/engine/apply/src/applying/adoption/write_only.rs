@@ -16,8 +16,11 @@ const MIN_EMBEDDED_LENGTH: usize = 8;
 
 /// The write-only arguments that a configuration sets, with their values.
 fn configured(config: &Value, schema: &TypedSchema) -> Vec<(Path, Value)> {
-    let paths = schema.block.write_only_paths(config).into_iter();
-    let values = paths.filter_map(|path| path.get(config).map(|value| (path, value)));
+    let values = schema
+        .block
+        .write_only_paths(config)
+        .into_iter()
+        .filter_map(|path| path.get(config).map(|value| (path, value)));
     values.filter(|(_, value)| !value.is_null()).collect()
 }
 
@@ -29,8 +32,13 @@ fn top_level_name(path: &Path) -> Option<Arc<str>> {
 }
 
 pub(super) fn configured_names(config: &Value, schema: &TypedSchema) -> Vec<String> {
-    let names = configured(config, schema).into_iter().filter_map(|(p, _)| top_level_name(&p));
-    names.map(|name| name.to_string()).collect::<BTreeSet<_>>().into_iter().collect()
+    configured(config, schema)
+        .into_iter()
+        .filter_map(|(p, _)| top_level_name(&p))
+        .map(|name| name.to_string())
+        .collect::<BTreeSet<_>>()
+        .into_iter()
+        .collect()
 }
 
 /// The attribute next to `path` whose name is made from that of `path`.
@@ -46,11 +54,14 @@ fn plain_twin(path: &Path) -> Option<Path> {
 /// The write-only arguments for which the provider read back another value.
 pub(super) fn contradictions(config: &Value, found: &Value, schema: &TypedSchema) -> Vec<Arc<str>> {
     let found = found.unmark_deep();
-    let differing = configured(config, schema).into_iter().filter(|(path, value)| {
-        let read_back = plain_twin(path).and_then(|twin| twin.get(&found));
-        read_back.is_some_and(|read_back| !is_blank(&read_back) && read_back != *value)
-    });
-    differing.filter_map(|(path, _)| top_level_name(&path)).collect()
+    configured(config, schema)
+        .into_iter()
+        .filter(|(path, value)| {
+            let read_back = plain_twin(path).and_then(|twin| twin.get(&found));
+            read_back.is_some_and(|read_back| !is_blank(&read_back) && read_back != *value)
+        })
+        .filter_map(|(path, _)| top_level_name(&path))
+        .collect()
 }
 
 /// The object without the write-only values of `config`, and with the flags that keep later reads

@@ -40,16 +40,21 @@ pub(in crate::applying) fn shared_values(
         inputs.into_iter().for_each(|on| flows.connect(on, from));
     }
     let dependents = apply.dependents();
-    let shared = flows.cycles().into_iter().map(|cycle| {
-        let vertices = || cycle.iter().map(|id| flows.vertex(*id));
-        let mut sources: Vec<String> = vertices().filter_map(source_name).collect();
-        sources.sort();
-        let consumers: Vec<&Vertex> = vertices().filter(|vertex| is_consumer(vertex)).collect();
-        let is_stored = consumers.iter().any(|vertex| !matches!(vertex, Vertex::Provider(_)));
-        let users = if is_stored { users_of(apply, &dependents, &consumers) } else { Vec::new() };
-        SharedValue { sources, users }
-    });
-    shared.filter(|value| value.users.len() > 1).collect()
+    flows
+        .cycles()
+        .into_iter()
+        .map(|cycle| {
+            let vertices = || cycle.iter().map(|id| flows.vertex(*id));
+            let mut sources: Vec<String> = vertices().filter_map(source_name).collect();
+            sources.sort();
+            let consumers: Vec<&Vertex> = vertices().filter(|vertex| is_consumer(vertex)).collect();
+            let is_stored = consumers.iter().any(|vertex| !matches!(vertex, Vertex::Provider(_)));
+            let users =
+                if is_stored { users_of(apply, &dependents, &consumers) } else { Vec::new() };
+            SharedValue { sources, users }
+        })
+        .filter(|value| value.users.len() > 1)
+        .collect()
 }
 
 /// The vertices of the apply graph that make the calls of these consumers.
@@ -81,12 +86,18 @@ fn is_consumer(vertex: &Vertex) -> bool {
 
 fn sources(configuration: &Configuration) -> impl Iterator<Item = Vertex> {
     let root = &configuration.root;
-    let variables = root.module.variables.values().filter(|variable| variable.ephemeral);
-    let variables =
-        variables.map(|variable| Vertex::Variable(root.path.clone(), variable.name.clone()));
+    let variables = root
+        .module
+        .variables
+        .values()
+        .filter(|variable| variable.ephemeral)
+        .map(|variable| Vertex::Variable(root.path.clone(), variable.name.clone()));
     let resources = configuration.modules().flat_map(|node| {
-        let ephemeral = node.module.resources.keys().filter(|r| r.mode == ResourceMode::Ephemeral);
-        ephemeral.map(|resource| Vertex::Resource(resource.in_module(&node.path)))
+        node.module
+            .resources
+            .keys()
+            .filter(|r| r.mode == ResourceMode::Ephemeral)
+            .map(|resource| Vertex::Resource(resource.in_module(&node.path)))
     });
     variables.chain(resources)
 }

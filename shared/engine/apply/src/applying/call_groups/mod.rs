@@ -129,8 +129,10 @@ impl CallGroups {
             let own = self.index_of(id);
             let cost = costs.for_vertex(id);
             let earlier = graph.dependencies(id).filter(|on| self.index_of(*on) == own);
-            let before = earlier.map(|on| chain_to[on.index()]).max_by_key(|chain| chain.duration);
-            let before = before.unwrap_or_default();
+            let before = earlier
+                .map(|on| chain_to[on.index()])
+                .max_by_key(|chain| chain.duration)
+                .unwrap_or_default();
             chain_to[id.index()] = Cost {
                 duration: before.duration.saturating_add(cost.duration),
                 work: before.work.saturating_add(cost.work),
@@ -163,8 +165,12 @@ impl CallGroups {
             if group.estimate.is_some() || !is_tied {
                 continue;
             }
-            let awaited = group.prerequisites.iter().filter(|other| follows_a_call[**other]);
-            let with_prerequisites = awaited.map(|other| ends[*other].max(ends[own])).max();
+            let with_prerequisites = group
+                .prerequisites
+                .iter()
+                .filter(|other| follows_a_call[**other])
+                .map(|other| ends[*other].max(ends[own]))
+                .max();
             group.estimate = Some(GroupEstimate {
                 bond,
                 chain: chains[own].duration,

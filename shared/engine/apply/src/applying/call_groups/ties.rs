@@ -67,9 +67,11 @@ impl Ties {
         apply: &Graph<Vertex>,
     ) {
         let dependents = apply.dependents();
-        let writers =
-            plan.changes.resources.iter().filter(|change| writes_files(configuration, change));
-        let writers: Vec<_> = writers
+        let writers: Vec<_> = plan
+            .changes
+            .resources
+            .iter()
+            .filter(|change| writes_files(configuration, change))
             .filter_map(|writer| {
                 Some((apply.id(&Vertex::Change(writer.address.clone()))?, &writer.address))
             })

@@ -106,8 +106,12 @@ impl<'a> Chains<'a> {
         if self.parts.iter().all(|part| part.work != awaited) {
             return Edges::new();
         }
-        let starts = self.links.ids().filter(|id| !next[id.index()].is_empty());
-        let starts: Vec<_> = starts.filter_map(|id| Some((id, self.part(id, waiting)?))).collect();
+        let starts: Vec<_> = self
+            .links
+            .ids()
+            .filter(|id| !next[id.index()].is_empty())
+            .filter_map(|id| Some((id, self.part(id, waiting)?)))
+            .collect();
         let mut beyond: Vec<Option<VertexId>> = vec![None; next.len()];
         for id in farthest_first(next, starts.iter().map(|(id, _)| *id)) {
             let next = &next[id.index()];

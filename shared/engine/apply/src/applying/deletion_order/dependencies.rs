@@ -90,8 +90,10 @@ impl<'a> Dependencies<'a> {
         &self,
         change: &'a ResourceInstanceChange,
     ) -> impl Iterator<Item = &List> {
-        let keys = [None].into_iter().chain(change.deposed.as_ref().map(Some));
-        keys.filter_map(move |key| self.objects.get(&(&change.address, key)))
+        [None]
+            .into_iter()
+            .chain(change.deposed.as_ref().map(Some))
+            .filter_map(move |key| self.objects.get(&(&change.address, key)))
     }
 
     /// The lists that a dependent of `resource` inherits.
@@ -118,9 +120,11 @@ fn of_current(plan: &Plan) -> impl Iterator<Item = &ResourceInstanceChange> {
 /// The configured dependencies of each planned instance.
 fn of_blocks(plan: &Plan) -> impl Iterator<Item = (&ResourceInstance, &List)> {
     let staying = of_current(plan).filter(|change| !change.after.is_null());
-    let read = plan.refreshed.iter().filter(|(at, _)| at.resource.mode == ResourceMode::Data);
-    let read =
-        read.filter_map(|(at, instance)| Some((at, &instance.current.as_ref()?.dependencies)));
+    let read = plan
+        .refreshed
+        .iter()
+        .filter(|(at, _)| at.resource.mode == ResourceMode::Data)
+        .filter_map(|(at, instance)| Some((at, &instance.current.as_ref()?.dependencies)));
     read.chain(staying.map(|change| (&change.address, &change.dependencies)))
 }
 

@@ -95,8 +95,9 @@ fn protect_within_providers(
 /// An object that an earlier apply deposed may be the only one that works, so it is kept until its
 /// successor is in place.
 fn deposed_after_change(graph: &Graph<Vertex>, parts: &[Part<'_>]) -> Edges {
-    let deposed = parts.iter().filter(|part| part.change.deposed.is_some());
-    deposed
+    parts
+        .iter()
+        .filter(|part| part.change.deposed.is_some())
         .filter_map(|part| Some((part.id, graph.id(&Vertex::Change(part.change.address.clone()))?)))
         .collect()
 }

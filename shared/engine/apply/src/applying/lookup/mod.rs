@@ -343,8 +343,10 @@ impl Settling<'_> {
         if self.rule().is_some_and(|rule| rule.skips_import) && identity.is_none() {
             let (id, region) =
                 id.split_once('@').map_or((id, None), |(id, region)| (id, Some(region)));
-            let known = [("id", id)].into_iter().chain(region.map(|region| (aws::REGION, region)));
-            let known = known.map(|(name, text)| (name, Value::string(text)));
+            let known = [("id", id)]
+                .into_iter()
+                .chain(region.map(|region| (aws::REGION, region)))
+                .map(|(name, text)| (name, Value::string(text)));
             return Ok(Some(Object::from_value(with_attributes(
                 &self.schema.block.empty_value(),
                 known,

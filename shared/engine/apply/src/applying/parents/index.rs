@@ -121,11 +121,12 @@ impl Index {
     /// another object by its ID or ARN.
     pub(super) fn parents_of(&self, child: &Child) -> BTreeSet<ResourceInstance> {
         let modules = [None, Some(child.address.module.clone())];
-        let scopes = child
+        let dependencies: Vec<_> = child
             .dependencies
             .iter()
-            .flat_map(|on| modules.clone().map(|module| (on.clone(), module)));
-        let dependencies: Vec<_> = scopes.filter_map(|scope| self.by_value.get(&scope)).collect();
+            .flat_map(|on| modules.clone().map(|module| (on.clone(), module)))
+            .filter_map(|scope| self.by_value.get(&scope))
+            .collect();
         let implicit = IMPLICIT.iter().find(|(ty, ..)| *ty == &*child.address.resource.ty);
         let own = child.address.config();
         let is_parent = |address: &&ResourceInstance| {
@@ -137,8 +138,11 @@ impl Index {
         };
         let mut parents = BTreeSet::new();
         for string in &child.strings {
-            let named = dependencies.iter().filter_map(|known| known.get(string)?.as_ref());
-            let mut named: Vec<_> = named.filter(is_parent).collect();
+            let mut named: Vec<_> = dependencies
+                .iter()
+                .filter_map(|known| known.get(string)?.as_ref())
+                .filter(is_parent)
+                .collect();
             if named.is_empty() {
                 let holders = self.by_identifier.get(string).into_iter().flat_map(BTreeMap::values);
                 named.extend(holders.flatten().filter(is_parent));

@@ -16,8 +16,10 @@ pub fn is_cloud_provider(provider: &ProviderAddress) -> bool {
 }
 
 pub(super) fn service_of<'t>(provider: &ProviderAddress, ty: &'t str) -> &'t str {
-    let listed = official_facts(provider).and_then(|facts| facts.service_of(ty));
-    listed.or_else(|| ty.split('_').nth(1)).unwrap_or(ty)
+    official_facts(provider)
+        .and_then(|facts| facts.service_of(ty))
+        .or_else(|| ty.split('_').nth(1))
+        .unwrap_or(ty)
 }
 
 #[cfg(test)]

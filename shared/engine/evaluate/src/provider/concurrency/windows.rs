@@ -151,19 +151,22 @@ impl Windows {
         let has_shared_room = total < self.parallelism
             || total < self.parallelism + self.quick / QUICK_READS_PER_STEP
                 && !self.are_many_late(now);
-        let candidates = self.waiting.iter().filter_map(|(id, read)| {
-            let service = self.services.get(&read.service)?;
-            let has_room = match service.window {
-                Window::Shared => has_shared_room && service.running < MAX_WINDOW,
-                Window::Own(window) => service.running < window.size,
-                Window::Fixed => service.running < self.parallelism,
-            };
-            // Throttling cannot be noticed before a service's first response, so it gets half a
-            // share until then.
-            let weight = if service.quickest.is_empty() { 2 } else { 1 };
-            has_room.then_some((service.running * weight, *id))
-        });
-        let (_, id) = candidates.min()?;
+        let (_, id) = self
+            .waiting
+            .iter()
+            .filter_map(|(id, read)| {
+                let service = self.services.get(&read.service)?;
+                let has_room = match service.window {
+                    Window::Shared => has_shared_room && service.running < MAX_WINDOW,
+                    Window::Own(window) => service.running < window.size,
+                    Window::Fixed => service.running < self.parallelism,
+                };
+                // Throttling cannot be noticed before a service's first response, so it gets half a
+                // share until then.
+                let weight = if service.quickest.is_empty() { 2 } else { 1 };
+                has_room.then_some((service.running * weight, *id))
+            })
+            .min()?;
         let read = self.waiting.remove(&id)?;
         self.services.get_mut(&read.service)?.running += 1;
         self.running.insert(id, Running { read, started: now, is_slow: false });

@@ -147,19 +147,18 @@ impl<'a> Composition<'a> {
         }
         let ty = value.ty();
         let elements: Vec<Value> = match (value.as_slice(), value.as_map()) {
-            (Some(elements), _) => {
-                let numbered = elements.iter().enumerate();
-                numbered
-                    .map(|(at, element)| {
-                        self.within(&at.to_string(), |this| compose(this, element))
-                    })
-                    .collect()
-            }
+            (Some(elements), _) => elements
+                .iter()
+                .enumerate()
+                .map(|(at, element)| self.within(&at.to_string(), |this| compose(this, element)))
+                .collect(),
             (None, Some(map)) => {
-                let named = map.iter().map(|(name, element)| {
-                    (name.clone(), self.within(name, |this| compose(this, element)))
-                });
-                let named: Vec<(Arc<str>, Value)> = named.collect();
+                let named: Vec<(Arc<str>, Value)> = map
+                    .iter()
+                    .map(|(name, element)| {
+                        (name.clone(), self.within(name, |this| compose(this, element)))
+                    })
+                    .collect();
                 return match &ty {
                     Type::Map(element) => Value::map((**element).clone(), named),
                     _ => Value::object(named),
@@ -241,14 +240,14 @@ impl<'a> Composition<'a> {
                 Value::map((**element).clone(), std::iter::empty::<(Arc<str>, Value)>())
             }
             Type::Tuple(items) => {
-                let items = items.iter().enumerate();
                 let items = items
+                    .iter()
+                    .enumerate()
                     .map(|(at, ty)| self.within(&at.to_string(), |this| this.generate_value(ty)));
                 Value::tuple(items.collect::<Vec<_>>())
             }
             Type::Object(object) => {
-                let attributes = object.attributes.iter();
-                let attributes = attributes.map(|(name, ty)| {
+                let attributes = object.attributes.iter().map(|(name, ty)| {
                     (name.clone(), self.within(name, |this| this.generate_value(ty)))
                 });
                 Value::object(attributes.collect::<Vec<_>>())

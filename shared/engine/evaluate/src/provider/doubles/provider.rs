@@ -63,8 +63,8 @@ impl Double {
     /// The object that an import of an overridden instance returns.
     fn imported(&self, ty: &Arc<str>) -> Response<Value> {
         let schema = resource_schema(&self.schemas, ResourceMode::Managed, ty);
-        let empty = schema.map(|schema| schema.block.empty_value());
-        let empty = empty.unwrap_or_else(Value::dynamic_null);
+        let empty =
+            schema.map(|schema| schema.block.empty_value()).unwrap_or_else(Value::dynamic_null);
         self.composed(ResourceMode::Managed, ty, &empty, Missing::Null, true)
     }
 }

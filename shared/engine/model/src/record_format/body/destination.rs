@@ -37,8 +37,11 @@ impl Destination {
     }
 
     fn other_argument(&self, now: &Destination) -> Option<String> {
-        let mut names = self.arguments.keys().chain(now.arguments.keys());
-        let name = names.find(|name| self.arguments.get(*name) != now.arguments.get(*name))?;
+        let name = self
+            .arguments
+            .keys()
+            .chain(now.arguments.keys())
+            .find(|name| self.arguments.get(*name) != now.arguments.get(*name))?;
         Some(Destination::other_value(name))
     }
 

@@ -226,8 +226,8 @@ impl PlanForm {
         let imports = self
             .imports
             .into_iter()
-            .map(|(address, key)| Ok::<_, SavedPlanError>((instance(&address)?, key.into_key()?)));
-        let imports = imports.collect::<Result<_, _>>()?;
+            .map(|(address, key)| Ok::<_, SavedPlanError>((instance(&address)?, key.into_key()?)))
+            .collect::<Result<_, _>>()?;
         let checks: Option<Vec<CheckForm>> = serde_json::from_slice(&self.checks).ok();
         let checks = checks.and_then(from_forms).ok_or_else(|| damaged("the result of a check"))?;
         let moves = self

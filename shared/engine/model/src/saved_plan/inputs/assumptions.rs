@@ -100,8 +100,7 @@ pub fn object_name(address: &ResourceInstance) -> String {
         InstanceKey::Int(0) => InstanceKey::None,
         key => key.clone(),
     };
-    let steps = address.module.0.iter();
-    let module = steps.fold(ModuleInstance::root(), |module, step| {
+    let module = address.module.0.iter().fold(ModuleInstance::root(), |module, step| {
         module.child(step.name.clone(), plain(&step.key))
     });
     address.resource.absolute(&module).instance(plain(&address.key)).to_string()

@@ -25,8 +25,12 @@ pub(super) fn path_argument(resource: &Resource) -> Option<&'static str> {
 
 /// Whether a block is a data source that runs a program.
 pub fn runs_program(block: &ResourceBlock) -> bool {
-    let attributes = block.config.attributes.iter().map(|attribute| &*attribute.name);
-    let mut names = attributes.chain(block.config.blocks.iter().map(|nested| &*nested.type_name));
+    let mut names = block
+        .config
+        .attributes
+        .iter()
+        .map(|attribute| &*attribute.name)
+        .chain(block.config.blocks.iter().map(|nested| &*nested.type_name));
     block.address.mode == ResourceMode::Data && names.any(|name| PROGRAM_ARGUMENTS.contains(&name))
 }
 
@@ -38,12 +42,15 @@ pub fn may_write_files(block: &ResourceBlock) -> bool {
 
 /// The data source instances whose planned result carries a lease. Each read issues another one.
 pub fn leased(plan: &Plan) -> BTreeSet<String> {
-    let data = plan.refreshed.iter().filter(|(at, _)| at.resource.mode == ResourceMode::Data);
-    let leased = data.filter(|(address, read)| {
-        let id = read.current.as_ref().and_then(|object| object.value.attribute("lease_id"));
-        id.as_ref().and_then(Value::as_str).is_some_and(|id| !id.is_empty())
-            || matches!(effect(&address.resource), Some(Effect::Leases))
-    });
+    let leased = plan
+        .refreshed
+        .iter()
+        .filter(|(at, _)| at.resource.mode == ResourceMode::Data)
+        .filter(|(address, read)| {
+            let id = read.current.as_ref().and_then(|object| object.value.attribute("lease_id"));
+            id.as_ref().and_then(Value::as_str).is_some_and(|id| !id.is_empty())
+                || matches!(effect(&address.resource), Some(Effect::Leases))
+        });
     leased.map(|(address, _)| address.to_string()).collect()
 }
 

@@ -50,10 +50,12 @@ impl User {
     }
 
     fn add_text(&mut self, text: &str) {
-        let words = text.split(|character: char| {
-            character.is_whitespace() || "\"'`\\,;:=@<>|&(){}".contains(character)
-        });
-        let paths = words.chain([text]).map(reversed);
+        let paths = text
+            .split(|character: char| {
+                character.is_whitespace() || "\"'`\\,;:=@<>|&(){}".contains(character)
+            })
+            .chain([text])
+            .map(reversed);
         self.words.extend(paths.filter(|path| path.file_name().is_some()));
     }
 }
@@ -124,8 +126,12 @@ impl FileUsers {
 
     /// The users of a data source.
     pub(super) fn for_source(&self, source: &ConfigResource) -> Vec<&User> {
-        let blocks = self.by_source.get(source).into_iter().flatten();
-        blocks.filter_map(|block| self.users.get(block)).collect()
+        self.by_source
+            .get(source)
+            .into_iter()
+            .flatten()
+            .filter_map(|block| self.users.get(block))
+            .collect()
     }
 
     /// `None` if none of the block's dependencies writes files.

@@ -29,8 +29,11 @@ impl FileDigests {
     /// The paths at which the same request has another result now.
     pub fn changed(&self, files: &dyn FileSystem) -> Vec<String> {
         let changed = |planned: &Parts, now: &dyn Fn(&Path) -> InputDigest| {
-            let changed = planned.iter().filter(|(path, digest)| now(Path::new(path)) != **digest);
-            changed.map(|(path, _)| path.clone()).collect::<Vec<_>>()
+            planned
+                .iter()
+                .filter(|(path, digest)| now(Path::new(path)) != **digest)
+                .map(|(path, _)| path.clone())
+                .collect::<Vec<_>>()
         };
         [
             changed(&self.contents, &|path| of_content(&files.read(path))),

@@ -174,8 +174,10 @@ impl PlanInputs {
     /// The files that data sources wrote while planning.
     pub fn written_files(&self) -> impl Iterator<Item = (ResourceInstance, &WrittenFile)> {
         let named = self.named.iter().flat_map(|(at, all)| all.iter().map(move |file| (at, file)));
-        let all = self.written.iter().chain(named);
-        all.filter_map(|(address, file)| Some((address.parse().ok()?, file)))
+        self.written
+            .iter()
+            .chain(named)
+            .filter_map(|(address, file)| Some((address.parse().ok()?, file)))
     }
 }
 

@@ -26,8 +26,11 @@ pub struct ProviderArguments {
 impl ProviderArguments {
     /// Whether the argument at a path is a credential, or part of one.
     pub fn is_credential(&self, path: &str) -> bool {
-        let below = self.credentials.iter().filter_map(|outer| path.strip_prefix(outer.as_str()));
-        below.into_iter().any(|rest| rest.is_empty() || rest.starts_with(['.', '[']))
+        self.credentials
+            .iter()
+            .filter_map(|outer| path.strip_prefix(outer.as_str()))
+            .into_iter()
+            .any(|rest| rest.is_empty() || rest.starts_with(['.', '[']))
     }
 }
 

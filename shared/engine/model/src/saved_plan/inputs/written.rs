@@ -304,8 +304,10 @@ pub fn data_sources_behind<'a>(
     blocks: impl IntoIterator<Item = &'a ConfigResource>,
     passes: impl Fn(&ConfigResource) -> bool,
 ) -> BTreeSet<&'a ConfigResource> {
-    let data = plan.refreshed.iter().filter(|(at, _)| at.resource.mode == ResourceMode::Data);
-    let dependencies: BTreeMap<_, _> = data
+    let dependencies: BTreeMap<_, _> = plan
+        .refreshed
+        .iter()
+        .filter(|(at, _)| at.resource.mode == ResourceMode::Data)
         .filter_map(|(at, read)| Some((at.config(), &*read.current.as_ref()?.dependencies)))
         .collect();
     let mut pending = Vec::from_iter(blocks);

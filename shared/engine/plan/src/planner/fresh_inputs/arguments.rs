@@ -184,9 +184,10 @@ impl FreshInputs {
         let block = address.to_string();
         let own = recorded.range(block.clone()..).take_while(|(name, _)| name.starts_with(&block));
         // An instance adds only its key to the block's address.
-        let own = own.filter(|(name, _)| **name == block || name[block.len()..].starts_with('['));
-        let own: Providers =
-            own.map(|(name, arguments)| (name.clone(), arguments.clone())).collect();
+        let own: Providers = own
+            .filter(|(name, _)| **name == block || name[block.len()..].starts_with('['))
+            .map(|(name, arguments)| (name.clone(), arguments.clone()))
+            .collect();
         if own.is_empty() || Arc::ptr_eq(&fresh.context, caller) {
             return None;
         }
@@ -215,9 +216,11 @@ async fn arguments(context: &Arc<EvalContext>, address: &ProviderConfigAddress) 
 /// The values that differ from the plan in the same way in two reads. If there are none, a value
 /// that differs on every read holds the change.
 fn causes(first: &ChangedInputs, second: &ChangedInputs) -> Vec<(ResourceInstance, Path)> {
-    let lasting =
-        first.iter().filter(|(at, now)| is_upstream(&at.0) || second.get(*at) == Some(*now));
-    let lasting: BTreeSet<_> = lasting.map(|(at, _)| at).collect();
+    let lasting: BTreeSet<_> = first
+        .iter()
+        .filter(|(at, now)| is_upstream(&at.0) || second.get(*at) == Some(*now))
+        .map(|(at, _)| at)
+        .collect();
     first.keys().filter(|at| lasting.is_empty() || lasting.contains(at)).cloned().collect()
 }
 

@@ -88,10 +88,18 @@ struct Scoped {
 
 impl FreshInputs {
     pub fn new(configuration: &Configuration, plan: &Plan, waivers: Vec<Waiver>) -> Self {
-        let read_by_plan = plan.refreshed.iter().filter(|(_, seen)| seen.configuration.is_some());
-        let readable = read_by_plan.map(|(address, _)| address.config()).collect();
-        let changed = plan.changes.resources.iter().map(|change| &change.address);
-        let deferred = changed.filter(|address| address.resource.mode == ResourceMode::Data);
+        let readable = plan
+            .refreshed
+            .iter()
+            .filter(|(_, seen)| seen.configuration.is_some())
+            .map(|(address, _)| address.config())
+            .collect();
+        let deferred = plan
+            .changes
+            .resources
+            .iter()
+            .map(|change| &change.address)
+            .filter(|address| address.resource.mode == ResourceMode::Data);
         FreshInputs {
             planned: PlannedValues::from_plan(plan),
             graph: value_graph(configuration, &readable),
@@ -288,8 +296,8 @@ impl FreshInputs {
     /// resources are leaves.
     fn scope_graph(&self, root: &Vertex) -> Graph<Vertex> {
         let mut scope = Graph::new();
-        let roots = self.graph.id(root).into_iter().flat_map(|id| self.graph.dependencies(id));
-        let mut pending: BTreeSet<VertexId> = roots.collect();
+        let mut pending: BTreeSet<VertexId> =
+            self.graph.id(root).into_iter().flat_map(|id| self.graph.dependencies(id)).collect();
         let mut seen = HashSet::default();
         while let Some(id) = pending.pop_last() {
             if !seen.insert(id) {

@@ -29,8 +29,8 @@ pub(super) fn value_graph(
     edges.add_named_values();
     for node in configuration.modules() {
         let outputs = node.module.outputs.iter().map(|(name, output)| {
-            let rules = output.preconditions.iter();
-            let conditions = rules.flat_map(|rule| [&rule.condition, &rule.error_message]);
+            let conditions =
+                output.preconditions.iter().flat_map(|rule| [&rule.condition, &rule.error_message]);
             let expressions: Vec<_> = conditions.chain([&output.expression]).collect();
             (Vertex::Output(node.path.clone(), name.clone()), &output.depends_on, expressions)
         });

@@ -109,8 +109,7 @@ impl Endpoint {
 
     /// The module steps from the root, for an endpoint that is declared in `declaring`.
     pub(super) fn steps(&self, declaring: &ModulePath) -> Steps {
-        let any = declaring.0.iter().map(|name| (name.clone(), None));
-        any.chain(self.module_steps()).collect()
+        declaring.0.iter().map(|name| (name.clone(), None)).chain(self.module_steps()).collect()
     }
 
     /// The name of this kind of endpoint for messages, in a long and a short form.

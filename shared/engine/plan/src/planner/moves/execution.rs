@@ -123,16 +123,19 @@ impl Addresses {
     ) -> BTreeSet<AbsoluteResource> {
         let steps = end.steps(&statement.module);
         let path = ModulePath(steps.iter().map(|(name, _)| name.clone()).collect());
-        let instances = self.by_resource.get(&resource.in_module(&path)).into_iter().flatten();
-        instances
+        self.by_resource
+            .get(&resource.in_module(&path))
+            .into_iter()
+            .flatten()
             .filter(|instance| selects_prefix(&steps, &instance.module.0))
             .map(ResourceInstance::containing)
             .collect()
     }
 
     fn instances_of(&self, resource: &AbsoluteResource) -> Vec<ResourceInstance> {
-        let from = self.origins.range(resource.instance(InstanceKey::None)..);
-        from.map(|(address, _)| address)
+        self.origins
+            .range(resource.instance(InstanceKey::None)..)
+            .map(|(address, _)| address)
             .take_while(|address| address.containing() == *resource)
             .cloned()
             .collect()

@@ -432,8 +432,8 @@ impl<'a> Search<'a> {
         if !self.seen.insert((resource.clone(), Steps::new(), Extent::Value, self.purpose)) {
             return;
         }
-        let instances = expansion.keys().into_iter().map(|key| resource.instance(key));
-        let readers = instances.map(Reader::Instance);
+        let readers =
+            expansion.keys().into_iter().map(|key| resource.instance(key)).map(Reader::Instance);
         for reader in readers.chain([Reader::Expansion(resource.clone())]) {
             let visit = Visit { reader, path: Steps::new(), extent: Extent::Value };
             match self.purpose {

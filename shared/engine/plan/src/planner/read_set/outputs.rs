@@ -21,10 +21,13 @@ const MAX_SEARCHES: usize = 32;
 
 /// The changed outputs of an estate that has records.
 fn changed(plan: &Plan) -> impl Iterator<Item = (&Arc<str>, &Value)> {
-    let outputs = plan.changes.outputs.iter().filter(|(_, change)| {
-        !matches!(change.action, Action::NoOp | Action::Delete) && !plan.previous.is_empty()
-    });
-    outputs.map(|(name, change)| (name, &change.after))
+    plan.changes
+        .outputs
+        .iter()
+        .filter(|(_, change)| {
+            !matches!(change.action, Action::NoOp | Action::Delete) && !plan.previous.is_empty()
+        })
+        .map(|(name, change)| (name, &change.after))
 }
 
 fn reader(output: &Arc<str>) -> Reader {
@@ -52,20 +55,23 @@ impl Search<'_> {
             let data = read.keys().filter(|address| is_data(address)).cloned();
             let behind_data = self.separately(data.map(Reader::Instance)).found;
             let mentioned = mentions.in_values(vec![value.clone()]);
-            let used = read.keys().chain(mentioned);
-            let used = used.filter(|address| {
-                !is_data(address) && plan.previous.instances.contains_key(*address)
-            });
-            let used = used.map(|address| {
-                let reliance = if behind_data.contains_key(address) || !read.contains_key(address) {
-                    Reliance::Object
-                } else if key_sets.contains(&address.containing()) {
-                    Reliance::Resource
-                } else {
-                    Reliance::Instance
-                };
-                (AddressPrefix::instance(address), reliance)
-            });
+            let used = read
+                .keys()
+                .chain(mentioned)
+                .filter(|address| {
+                    !is_data(address) && plan.previous.instances.contains_key(*address)
+                })
+                .map(|address| {
+                    let reliance =
+                        if behind_data.contains_key(address) || !read.contains_key(address) {
+                            Reliance::Object
+                        } else if key_sets.contains(&address.containing()) {
+                            Reliance::Resource
+                        } else {
+                            Reliance::Instance
+                        };
+                    (AddressPrefix::instance(address), reliance)
+                });
             all.insert(name.to_string(), used.collect());
         }
         all

@@ -38,8 +38,13 @@ pub(super) fn mark(
     search.run();
     for (address, looked_at) in &mut reads.instances {
         let value = walk.context.working.instance(address);
-        let found = search.found.get(address).into_iter().flat_map(|found| &found.planned);
-        let mut secrets: Vec<Path> = found.map(|steps| path_in(value.as_ref(), steps)).collect();
+        let mut secrets: Vec<Path> = search
+            .found
+            .get(address)
+            .into_iter()
+            .flat_map(|found| &found.planned)
+            .map(|steps| path_in(value.as_ref(), steps))
+            .collect();
         if let Some(object) = refreshed.get(address).and_then(|read| read.current.as_ref()) {
             secrets.extend(sensitive_outputs(&address.resource, object));
         }
@@ -88,8 +93,11 @@ fn hidden(planned: Option<Value>) -> Option<Value> {
 }
 
 fn mark_path(read: &mut ReadPath, secrets: &[Path]) {
-    let inside = secrets.iter().filter_map(|secret| secret.0.strip_prefix(&*read.path.0));
-    let inside: Vec<Path> = inside.map(|steps| Path(steps.to_vec())).collect();
+    let inside: Vec<Path> = secrets
+        .iter()
+        .filter_map(|secret| secret.0.strip_prefix(&*read.path.0))
+        .map(|steps| Path(steps.to_vec()))
+        .collect();
     let exists = |path: &Path| read.planned.as_ref().is_some_and(|value| path.get(value).is_some());
     let whole =
         secrets.iter().any(|secret| read.path.starts_with(secret)) || !inside.iter().all(exists);

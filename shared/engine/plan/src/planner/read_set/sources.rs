@@ -72,8 +72,11 @@ impl Sources {
         let mut sources = Vec::new();
         for (address, found) in search.found {
             let value = walk.context.working.instance(&address);
-            let paths = found.configuring.iter().map(|steps| path_in(value.as_ref(), steps));
-            let paths = paths.chain(found.existence.then(Path::root));
+            let paths = found
+                .configuring
+                .iter()
+                .map(|steps| path_in(value.as_ref(), steps))
+                .chain(found.existence.then(Path::root));
             sources.extend(paths.map(|path| (address.clone(), path)));
         }
         Sources(sources)

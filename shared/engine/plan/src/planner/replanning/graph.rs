@@ -71,8 +71,10 @@ pub(super) fn restrict(
                         add_expansion_edges(&mut edges, id, resource);
                     }
                 }
-                let members = work.iter().flat_map(|work| &work.members);
-                let read = members.filter_map(|address| plan.refreshed.get(address));
+                let read = work
+                    .iter()
+                    .flat_map(|work| &work.members)
+                    .filter_map(|address| plan.refreshed.get(address));
                 for provider in read.map(|instance| &instance.provider).collect::<BTreeSet<_>>() {
                     let provider = edges.graph.add(Vertex::Provider(provider.without_key()));
                     edges.graph.connect(id, provider);

@@ -182,13 +182,21 @@ impl Pass {
             rehearsed: Rehearsed::default(),
         });
         // `replace_triggered_by` and data sources ask what other resources will do.
-        let managed = saved.plan.changes.resources.iter().filter(|c| c.action != Action::Read);
-        managed.for_each(|change| plan.outcome.change(change.clone()));
+        saved
+            .plan
+            .changes
+            .resources
+            .iter()
+            .filter(|c| c.action != Action::Read)
+            .for_each(|change| plan.outcome.change(change.clone()));
         for (address, key) in &saved.plan.imports {
             plan.outcome.imported(address.clone(), key.clone());
         }
-        let read = self.members.iter().filter(|address| self.reads(address));
-        let refreshes = read.filter_map(|address| rereading::refresh_of(&saved.plan, address));
+        let refreshes = self
+            .members
+            .iter()
+            .filter(|address| self.reads(address))
+            .filter_map(|address| rereading::refresh_of(&saved.plan, address));
         plan.early.expect(&graph, refreshes.collect());
         let state = Arc::new(Walk { pass: self, plan, work, results: RwLock::default() });
         walk(graph, &state, state.plan.context.width(), Walk::visit_and_read_ahead, Vertex::role)

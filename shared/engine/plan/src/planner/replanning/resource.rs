@@ -97,13 +97,14 @@ impl Walk {
         if resource.resource.mode != ResourceMode::Managed {
             return;
         }
-        let gained = expansions.iter().flat_map(|absolute| {
-            let keys = walk.context.working.expansion(absolute).map(|now| now.keys());
-            keys.into_iter().flatten().map(|key| absolute.instance(key))
-        });
-        let gained = gained.filter(|at| walk.outcome.planned(at).is_none() && self.is_planned(at));
-        let recorded = walk.plan_graph.recorded.get(resource).into_iter().flatten();
-        let lost = recorded.filter(|address| {
+        let gained = expansions
+            .iter()
+            .flat_map(|absolute| {
+                let keys = walk.context.working.expansion(absolute).map(|now| now.keys());
+                keys.into_iter().flatten().map(|key| absolute.instance(key))
+            })
+            .filter(|at| walk.outcome.planned(at).is_none() && self.is_planned(at));
+        let lost = walk.plan_graph.recorded.get(resource).into_iter().flatten().filter(|address| {
             let stays = |change: Arc<ResourceInstanceChange>| {
                 change.action == Action::NoOp && change.previous_address.is_none()
             };

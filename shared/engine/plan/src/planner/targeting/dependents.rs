@@ -9,9 +9,11 @@ use values::address::{ConfigResource, ModuleInstance, ResourceInstance};
 /// All recorded instances but the excluded ones and those that they depend on.
 pub(super) fn deleted_except(excludes: &[Target], prior: &State) -> HashSet<ResourceInstance> {
     let mut by_resource = prior.by_resource();
-    let excluded =
-        prior.instances.keys().filter(|a| excludes.iter().any(|target| target.contains(a)));
-    let mut pending: Vec<&ResourceInstance> = excluded.collect();
+    let mut pending: Vec<&ResourceInstance> = prior
+        .instances
+        .keys()
+        .filter(|a| excludes.iter().any(|target| target.contains(a)))
+        .collect();
     let mut kept = HashSet::default();
     while let Some(address) = pending.pop() {
         let Some(instance) = prior.instances.get(address) else { continue };

@@ -104,10 +104,14 @@ impl Targeting {
                 wanted.push(id);
             }
         }
-        let removed = prior.instances.iter().filter(|(address, instance)| {
-            instance.current.is_some() && configuration.resource(&address.config()).is_none()
-        });
-        let removed: Vec<_> = removed.map(|(address, _)| address).collect();
+        let removed: Vec<_> = prior
+            .instances
+            .iter()
+            .filter(|(address, instance)| {
+                instance.current.is_some() && configuration.resource(&address.config()).is_none()
+            })
+            .map(|(address, _)| address)
+            .collect();
         let named = removed.iter().filter(|address| targeting.names(address));
         wanted.extend(named.filter_map(|target| graph.id(&Vertex::Module(target.module.path()))));
         let mut keep = needed_for(graph, wanted);
@@ -140,11 +144,15 @@ impl Targeting {
             prior.instances.keys().filter(|address| self.names(address) && has_deposed(address));
         self.deposed = with_dependents(named, prior, &Rehearsed::default());
         self.deposed.retain(has_deposed);
-        let owners =
-            self.deposed.iter().filter_map(|address| graph.id(&Vertex::Resource(address.config())));
-        let owners: BTreeSet<VertexId> = owners.collect();
-        let needs = owners.iter().flat_map(|id| graph.dependencies(*id));
-        let providers = needs.filter(|on| matches!(graph.vertex(*on), Vertex::Provider(_)));
+        let owners: BTreeSet<VertexId> = self
+            .deposed
+            .iter()
+            .filter_map(|address| graph.id(&Vertex::Resource(address.config())))
+            .collect();
+        let providers = owners
+            .iter()
+            .flat_map(|id| graph.dependencies(*id))
+            .filter(|on| matches!(graph.vertex(*on), Vertex::Provider(_)));
         keep_also(graph, providers, keep);
         for id in owners {
             if let Vertex::Resource(resource) = graph.vertex(id)
@@ -169,10 +177,11 @@ impl Targeting {
         let mut deleted = with_dependents(existing, prior, rehearsed);
         deleted.extend(named.cloned());
         // A data source has no remote object. It is read only if a provider needs it.
-        let managed =
-            deleted.iter().filter(|address| address.resource.mode == ResourceMode::Managed);
-        let wanted =
-            managed.filter_map(|address| graph.id(&Vertex::Resource(address.config()))).collect();
+        let wanted = deleted
+            .iter()
+            .filter(|address| address.resource.mode == ResourceMode::Managed)
+            .filter_map(|address| graph.id(&Vertex::Resource(address.config())))
+            .collect();
         (Targeting { deleted: Some(deleted), ..targeting }, needed_for(graph, wanted))
     }
 
@@ -195,10 +204,10 @@ impl Targeting {
             }
             None => {
                 let dependents = graph.dependents();
-                let concerned = resources.iter().filter(|(_, resource)| {
-                    excludes.iter().any(|target| target.concerns(resource))
-                });
-                let next = concerned.flat_map(|(id, _)| dependents[id.index()].iter().copied());
+                let next = resources
+                    .iter()
+                    .filter(|(_, resource)| excludes.iter().any(|target| target.concerns(resource)))
+                    .flat_map(|(id, _)| dependents[id.index()].iter().copied());
                 let behind = graph.depending(next.collect());
                 resources.into_iter().partition(|(id, resource)| {
                     !behind[id.index()] && !excludes.iter().any(|target| target.covers(resource))
@@ -219,11 +228,14 @@ impl Targeting {
 
     /// Refuses to exclude either end of a move.
     pub(super) fn refuse_excluded_moves(&self, moves: &MovedInstances) -> Option<Diagnostic> {
-        let excluded = moves.iter().filter(|(now, origin)| {
-            !self.excludes.is_empty() && (!self.includes(now) || self.is_named_by_excludes(origin))
-        });
-        let list: String =
-            excluded.map(|(now, origin)| format!("\n  {origin} moves to {now}")).collect();
+        let list: String = moves
+            .iter()
+            .filter(|(now, origin)| {
+                !self.excludes.is_empty()
+                    && (!self.includes(now) || self.is_named_by_excludes(origin))
+            })
+            .map(|(now, origin)| format!("\n  {origin} moves to {now}"))
+            .collect();
         (!list.is_empty()).then(|| {
             Diagnostic::error(
                 "Moved resource instances excluded by targeting",
@@ -299,8 +311,9 @@ pub(super) fn moves_excluded(targets: &[Target], moves: &MovedInstances) -> Opti
     if targets.is_empty() {
         return None;
     }
-    let ends = moves.iter().flat_map(|(now, origin)| [now, origin]);
-    let excluded: BTreeSet<AbsoluteResource> = ends
+    let excluded: BTreeSet<AbsoluteResource> = moves
+        .iter()
+        .flat_map(|(now, origin)| [now, origin])
         .filter(|address| !targets.iter().any(|target| target.contains(address)))
         .map(ResourceInstance::containing)
         .collect();

@@ -86,12 +86,16 @@ impl Influences {
     /// Turns the errors of deferred providers and imports into warnings.
     pub(crate) fn soften(&self, diagnostics: Diagnostics) -> Diagnostics {
         let known = read(&self.0);
-        let softened = diagnostics.into_iter().map(|diagnostic| {
-            let is_excused =
-                diagnostic.address.as_ref().is_some_and(|address| known.excused.contains(address));
-            if is_excused { diagnostic.as_warning() } else { diagnostic }
-        });
-        softened.collect()
+        diagnostics
+            .into_iter()
+            .map(|diagnostic| {
+                let is_excused = diagnostic
+                    .address
+                    .as_ref()
+                    .is_some_and(|address| known.excused.contains(address));
+                if is_excused { diagnostic.as_warning() } else { diagnostic }
+            })
+            .collect()
     }
 
     /// Reports the changes that follow from each upstream estate.

@@ -39,9 +39,11 @@ pub(crate) fn report_undefined_outputs(walk: &PlanWalk, deferred: &[Vertex]) {
                 Some(_) => true,
             };
             let content = if has_instances { block.content.as_slice() } else { &[] };
-            let checked = content.iter().chain(&keys);
-            let mut errors: Vec<Diagnostic> =
-                checked.flat_map(|content| check(walk, module, &data, content)).collect();
+            let mut errors: Vec<Diagnostic> = content
+                .iter()
+                .chain(&keys)
+                .flat_map(|content| check(walk, module, &data, content))
+                .collect();
             errors.sort_by_key(|error| error.subject.map(|at| at.start));
             errors.dedup_by_key(|error| error.subject);
             walk.context.report(errors);

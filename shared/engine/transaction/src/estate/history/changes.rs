@@ -64,16 +64,26 @@ impl HistoryLog {
         let mut replay = Replay::default();
         let mut points = Vec::new();
         for StoredEntry { key, entry, .. } in &self.entries {
-            let selected = entry.changes.iter().filter(|(subject, _)| selection.includes(subject));
-            let changes = selected.map(|(subject, change)| {
-                let (kind, attributes) = match (replay.records.get(subject), change.digest) {
-                    _ if entry.complete => (ChangeKind::Present, Vec::new()),
-                    (_, None) => (ChangeKind::Removed, Vec::new()),
-                    (None, _) => (ChangeKind::Added, Vec::new()),
-                    (Some(old), _) => (ChangeKind::Changed, differences(key, subject, old, change)),
-                };
-                RecordChange { subject: subject.clone(), kind, attributes, by: change.by.clone() }
-            });
+            let changes = entry
+                .changes
+                .iter()
+                .filter(|(subject, _)| selection.includes(subject))
+                .map(|(subject, change)| {
+                    let (kind, attributes) = match (replay.records.get(subject), change.digest) {
+                        _ if entry.complete => (ChangeKind::Present, Vec::new()),
+                        (_, None) => (ChangeKind::Removed, Vec::new()),
+                        (None, _) => (ChangeKind::Added, Vec::new()),
+                        (Some(old), _) => {
+                            (ChangeKind::Changed, differences(key, subject, old, change))
+                        }
+                    };
+                    RecordChange {
+                        subject: subject.clone(),
+                        kind,
+                        attributes,
+                        by: change.by.clone(),
+                    }
+                });
             let changes: Vec<RecordChange> = changes.collect();
             replay.apply(entry);
             if selection.is_everything() || !changes.is_empty() {

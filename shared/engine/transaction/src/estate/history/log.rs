@@ -235,9 +235,12 @@ impl HistoryLog {
     }
 
     fn run(&self, prefix: &str) -> Result<Option<&RunId>, HistoryError> {
-        let all = self.entries.iter().flat_map(|stored| runs_in(&stored.entry));
-        let mut runs: BTreeSet<&RunId> =
-            all.filter(|run| !prefix.is_empty() && run.as_str().starts_with(prefix)).collect();
+        let mut runs: BTreeSet<&RunId> = self
+            .entries
+            .iter()
+            .flat_map(|stored| runs_in(&stored.entry))
+            .filter(|run| !prefix.is_empty() && run.as_str().starts_with(prefix))
+            .collect();
         match runs.first() {
             Some(first) if runs.len() > 1 && first.as_str() != prefix => {
                 let runs = runs.iter().map(ToString::to_string).collect();

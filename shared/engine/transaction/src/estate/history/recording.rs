@@ -171,9 +171,10 @@ impl Estate {
             }
         }
         let header = checkpoint.header.or(reading.header.as_ref());
-        let under_way = header.into_iter().flat_map(|header| header.under_way.iter().cloned());
-        let (leaving, concurrent): (Vec<PlanId>, Vec<PlanId>) =
-            under_way.partition(|plan| checkpoint.leaving.contains(plan));
+        let (leaving, concurrent): (Vec<PlanId>, Vec<PlanId>) = header
+            .into_iter()
+            .flat_map(|header| header.under_way.iter().cloned())
+            .partition(|plan| checkpoint.leaving.contains(plan));
         let serial = header.map_or(0, |header| header.serial);
         let entry = Entry {
             format: FORMAT,

@@ -56,8 +56,11 @@ impl Estate {
             if !last.entry.complete
                 && let Some(replay) = Replay::exact(expired)
             {
-                let records = replay.records.into_iter();
-                let changes = records.map(|(s, change)| (s.clone(), change.clone())).collect();
+                let changes = replay
+                    .records
+                    .into_iter()
+                    .map(|(s, change)| (s.clone(), change.clone()))
+                    .collect();
                 let merged = Entry { changes, complete: true, index: None, ..last.entry.clone() };
                 self.rewrite(last, merged).await?;
             }
@@ -146,11 +149,13 @@ impl Estate {
         log: &HistoryLog,
         number: u64,
     ) -> Result<usize, StoreError> {
-        let readable =
-            log.entries.iter().map(|stored| (stored.key.clone(), stored.version.clone()));
-        let all = readable.chain(log.damaged.iter().cloned());
-        let earlier = all.filter(|(key, _)| number_of(key).is_none_or(|own| own < number));
-        let earlier: Vec<(Key, Version)> = earlier.collect();
+        let all = log
+            .entries
+            .iter()
+            .map(|stored| (stored.key.clone(), stored.version.clone()))
+            .chain(log.damaged.iter().cloned());
+        let earlier: Vec<(Key, Version)> =
+            all.filter(|(key, _)| number_of(key).is_none_or(|own| own < number)).collect();
         self.delete_entries(earlier).await
     }
 

@@ -100,8 +100,12 @@ impl EstateRecorder {
             claim.token = call.token.clone();
             claim.import_identity = call.import_identity.clone();
             if call.action == ClaimedAction::Create {
-                let paths = call.sensitive_paths.iter().filter(|path| is_sensitive_path(path));
-                let paths: Result<_, _> = paths.map(PathBody::from_path).collect();
+                let paths: Result<_, _> = call
+                    .sensitive_paths
+                    .iter()
+                    .filter(|path| is_sensitive_path(path))
+                    .map(PathBody::from_path)
+                    .collect();
                 claim.sensitive_paths = paths.map_err(|why| not_begun(address, &why))?;
             }
             claim.provisioners = call.provisioners;
@@ -240,8 +244,11 @@ impl EstateRecorder {
     /// Instances with a create of this transaction that is in doubt, or was never answered.
     pub(crate) fn in_doubt(&self) -> Vec<ResourceInstance> {
         let slots = lock(&self.slots);
-        let doubtful = slots.iter().filter(|(_, slot)| self.is_in_doubt(slot));
-        let mut addresses: Vec<_> = doubtful.map(|(address, _)| address.clone()).collect();
+        let mut addresses: Vec<_> = slots
+            .iter()
+            .filter(|(_, slot)| self.is_in_doubt(slot))
+            .map(|(address, _)| address.clone())
+            .collect();
         addresses.sort();
         addresses
     }
@@ -271,16 +278,21 @@ impl EstateRecorder {
     }
 
     pub(crate) fn creates_to_look_up(&self) -> Vec<ResourceInstance> {
-        let creates = self.unanswered().into_iter().filter(|(_, claim)| claim.can_be_looked_up());
-        creates.map(|(address, _)| address).collect()
+        self.unanswered()
+            .into_iter()
+            .filter(|(_, claim)| claim.can_be_looked_up())
+            .map(|(address, _)| address)
+            .collect()
     }
 
     /// Instances with an unanswered update or delete. It may still take effect, and must then make
     /// stale any plan that read the object earlier. Creates are left out, because a late one is
     /// found when its doubt is resolved.
     pub(crate) fn unanswered_changes(&self) -> Vec<ResourceInstance> {
-        let changes = self.unanswered().into_iter();
-        let changes = changes.filter(|(_, claim)| claim.action != ClaimedAction::Create);
+        let changes = self
+            .unanswered()
+            .into_iter()
+            .filter(|(_, claim)| claim.action != ClaimedAction::Create);
         changes.map(|(address, _)| address).collect()
     }
 

@@ -92,8 +92,7 @@ fn slots(
     reading: &EstateReading,
     is_wanted: impl Fn(&ResourceInstance) -> bool,
 ) -> impl Iterator<Item = (ResourceInstance, Arc<Slot>)> {
-    let wanted = reading.records.iter().filter(move |(address, _)| is_wanted(address));
-    wanted.map(|(address, facts)| {
+    reading.records.iter().filter(move |(address, _)| is_wanted(address)).map(|(address, facts)| {
         let slot = Slot {
             version: facts.version.clone(),
             revision: facts.revision.clone(),

@@ -293,8 +293,7 @@ fn keeps_object(slot: &Slot, state: &InstanceState, mark: &Mark) -> bool {
             && claim.state != ClaimState::Unfinished
             && !claim.failed
     };
-    let both = slot.state.current.as_ref().zip(state.current.as_ref());
-    both.is_some_and(|(before, after)| {
+    slot.state.current.as_ref().zip(state.current.as_ref()).is_some_and(|(before, after)| {
         before == after || mark.claim.as_ref().is_some_and(is_update)
     })
 }

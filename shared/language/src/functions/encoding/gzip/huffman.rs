@@ -59,8 +59,11 @@ impl Code {
 
         let mut rows: Vec<Vec<(usize, Item)>> = Vec::new();
         for _ in 0..limit.min(forks) {
-            let pairs = rows.last().into_iter().flat_map(|row| row.chunks_exact(2));
-            let packages = pairs.map(|pair| (pair[0].0 + pair[1].0, Item::Package));
+            let packages = rows
+                .last()
+                .into_iter()
+                .flat_map(|row| row.chunks_exact(2))
+                .map(|pair| (pair[0].0 + pair[1].0, Item::Package));
             let leaves = rarest_first.iter().map(|index| (counts[*index], Item::Leaf));
             let mut row: Vec<_> = packages.chain(leaves).collect();
             row.sort_unstable();

@@ -50,11 +50,13 @@ impl Iterator for Tokens<'_> {
     fn next(&mut self) -> Option<Token> {
         let at = self.position;
         let literal = Token::Literal(*self.text.get(at)?);
-        let found = self.longest_match(at).filter(|here| {
-            here.length() >= GOOD
-                || self.longest_match(at + 1).is_none_or(|next| next.length() <= here.length())
-        });
-        let token = found.unwrap_or(literal);
+        let token = self
+            .longest_match(at)
+            .filter(|here| {
+                here.length() >= GOOD
+                    || self.longest_match(at + 1).is_none_or(|next| next.length() <= here.length())
+            })
+            .unwrap_or(literal);
         self.position += token.length();
         Some(token)
     }

@@ -107,9 +107,10 @@ impl<'a> Resource<'a> {
         let granted =
             Identity::from_settings(settings, access)?.token(access, cloud, &cloud.manager).await;
         let granted = granted.map_err(|problem| settings.no_credentials(problem))?;
-        let subscription = settings.text("subscription_id")?.or(granted.subscription.as_deref());
-        let subscription =
-            subscription.ok_or_else(|| settings.wrong("subscription_id", "is not set"))?;
+        let subscription = settings
+            .text("subscription_id")?
+            .or(granted.subscription.as_deref())
+            .ok_or_else(|| settings.wrong("subscription_id", "is not set"))?;
         let url = format!(
             "{}/subscriptions/{}/resourceGroups/{}/providers/Microsoft.Storage/storageAccounts/{name}",
             cloud.manager,
@@ -135,13 +136,16 @@ impl<'a> Resource<'a> {
         let listed = self.access.fetch(rest::bearer(request, &self.token), Bytes::new()).await;
         let listed =
             listed.map_err(|error| format!("the account's keys cannot be listed: {error}"))?;
-        let keys = listed["keys"].as_array().into_iter().flatten();
-        let mut full = keys.filter(|key| {
-            key["permissions"]
-                .as_str()
-                .is_some_and(|permissions| permissions.eq_ignore_ascii_case("full"))
-        });
-        let key = full.find_map(|key| STANDARD.decode(key["value"].as_str()?).ok());
+        let key = listed["keys"]
+            .as_array()
+            .into_iter()
+            .flatten()
+            .filter(|key| {
+                key["permissions"]
+                    .as_str()
+                    .is_some_and(|permissions| permissions.eq_ignore_ascii_case("full"))
+            })
+            .find_map(|key| STANDARD.decode(key["value"].as_str()?).ok());
         Ok(Authorization::Key(key.ok_or("the storage account has no key with full access")?))
     }
 }

@@ -52,8 +52,11 @@ fn agreed(
     injected: Option<String>,
 ) -> Result<Option<String>, BackendError> {
     let file = format!("{name}_file_path");
-    let in_file = settings.text(&file)?.map(|path| access.read_setting(&file, path)).transpose();
-    let in_file = in_file.map_err(|problem| settings.no_credentials(problem))?;
+    let in_file = settings
+        .text(&file)?
+        .map(|path| access.read_setting(&file, path))
+        .transpose()
+        .map_err(|problem| settings.no_credentials(problem))?;
     let given = settings.text(name)?.map(|text| text.trim().to_owned());
     let mut values = [given, in_file, injected].into_iter().flatten();
     let first = values.next();
@@ -155,8 +158,10 @@ impl Proof {
         }
         const INJECTED: &str = "AZURE_FEDERATED_TOKEN_FILE";
         let injected = if is_aks { access.variable(INJECTED) } else { None };
-        let injected = injected.map(|path| access.read(INJECTED, path)).transpose();
-        let injected = injected.map_err(|problem| settings.no_credentials(problem))?;
+        let injected = injected
+            .map(|path| access.read(INJECTED, path))
+            .transpose()
+            .map_err(|problem| settings.no_credentials(problem))?;
         if let Some(token) = agreed(settings, access, "oidc_token", injected)? {
             return Ok(Some(Proof::OidcToken(Secret::new(token))));
         }

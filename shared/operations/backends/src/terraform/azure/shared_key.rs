@@ -29,9 +29,11 @@ pub(super) fn sign(
     account: &str,
     key: &[u8],
 ) -> Result<Request<Bytes>, String> {
-    let headers = request.headers().iter();
-    let headers: BTreeMap<&str, &str> =
-        headers.map(|(name, value)| (name.as_str(), value.to_str().unwrap_or_default())).collect();
+    let headers: BTreeMap<&str, &str> = request
+        .headers()
+        .iter()
+        .map(|(name, value)| (name.as_str(), value.to_str().unwrap_or_default()))
+        .collect();
     let mut lines = vec![request.method().to_string()];
     lines.extend(HEADERS.map(|name| match (name, headers.get(name).copied()) {
         ("content-length", Some("0")) | (_, None) => String::new(),

@@ -30,9 +30,10 @@ pub(super) struct AzureState {
 
 /// Adds the blob's metadata except the lock's description. A write replaces all metadata.
 fn with_metadata(request: Builder, blob: &Response<Bytes>) -> Builder {
-    let headers = blob.headers().iter();
-    let kept =
-        headers.filter(|(name, _)| name.as_str().starts_with(METADATA) && *name != LOCK_INFO);
+    let kept = blob
+        .headers()
+        .iter()
+        .filter(|(name, _)| name.as_str().starts_with(METADATA) && *name != LOCK_INFO);
     kept.fold(request, |request, (name, value)| request.header(name, value))
 }
 

@@ -46,14 +46,17 @@ async fn subject_token(access: &Access, source: &Json, audience: &str) -> Result
         }
         (None, Some(path), _) => access.read("credential_source", path)?,
         (None, None, Some(url)) => {
-            let headers = source["headers"].as_object().into_iter().flatten();
-            let request = headers.fold(Request::get(url), |request, (name, value)| {
-                request.header(name, value.as_str().unwrap_or_default())
-            });
+            let request = source["headers"]
+                .as_object()
+                .into_iter()
+                .flatten()
+                .fold(Request::get(url), |request, (name, value)| {
+                    request.header(name, value.as_str().unwrap_or_default())
+                });
             let response = access.send(rest::build(request, Bytes::new())?).await;
-            let response = response.and_then(rest::success);
-            let response =
-                response.map_err(|error| format!("credential_source failed: {error}"))?;
+            let response = response
+                .and_then(rest::success)
+                .map_err(|error| format!("credential_source failed: {error}"))?;
             String::from_utf8_lossy(response.body()).into_owned()
         }
         _ => {

@@ -145,8 +145,11 @@ impl Organization {
         let mapping = Mapping::from_settings(settings)?;
         let host = settings.text("hostname")?.unwrap_or(HOST).parse();
         let host: HostName = host.map_err(|_| settings.wrong("hostname", "is not a host name"))?;
-        let hosts = access.environment.hosts.as_ref();
-        let hosts = hosts.map_err(|problem| settings.no_credentials(problem))?;
+        let hosts = access
+            .environment
+            .hosts
+            .as_ref()
+            .map_err(|problem| settings.no_credentials(problem))?;
         let token = match settings.text("token")? {
             Some(token) => Secret::new(token),
             None => {
@@ -205,8 +208,10 @@ impl Organization {
         if let Some(project) = self.mapping.project(&self.access) {
             let by_name = [("filter[names]".to_owned(), project.to_owned())];
             let projects = self.list("projects", &by_name).await.map_err(refused)?;
-            let found = projects.iter().find(|listed| listed["attributes"]["name"] == project);
-            let id = found.and_then(|project| project["id"].as_str());
+            let id = projects
+                .iter()
+                .find(|listed| listed["attributes"]["name"] == project)
+                .and_then(|project| project["id"].as_str());
             filters.extend(id.map(|id| ("filter[project][id]".to_owned(), id.to_owned())));
         }
         let listed = self.list("workspaces", &filters).await.map_err(refused)?;

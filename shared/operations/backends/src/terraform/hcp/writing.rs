@@ -107,8 +107,9 @@ impl HcpState {
         {
             return Ok(false);
         }
-        let parsed = parse::<StateVersion>(&content).zip(parse::<Outputs>(&content));
-        let (StateVersion { serial, lineage }, outputs) = parsed.ok_or("the state is invalid")?;
+        let (StateVersion { serial, lineage }, outputs) = parse::<StateVersion>(&content)
+            .zip(parse::<Outputs>(&content))
+            .ok_or("the state is invalid")?;
         let outputs = serde_json::to_vec(&outputs.outputs).map_err(|error| error.to_string())?;
         let former = over.and_then(|held| parse::<StateVersion>(&held.content));
         let attributes = json!({

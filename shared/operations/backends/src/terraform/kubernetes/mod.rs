@@ -156,8 +156,10 @@ async fn connect(
         return Err(settings
             .wrong("secret_suffix", "does not form a valid Secret name with this workspace"));
     }
-    let namespace = settings.text("namespace")?.map(str::to_owned);
-    let namespace = namespace.or_else(|| environment.variable("KUBE_NAMESPACE"));
+    let namespace = settings
+        .text("namespace")?
+        .map(str::to_owned)
+        .or_else(|| environment.variable("KUBE_NAMESPACE"));
     let namespace = namespace.unwrap_or_else(|| DEFAULT_NAMESPACE.to_owned());
     let access = access(settings, &reader.directory, environment)?;
     let cluster = cluster::connect(&access, environment).await?;
@@ -255,8 +257,10 @@ fn access(
     if inside {
         return Ok(within);
     }
-    let one = settings.text("config_path")?.map(str::to_owned);
-    let one = one.or_else(|| environment.variable("KUBE_CONFIG_PATH"));
+    let one = settings
+        .text("config_path")?
+        .map(str::to_owned)
+        .or_else(|| environment.variable("KUBE_CONFIG_PATH"));
     let paths = match one {
         Some(path) => vec![path],
         None => match settings.list("config_paths")?.as_slice() {
@@ -276,8 +280,10 @@ fn access(
             );
         }
     };
-    let context = settings.text("config_context")?.map(str::to_owned);
-    let context = context.or_else(|| environment.variable("KUBE_CTX"));
+    let context = settings
+        .text("config_context")?
+        .map(str::to_owned)
+        .or_else(|| environment.variable("KUBE_CTX"));
     Ok(ClusterAccess::Kubeconfig { path, context })
 }
 

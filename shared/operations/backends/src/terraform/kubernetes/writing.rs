@@ -112,8 +112,10 @@ impl StateBackend for KubernetesState {
 
     async fn write(&self, content: Bytes, over: Option<Held>) -> Result<bool, BackendError> {
         let mut packed = GzEncoder::new(Vec::new(), Compression::default());
-        let packed = packed.write_all(&content).and_then(|()| packed.finish());
-        let packed = packed.map_err(|error| self.unwritable(error))?;
+        let packed = packed
+            .write_all(&content)
+            .and_then(|()| packed.finish())
+            .map_err(|error| self.unwritable(error))?;
         let second = self.object(ObjectKind::Secret, &format!("{}-part-1", self.secret.name));
         if packed.len() > SECRET_SIZE
             || second.read().await.map_err(|error| self.unwritable(error))?.is_some()

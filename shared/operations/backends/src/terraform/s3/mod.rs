@@ -252,13 +252,16 @@ impl S3Backend {
     ) -> Result<S3Connection, StoreError> {
         let key = self.objects.key(workspace);
         // S3 allows these segments in the key of a state, but a store does not.
-        let segments = key.split('/').map(|segment| match segment {
-            "" => "%2F",
-            "." => "%2E",
-            ".." => "%2E%2E",
-            segment => segment,
-        });
-        let key = segments.collect::<Vec<_>>().join("/");
+        let key = key
+            .split('/')
+            .map(|segment| match segment {
+                "" => "%2F",
+                "." => "%2E",
+                ".." => "%2E%2E",
+                segment => segment,
+            })
+            .collect::<Vec<_>>()
+            .join("/");
         self.connection.at_prefix(format!("{key}{NEXT_TO_STATE}/{part}/"))
     }
 
@@ -269,8 +272,10 @@ impl S3Backend {
     pub async fn workspaces(&self) -> Result<BTreeSet<String>, StoreError> {
         let folder = self.connection.at_prefix(&*self.objects.workspace_prefix)?;
         let entries = S3Store::new(folder)?.list("").await?;
-        let paths = entries.iter().filter_map(|entry| entry.key.as_str().split_once('/'));
-        let states = paths.filter(|(_, key)| *key == self.objects.key);
+        let states = entries
+            .iter()
+            .filter_map(|entry| entry.key.as_str().split_once('/'))
+            .filter(|(_, key)| *key == self.objects.key);
         Ok(states.map(|(workspace, _)| workspace.to_owned()).collect())
     }
 }

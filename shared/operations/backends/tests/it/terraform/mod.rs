@@ -44,8 +44,11 @@ fn line(request: &Request<Bytes>) -> String {
 impl Https for Internet {
     async fn send(&self, request: Request<Bytes>, _: u64) -> Result<Response<Bytes>, HttpsError> {
         let responses = self.responses.lock().unwrap().clone();
-        let found = responses.iter().rev().find(|(part, ..)| line(&request).contains(part));
-        let (status, body) = found.map_or((404, ""), |(_, status, body)| (*status, &**body));
+        let (status, body) = responses
+            .iter()
+            .rev()
+            .find(|(part, ..)| line(&request).contains(part))
+            .map_or((404, ""), |(_, status, body)| (*status, &**body));
         self.requests.lock().unwrap().push(request);
         if status == NEVER {
             std::future::pending::<()>().await;
@@ -138,8 +141,12 @@ impl Scene {
     /// The last request that contains `part`.
     fn request(&self, part: &str) -> Request<Bytes> {
         let requests = self.internet.requests.lock().unwrap();
-        let found = requests.iter().rev().find(|request| line(request).contains(part));
-        found.cloned().unwrap_or_else(|| panic!("{part} is not among {requests:?}"))
+        requests
+            .iter()
+            .rev()
+            .find(|request| line(request).contains(part))
+            .cloned()
+            .unwrap_or_else(|| panic!("{part} is not among {requests:?}"))
     }
 
     fn header(&self, part: &str, name: &str) -> String {

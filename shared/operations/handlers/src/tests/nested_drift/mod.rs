@@ -203,8 +203,10 @@ fn a_manifest_sets_the_paths_of_its_object_except_the_computed_fields() {
         let ty = "kubernetes_manifest";
         let arguments =
             Arguments::from_config(ty, &values::json::decode(config.as_bytes()).unwrap());
-        let names = std::iter::once("object").chain(path.split(' '));
-        let steps: Vec<_> = names.map(|name| PathStep::Attribute(name.into())).collect();
+        let steps: Vec<_> = std::iter::once("object")
+            .chain(path.split(' '))
+            .map(|name| PathStep::Attribute(name.into()))
+            .collect();
         assert_eq!(arguments.at(ty, &steps), expected, "{fields} {path}");
     }
 }

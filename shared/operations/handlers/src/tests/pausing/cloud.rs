@@ -71,8 +71,11 @@ pub(super) struct Cloud {
 /// Optional string arguments, and a computed `id`.
 fn arguments(names: &[&'static str]) -> Vec<(&'static str, Attribute)> {
     let string = || Attribute::plain(Type::String);
-    let arguments = names.iter().map(|name| (*name, string().optional()));
-    arguments.chain([("id", string().computed())]).collect()
+    names
+        .iter()
+        .map(|name| (*name, string().optional()))
+        .chain([("id", string().computed())])
+        .collect()
 }
 
 fn schema() -> ProviderSchema {
@@ -192,8 +195,11 @@ impl Cloud {
             state = with(&state, "id", Value::string(&id));
             world.changed.push(id.clone());
             world.sent_children.extend(text(&state, "children").map(|sent| (id.clone(), sent)));
-            let names = request.config.as_map().unwrap().keys();
-            let mut sent: BTreeMap<_, _> = names
+            let mut sent: BTreeMap<_, _> = request
+                .config
+                .as_map()
+                .unwrap()
+                .keys()
                 .filter_map(|name| Some((name.to_string(), text(&request.config, name)?)))
                 .collect();
             if let Some(file) = sent.get("file") {

@@ -93,8 +93,8 @@ impl Fixture {
         let end = started + jiff::SignedDuration::from_secs(INVOCATION);
         let plan = PlanToApply::Saved { bytes: plan, verifier: &self.key };
         let estimate = Duration::from_secs(self.estimate);
-        let settings = ["cloud_thing", "local_file"].map(|ty| (ty.to_owned(), estimate));
-        let settings = settings.into_iter().collect();
+        let settings =
+            ["cloud_thing", "local_file"].map(|ty| (ty.to_owned(), estimate)).into_iter().collect();
         let timing = Some(CallTiming { started, settings, handover: self.handover });
         let request =
             ApplyRequest { deadline: Some(Deadline::at(end)), timing, ..to_apply(plan, "run") };
@@ -121,8 +121,10 @@ fn errors(outcome: &ApplyOutcome) -> String {
 /// A configuration of `count` resources, each of which depends on the previous one.
 fn chain(count: usize, arguments: &str) -> String {
     let thing = |n: usize| {
-        let after = n.checked_sub(1).map(|previous| format!("parent = cloud_thing.t{previous}.id"));
-        let after = after.unwrap_or_default();
+        let after = n
+            .checked_sub(1)
+            .map(|previous| format!("parent = cloud_thing.t{previous}.id"))
+            .unwrap_or_default();
         format!("resource \"cloud_thing\" \"t{n}\" {{\nname = \"t{n}\"\n{after}\n{arguments}\n}}\n")
     };
     (0..count).map(thing).collect()

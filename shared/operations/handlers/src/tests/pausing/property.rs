@@ -91,14 +91,15 @@ async fn result(fixture: &Fixture) -> String {
     writeln!(text, "{}", state.outputs["stamp"].value.as_str().unwrap()).unwrap();
     let text = text.replace("\\u003c", "<").replace("\\u003e", ">");
     let mut seen = BTreeMap::<&str, Vec<&str>>::new();
-    let parts = text.split('<').map(|part| {
-        let Some((generated, rest)) = part.split_once('>') else { return part.to_owned() };
-        let (name, value) = generated.split_once('=').unwrap();
-        let values = seen.entry(name).or_default();
-        values.extend((!values.contains(&value)).then_some(value));
-        format!("{name}#{}{rest}", values.iter().position(|known| *known == value).unwrap())
-    });
-    parts.collect()
+    text.split('<')
+        .map(|part| {
+            let Some((generated, rest)) = part.split_once('>') else { return part.to_owned() };
+            let (name, value) = generated.split_once('=').unwrap();
+            let values = seen.entry(name).or_default();
+            values.extend((!values.contains(&value)).then_some(value));
+            format!("{name}#{}{rest}", values.iter().position(|known| *known == value).unwrap())
+        })
+        .collect()
 }
 
 /// Whether no replacement is half done: each thing exists once, and its parent exists. `lasting`

@@ -18,8 +18,10 @@ const AS_AWS: &str =
 /// Each thing after the first refers to its entry of `parents`.
 fn things(parents: &[usize], mut note: impl FnMut() -> usize) -> String {
     let thing = |n: usize| {
-        let parent = n.checked_sub(1).map(|at| format!("parent = cloud_thing.t{}.id", parents[at]));
-        let parent = parent.unwrap_or_default();
+        let parent = n
+            .checked_sub(1)
+            .map(|at| format!("parent = cloud_thing.t{}.id", parents[at]))
+            .unwrap_or_default();
         let note = note();
         format!(
             "resource \"cloud_thing\" \"t{n}\" {{\nname = \"t{n}\"\nnote = {note}\n{parent}\n}}\n"

@@ -96,9 +96,11 @@ impl ChatMessage {
         }
         let failed = runs.iter().filter(|(has_failed, _)| *has_failed).count();
         let counts = [(failed, "failed"), (runs.len() - failed, "waiting for approval")];
-        let counts = counts.iter().filter(|(count, _)| *count > 0);
-        let counts: Vec<String> =
-            counts.map(|(count, state)| format!("{} {state}", estates(*count))).collect();
+        let counts: Vec<String> = counts
+            .iter()
+            .filter(|(count, _)| *count > 0)
+            .map(|(count, state)| format!("{} {state}", estates(*count)))
+            .collect();
         let (_, first) = runs.first()?;
         let is_shared = runs.iter().all(|(_, run)| run.headline == first.headline);
         let listed = runs
@@ -123,8 +125,8 @@ impl ChatMessage {
         new: &[Finding],
         resolved: &[Finding],
     ) -> Option<ChatMessage> {
-        let counts = [(new.len(), "new"), (resolved.len(), "resolved")].into_iter();
-        let counts: Vec<String> = counts
+        let counts: Vec<String> = [(new.len(), "new"), (resolved.len(), "resolved")]
+            .into_iter()
             .filter(|(count, _)| *count > 0)
             .map(|(count, word)| format!("{count} {word}"))
             .collect();

@@ -45,8 +45,14 @@ struct Announcement<'a> {
 
 impl Announcement<'_> {
     fn entries(&self) -> impl Iterator<Item = &ChatTable> {
-        let chats = self.sender.outbox.hosts.deployment.notifications.chat.iter();
-        chats.filter(|chat| chat.url_secret == self.secret)
+        self.sender
+            .outbox
+            .hosts
+            .deployment
+            .notifications
+            .chat
+            .iter()
+            .filter(|chat| chat.url_secret == self.secret)
     }
 
     /// The events for this channel that have not been `sent` yet, failures first.

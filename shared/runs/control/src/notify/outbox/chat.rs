@@ -26,8 +26,12 @@ impl ChatNotifier {
     /// `None` if no channel receives anything about this run.
     pub(super) fn for_run(outbox: &Outbox, state: &Run) -> Option<ChatNotifier> {
         let event = event_of(state)?;
-        let chats = outbox.hosts.deployment.notifications.chat.iter();
-        let channels: BTreeMap<_, _> = chats
+        let channels: BTreeMap<_, _> = outbox
+            .hosts
+            .deployment
+            .notifications
+            .chat
+            .iter()
             .filter(|chat| chat.receives(state.estate.0.as_str(), event))
             .map(|chat| (chat.url_secret.clone(), chat.clone()))
             .collect();

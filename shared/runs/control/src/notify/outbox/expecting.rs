@@ -24,8 +24,10 @@ pub(crate) async fn record_expected(
     mut runs: Vec<(EstateReference, Option<RunId>)>,
 ) -> Result<Vec<(EstateReference, Option<RunId>)>, RunStateError> {
     if mode == Mode::Plan {
-        let following = deployment.following(&commit.repository, &commit.branch).into_iter();
-        let following = following.filter_map(|(name, _)| EstateName::new(name).ok());
+        let following = deployment
+            .following(&commit.repository, &commit.branch)
+            .into_iter()
+            .filter_map(|(name, _)| EstateName::new(name).ok());
         runs.extend(following.map(|name| (EstateReference(name), None)));
     }
     if !runs.is_empty() {

@@ -518,8 +518,7 @@ fn failure(message: &Message, problem: String) -> NotifyError {
 
 /// Combines all failures into one.
 fn combined(results: Vec<Result<(), NotifyError>>) -> Option<NotifyError> {
-    let failures = results.into_iter().filter_map(Result::err);
-    failures.reduce(|first, next| NotifyError {
+    results.into_iter().filter_map(Result::err).reduce(|first, next| NotifyError {
         problem: format!("{}; {next}", first.problem),
         ..first
     })

@@ -170,11 +170,11 @@ impl PullRequest<'_> {
         comment: &SharedComment<'_>,
         sections: &[Section],
     ) -> Result<(), StoreError> {
-        let shown = sections
+        let runs: BTreeMap<&str, &RunId> = sections
             .iter()
-            .filter(|section| section.is_reviewable && comment.included.contains(&*section.estate));
-        let runs: BTreeMap<&str, &RunId> =
-            shown.map(|section| (&*section.estate, &section.run)).collect();
+            .filter(|section| section.is_reviewable && comment.included.contains(&*section.estate))
+            .map(|section| (&*section.estate, &section.run))
+            .collect();
         self.states.create_record(&self.text_key(&comment.text)?, encode(&runs)).await?;
         Ok(())
     }
@@ -187,16 +187,18 @@ impl PullRequest<'_> {
         is_preview: bool,
     ) -> Result<Option<(Section, Vec<Section>)>, RunStateError> {
         let records = self.states.store().get_all(&self.sections_prefix(is_preview)).await?;
-        let stored =
-            records.iter().filter_map(|(_, record)| serde_json::from_slice(&record.body).ok());
-        let stored: Vec<StoredSection> = stored.collect();
+        let stored: Vec<StoredSection> = records
+            .iter()
+            .filter_map(|(_, record)| serde_json::from_slice(&record.body).ok())
+            .collect();
         let pushes = self.pushes(is_preview).await?;
         let Some(newest) = stored.iter().max_by_key(|stored| stored.rank(&pushes)) else {
             return Ok(None);
         };
         let newest = newest.section.clone();
-        let sections = stored.into_iter().map(|stored| stored.section);
-        let sections = sections
+        let sections = stored
+            .into_iter()
+            .map(|stored| stored.section)
             .filter(|section| !is_preview || section.commit.sha == newest.commit.sha)
             .collect();
         Ok(Some((newest, sections)))
@@ -332,8 +334,12 @@ impl Shared for Comment<'_> {
 }
 
 fn unfinished(tally: &Tally) -> Vec<&str> {
-    let estates = tally.estates.iter().filter(|(_, (_, phase))| !phase.has_ended());
-    estates.map(|(estate, _)| estate.as_str()).collect()
+    tally
+        .estates
+        .iter()
+        .filter(|(_, (_, phase))| !phase.has_ended())
+        .map(|(estate, _)| estate.as_str())
+        .collect()
 }
 
 fn waiting_plans(

@@ -152,8 +152,10 @@ impl Coordinator<'_> {
             return Ok(Vec::new());
         }
         let graph = proposal.graph(states, &self.deployment).await?;
-        let following = self.deployment.following(&commit.repository, &commit.branch).into_iter();
-        let readers: Vec<EstateReference> = following
+        let readers: Vec<EstateReference> = self
+            .deployment
+            .following(&commit.repository, &commit.branch)
+            .into_iter()
             .filter_map(|(name, _)| EstateReference::try_from(name.to_owned()).ok())
             .filter(|estate| graph.depends_on(estate, &run.estate))
             .collect();
@@ -163,11 +165,12 @@ impl Coordinator<'_> {
             .collect();
         let uses: Vec<bool> = iter(checks).buffered(PARALLELISM).try_collect().await?;
         // An estate that was reached before may have used an earlier plan of these outputs.
-        let reached = readers
+        let reached: BTreeSet<EstateReference> = readers
             .into_iter()
             .zip(uses)
-            .filter(|(reader, uses)| *uses || proposal.reached.contains(reader));
-        let reached: BTreeSet<EstateReference> = reached.map(|(estate, _)| estate).collect();
+            .filter(|(reader, uses)| *uses || proposal.reached.contains(reader))
+            .map(|(estate, _)| estate)
+            .collect();
         if !reached.is_subset(&proposal.reached) {
             ProposedOrder::change(states, commit, |order| {
                 order.reached.extend(reached.iter().cloned())

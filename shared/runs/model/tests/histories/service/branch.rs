@@ -142,8 +142,11 @@ impl Service {
         let hash = commit.to_string();
         self.log.place(&hash).or_else(|| {
             let lacks = |other: &&str| !git.contains(commit, number(other));
-            let later = ledger.history().rev().take_while(lacks);
-            let later = later.chain(ledger.applied_commit().filter(lacks));
+            let later = ledger
+                .history()
+                .rev()
+                .take_while(lacks)
+                .chain(ledger.applied_commit().filter(lacks));
             git.contains(git.head, commit).then(|| CommitPosition {
                 later: later.map(str::to_owned).collect(),
                 within: self.log.move_with(&hash).map(str::to_owned),

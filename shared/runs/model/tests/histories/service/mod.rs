@@ -155,8 +155,11 @@ impl Service {
         let git = &self.oracle.git;
         let is_asking = self.runs.iter().any(|run| run.phase == Phase::Approval);
         STAGES.into_iter().zip(&self.estates).all(|(stage, estate)| {
-            let waiting = self.runs.iter().filter(|run| is_asking && run.stage == stage);
-            let mut visible = waiting.chain(&estate.failures);
+            let mut visible = self
+                .runs
+                .iter()
+                .filter(|run| is_asking && run.stage == stage)
+                .chain(&estate.failures);
             self.oracle.objects(stage) == git.objects(stage, git.head)
                 || estate.ledger.hold().is_some()
                 || visible.any(|run| self.oracle.is_like_head(stage, run.shown.commit))

@@ -151,12 +151,13 @@ impl Service {
         run.facts.rollback = facts.rollback.clone().or(estate.ledger.rollback_of(&facts));
         run.shown.is_rollback = run.facts.rollback.is_some();
         run.shown.is_held |= estate.ledger.hold_on(&run.facts).is_some();
-        let authors = estate
+        let authors: Vec<Commit> = estate
             .ledger
             .contributions(&run.facts)
             .into_iter()
-            .flat_map(|contribution| contribution.authors);
-        let authors: Vec<Commit> = authors.filter_map(|author| author.parse().ok()).collect();
+            .flat_map(|contribution| contribution.authors)
+            .filter_map(|author| author.parse().ok())
+            .collect();
         self.oracle.planned(stage, &run.shown, &authors);
         let Shown { destroys, is_rollback, is_held, needs_override, .. } = run.shown;
         if estate.requires_approval || destroys || is_rollback || is_held || needs_override {

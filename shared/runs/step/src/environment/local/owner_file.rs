@@ -45,8 +45,10 @@ pub(super) fn read(path: &Path) -> Result<Option<String>, OwnerFileError> {
     let mut content = Vec::new();
     file.take(MAX_FILE_BYTES + 1).read_to_end(&mut content).map_err(failed)?;
     let short = content.len() as u64 <= MAX_FILE_BYTES;
-    let text = String::from_utf8(content).ok().filter(|text| short && !text.trim().is_empty());
-    let text = text.ok_or_else(|| OwnerFileError::Empty { path: path.to_owned() })?;
+    let text = String::from_utf8(content)
+        .ok()
+        .filter(|text| short && !text.trim().is_empty())
+        .ok_or_else(|| OwnerFileError::Empty { path: path.to_owned() })?;
     Ok(Some(text.trim().to_owned()))
 }
 

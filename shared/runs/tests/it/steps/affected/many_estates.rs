@@ -51,8 +51,12 @@ impl Service {
     /// The states of the statuses on the pull request's head.
     pub(super) fn statuses(&self) -> Vec<String> {
         let content = self.repository.lock();
-        let own = content.statuses.iter().filter(|((commit, _), _)| *commit == content.proposed);
-        own.map(|(_, state)| state.clone()).collect()
+        content
+            .statuses
+            .iter()
+            .filter(|((commit, _), _)| *commit == content.proposed)
+            .map(|(_, state)| state.clone())
+            .collect()
     }
 
     pub(super) fn comment(&self) -> String {

@@ -54,9 +54,10 @@ impl Repository {
 impl Content {
     /// Adds a commit on top of the branch, without moving the branch.
     pub(super) fn commit(&mut self, changes: &[(&str, &str)]) -> usize {
-        let parent = self.commits.get(self.main);
-        let (parent, mut files) =
-            parent.map_or_else(Default::default, |(_, files)| (Some(self.main), files.clone()));
+        let (parent, mut files) = self
+            .commits
+            .get(self.main)
+            .map_or_else(Default::default, |(_, files)| (Some(self.main), files.clone()));
         files.extend(changes.iter().map(|(path, text)| ((*path).to_owned(), (*text).to_owned())));
         self.commits.push((parent, files));
         self.commits.len() - 1
@@ -87,8 +88,8 @@ impl Content {
         let files = self.commits[commit]
             .1
             .iter()
-            .filter(|(_, text)| !text.starts_with(LINK) && *text != DELETED);
-        let files = files.map(|(path, text)| (format!("top/{path}"), text.clone()));
+            .filter(|(_, text)| !text.starts_with(LINK) && *text != DELETED)
+            .map(|(path, text)| (format!("top/{path}"), text.clone()));
         files.collect::<BundleFiles>().to_archive().unwrap()
     }
 

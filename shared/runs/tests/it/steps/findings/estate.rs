@@ -71,8 +71,14 @@ pub(super) fn changed(name: &str) -> Finding {
 
 /// Makes a plan say that an instance's `input` was recorded as `recorded`, and has changed outside.
 pub(super) fn add_drift(saved: &mut SavedPlan, name: &str, recorded: &str) {
-    let mut changes = saved.plan.changes.resources.iter();
-    let change = changes.find(|change| &*change.address.resource.name == name).unwrap().clone();
+    let change = saved
+        .plan
+        .changes
+        .resources
+        .iter()
+        .find(|change| &*change.address.resource.name == name)
+        .unwrap()
+        .clone();
     let members = change.before.as_map().unwrap().iter().map(|(name, value)| match &**name {
         "input" => (name.clone(), values::Value::string(recorded)),
         _ => (name.clone(), value.clone()),

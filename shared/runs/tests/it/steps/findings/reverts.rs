@@ -166,8 +166,13 @@ async fn anything_but_a_revert_waits_and_says_why() {
 async fn the_plan_decides_and_not_the_findings() {
     let unknown: fn(&mut SavedPlan) = |plan| {
         drifted(plan);
-        let mut changes = plan.plan.changes.resources.iter_mut();
-        let change = changes.find(|change| &*change.address.resource.name == "a").unwrap();
+        let change = plan
+            .plan
+            .changes
+            .resources
+            .iter_mut()
+            .find(|change| &*change.address.resource.name == "a")
+            .unwrap();
         let members = change.after.as_map().unwrap().iter().map(|(name, value)| match &**name {
             "triggers_replace" => (name.clone(), values::Value::unknown(values::Type::Dynamic)),
             _ => (name.clone(), value.clone()),

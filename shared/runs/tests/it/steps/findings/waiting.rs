@@ -21,8 +21,10 @@ impl Estate {
     /// The names of the resources that have findings.
     async fn drifted(&self) -> Vec<String> {
         let shown = self.get("/estates/network/drift").await;
-        let findings = shown["findings"].as_array().unwrap().iter();
-        findings
+        shown["findings"]
+            .as_array()
+            .unwrap()
+            .iter()
             .map(|finding| finding["address"].as_str().unwrap().replace("terraform_data.", ""))
             .collect()
     }

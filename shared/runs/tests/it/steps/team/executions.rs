@@ -322,9 +322,12 @@ impl Team {
     fn check_applied(&mut self, run: &RunReference) {
         let applied = self.describe(run);
         let list = self.get("/runs", applied.estate);
-        let shown =
-            list["runs"].as_array().unwrap().iter().find(|listed| listed["run"] == *applied.id);
-        let shown = shown.unwrap();
+        let shown = list["runs"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .find(|listed| listed["run"] == *applied.id)
+            .unwrap();
         let commit = &shown["commit"]["sha"];
         assert_eq!(*commit, sha(applied.commit), "the list lacks the commit of {applied:?}");
         self.oracle.applied(&applied, !shown["rollback_of"].is_null());

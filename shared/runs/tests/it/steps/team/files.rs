@@ -108,9 +108,12 @@ impl Git {
     }
 
     pub(super) fn archive(&self, commit: usize) -> Bytes {
-        let files =
-            self.files(commit).into_iter().map(|(path, content)| (format!("top/{path}"), content));
-        files.collect::<BundleFiles>().to_archive().unwrap()
+        self.files(commit)
+            .into_iter()
+            .map(|(path, content)| (format!("top/{path}"), content))
+            .collect::<BundleFiles>()
+            .to_archive()
+            .unwrap()
     }
 
     /// Every commit changes the README.
@@ -135,10 +138,12 @@ impl Git {
         one: usize,
         other: usize,
     ) -> BTreeSet<String> {
-        let changed = estates.iter().filter(|estate| self.differs(**estate, one, other));
-        let files = changed
-            .flat_map(|estate| &self.files_of(*estate, one) ^ &self.files_of(*estate, other));
-        files.map(|(path, _)| path).collect()
+        estates
+            .iter()
+            .filter(|estate| self.differs(**estate, one, other))
+            .flat_map(|estate| &self.files_of(*estate, one) ^ &self.files_of(*estate, other))
+            .map(|(path, _)| path)
+            .collect()
     }
 
     /// The content of `plumb.toml`.

@@ -207,8 +207,12 @@ impl Hosted {
 
     /// The newest commit of its pull request that a comment names.
     pub(super) fn shown_in(&self, comment: &Comment) -> Option<usize> {
-        let commits = self.pull_requests[comment.pull_request].commits.iter().copied();
-        commits.filter(|commit| comment.body.contains(&sha(*commit)[..8])).max()
+        self.pull_requests[comment.pull_request]
+            .commits
+            .iter()
+            .copied()
+            .filter(|commit| comment.body.contains(&sha(*commit)[..8]))
+            .max()
     }
 
     /// The successful statuses on the page of a commit, or of its pull request.
@@ -217,13 +221,17 @@ impl Hosted {
             (HostKind::GitLab, Some(_)) => gitlab::merged_result(position(&commit.sha)),
             _ => commit.sha.clone(),
         };
-        let successes = self.successes.iter().filter(|(commit, _)| *commit == sha);
-        successes.map(|(_, context)| context.clone()).collect()
+        self.successes
+            .iter()
+            .filter(|(commit, _)| *commit == sha)
+            .map(|(_, context)| context.clone())
+            .collect()
     }
 
     fn lacks_commit_in(&self, url: &str) -> bool {
-        let words = url.split(|character: char| !character.is_ascii_hexdigit());
-        let mut commits = words.filter(|word| word.len() == 40 && *word == sha(position(word)));
+        let mut commits = url
+            .split(|character: char| !character.is_ascii_hexdigit())
+            .filter(|word| word.len() == 40 && *word == sha(position(word)));
         commits.any(|commit| position(commit) >= self.git.commits.len())
     }
 

@@ -292,8 +292,10 @@ impl Oracle {
         }
         let hosted = self.host.lock();
         let is_own = |commit: &usize| self.authors_of(&hosted, *commit).contains(who);
-        let own = self.planned_commits(&hosted, run).into_iter().find(is_own);
-        own.map(|commit| format!("{who} is an author of commit {commit}"))
+        self.planned_commits(&hosted, run)
+            .into_iter()
+            .find(is_own)
+            .map(|commit| format!("{who} is an author of commit {commit}"))
     }
 
     /// Whether an estate of an earlier stage has never had the run's commit, a later one, or the
@@ -410,8 +412,9 @@ impl Oracle {
         let commits = git.added(base, run.commit);
         let edit = commits.iter().rfind(|commit| input(**commit) != input(git.parent(**commit)));
         let authors = edit.map(|commit| self.authors_of(hosted, *commit)).unwrap_or_default();
-        let mut reviews = commits.iter().flat_map(|merge| self.valid_reviews(hosted, *merge));
-        reviews
+        commits
+            .iter()
+            .flat_map(|merge| self.valid_reviews(hosted, *merge))
             .any(|review| input(review.commit) == input(run.commit) && !authors.contains(review.by))
     }
 
@@ -660,8 +663,12 @@ impl Oracle {
 
     /// Whether a commit leaves an estate's inputs as they were, or as a settled commit has them.
     fn has_arrived(&self, git: &Git, commit: usize, estate: usize) -> bool {
-        let mut others = self.estates[estate].settled.iter().copied().chain([git.parent(commit)]);
-        others.any(|other| git.tree(other)[estate] == git.tree(commit)[estate])
+        self.estates[estate]
+            .settled
+            .iter()
+            .copied()
+            .chain([git.parent(commit)])
+            .any(|other| git.tree(other)[estate] == git.tree(commit)[estate])
     }
 
     /// Asserts that no commit of the branch gets a successful status unless it was applied.

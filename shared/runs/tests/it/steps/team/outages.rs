@@ -38,8 +38,12 @@ fn push(team: &mut Team, changed: &[usize], input: u64, stalled: &str) -> RunRef
 }
 
 fn stall(team: &mut Team, stalled: &str) -> RunReference {
-    let mut runs = team.machine.at(&Stage::Fetch).into_iter();
-    let run = runs.find(|run| run.estate.0.as_str() == stalled).unwrap();
+    let run = team
+        .machine
+        .at(&Stage::Fetch)
+        .into_iter()
+        .find(|run| run.estate.0.as_str() == stalled)
+        .unwrap();
     team.machine.set(run.run.as_str(), Next::Nothing);
     run
 }

@@ -34,8 +34,11 @@ impl Team {
     /// The plans of a rollout that a person is offered, other than overrides.
     fn offered(&self, commit: usize, who: Person) -> Vec<Value> {
         let rollout = self.rollout(commit, who);
-        let estates = rollout["estates"].as_array().into_iter().flatten();
-        let offered = estates.filter(|estate| estate["approvable"]["needs_override"] == false);
+        let offered = rollout["estates"]
+            .as_array()
+            .into_iter()
+            .flatten()
+            .filter(|estate| estate["approvable"]["needs_override"] == false);
         let plan = |estate: &Value| json!({"estate": estate["estate"], "run": estate["run"]["run"], "digest": estate["approvable"]["digest"]});
         offered.map(plan).collect()
     }
@@ -47,8 +50,12 @@ impl Team {
             return Vec::new();
         }
         let response = self.approve_plans(commit, who, &plans);
-        let approved = response["approved"].as_array().into_iter().flatten();
-        approved.map(|entry| entry["estate"].as_str().unwrap().to_owned()).collect()
+        response["approved"]
+            .as_array()
+            .into_iter()
+            .flatten()
+            .map(|entry| entry["estate"].as_str().unwrap().to_owned())
+            .collect()
     }
 
     /// Approves these plans of a commit's rollout. Returns null if the `api` function dies.
@@ -94,8 +101,13 @@ impl Team {
 
     pub(super) fn member(&self, commit: usize, estate: usize) -> Value {
         let rollout = self.rollout(commit, APPROVER);
-        let mut estates = rollout["estates"].as_array().unwrap().iter();
-        estates.find(|entry| entry["estate"] == ESTATES[estate]).unwrap().clone()
+        rollout["estates"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .find(|entry| entry["estate"] == ESTATES[estate])
+            .unwrap()
+            .clone()
     }
 
     pub(super) fn waiting_of(&self, estate: usize) -> RunReference {

@@ -58,8 +58,11 @@ impl Gitea {
             return Ok(Additions { comparison, commits: None, contains_base: false });
         };
         let own: BTreeSet<&str> = added.iter().map(|commit| commit.sha.as_str()).collect();
-        let parents = added.iter().flat_map(ListedCommit::parents);
-        let shared: BTreeSet<&str> = parents.filter(|parent| !own.contains(parent)).collect();
+        let shared: BTreeSet<&str> = added
+            .iter()
+            .flat_map(ListedCommit::parents)
+            .filter(|parent| !own.contains(parent))
+            .collect();
         let contains_base = shared.contains(base);
         let merge_base = if contains_base { Some(base) } else { self.newest(&shared).await? };
         let comparison = match merge_base {

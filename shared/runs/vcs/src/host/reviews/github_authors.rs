@@ -114,8 +114,11 @@ async fn commits(
     if request.commits > MAX_ITEMS {
         return Err(too_long(api, path));
     }
-    let base = request.base.as_ref().and_then(|base| base.sha.as_deref());
-    let base = base.ok_or_else(|| too_long(api, path))?;
+    let base = request
+        .base
+        .as_ref()
+        .and_then(|base| base.sha.as_deref())
+        .ok_or_else(|| too_long(api, path))?;
     let comparison = github_compare::path(repository, base, &request.head.sha);
     let mut all = Vec::new();
     // One commit too many shows that the comparison is not that of the pull request.

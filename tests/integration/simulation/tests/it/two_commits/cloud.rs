@@ -152,8 +152,9 @@ impl Process {
         self: Arc<Self>,
         request: ReadResourceRequest,
     ) -> Reply<ReadResourceResponse> {
-        let found = self.find(&text(&request.current, "id").unwrap());
-        let state = found.unwrap_or_else(|| SCHEMA.resources[&request.ty].null());
+        let state = self
+            .find(&text(&request.current, "id").unwrap())
+            .unwrap_or_else(|| SCHEMA.resources[&request.ty].null());
         Ok(Response::ok(responses::read(state, request.private)))
     }
 

@@ -194,14 +194,15 @@ impl Commit {
             let rest = tag.keys.strip_prefix(shared);
             rest.is_some_and(|rest| read.span == Span::All || rest.iter().all(|key| *key == 0))
         });
-        let sources = tags.into_iter().flat_map(|tag| match block.kind {
-            Kind::Data => {
-                [self.sources(block.a, tag.module(), extra), vec![Source::Literal(block.b)]]
-                    .concat()
-            }
-            _ => vec![Source::Object(tag, read.attribute)],
-        });
-        sources.collect()
+        tags.into_iter()
+            .flat_map(|tag| match block.kind {
+                Kind::Data => {
+                    [self.sources(block.a, tag.module(), extra), vec![Source::Literal(block.b)]]
+                        .concat()
+                }
+                _ => vec![Source::Object(tag, read.attribute)],
+            })
+            .collect()
     }
 
     /// The references of a term, followed through data sources.

@@ -28,8 +28,11 @@ pub(super) fn files(commit: &Commit) -> Files {
     writer.outputs();
     let deepest = commit.blocks.keys().map(|id| DEPTHS[*id]).max().unwrap_or(0);
     (0..deepest).for_each(|depth| writer.call(depth));
-    let modules = writer.modules.into_iter().take(deepest + 1).enumerate();
-    modules
+    writer
+        .modules
+        .into_iter()
+        .take(deepest + 1)
+        .enumerate()
         .map(|(depth, module)| ("m/".repeat(depth) + "main.tf", String::from_iter(module.blocks)))
         .collect()
 }

@@ -49,15 +49,15 @@ pub(super) struct Snapshot {
 
 impl Snapshot {
     pub(super) fn new(cloud: Cloud, state: &State) -> Snapshot {
-        let managed = state
+        let records = state
             .instances
             .iter()
-            .filter(|(address, _)| address.resource.mode == ResourceMode::Managed);
-        let records = managed.map(|(address, instance)| {
-            let stored = &instance.current.as_ref().unwrap().attributes;
-            let json: serde_json::Value = serde_json::from_str(stored).unwrap();
-            (address.clone(), json["id"].as_str().unwrap().to_owned())
-        });
+            .filter(|(address, _)| address.resource.mode == ResourceMode::Managed)
+            .map(|(address, instance)| {
+                let stored = &instance.current.as_ref().unwrap().attributes;
+                let json: serde_json::Value = serde_json::from_str(stored).unwrap();
+                (address.clone(), json["id"].as_str().unwrap().to_owned())
+            });
         let outputs = std::array::from_fn(|index| {
             let parts = state.outputs.get(&*format!("o{index}"))?.value.as_slice().unwrap();
             Some(parts.iter().flat_map(|part| items(part.as_str().unwrap_or("null"))).collect())
@@ -156,12 +156,16 @@ impl Outcome<'_> {
             objects.retain(|other, _| !destroys(change) || Some(other) != id.as_ref());
         }
         for change in changes.iter().filter(|change| !change.after.is_null()) {
-            let found = self.after.object(&change.address).filter(|found| {
-                Attribute::ALL.map(Attribute::name).into_iter().all(|name| {
-                    text(&change.after, name).is_none_or(|shown| Some(shown) == text(found, name))
+            let found = self
+                .after
+                .object(&change.address)
+                .filter(|found| {
+                    Attribute::ALL.map(Attribute::name).into_iter().all(|name| {
+                        text(&change.after, name)
+                            .is_none_or(|shown| Some(shown) == text(found, name))
+                    })
                 })
-            });
-            let found = found.ok_or_else(|| (Fault::LostChange, change.address.to_string()))?;
+                .ok_or_else(|| (Fault::LostChange, change.address.to_string()))?;
             let id = text(found, "id").unwrap();
             records.insert(change.address.clone(), id.clone());
             objects.insert(id, found.clone());
@@ -180,16 +184,16 @@ impl Outcome<'_> {
     }
 
     fn wrote_current_values(&self, plan: &Planned<'_>, tags: &[Tag]) -> bool {
-        let mut written = plan
-            .changes
+        plan.changes
             .iter()
-            .filter(|(_, change)| change.action == Action::Update || change.action.creates());
-        written.all(|(tag, _)| {
-            let sources = plan.commit.sources(plan.commit.blocks[&tag.block].a, tag.module(), tags);
-            let current: Items =
-                sources.iter().flat_map(|source| self.after.value(source)).collect();
-            current == self.after.value(&Source::Object(tag.clone(), Attribute::A))
-        })
+            .filter(|(_, change)| change.action == Action::Update || change.action.creates())
+            .all(|(tag, _)| {
+                let sources =
+                    plan.commit.sources(plan.commit.blocks[&tag.block].a, tag.module(), tags);
+                let current: Items =
+                    sources.iter().flat_map(|source| self.after.value(source)).collect();
+                current == self.after.value(&Source::Object(tag.clone(), Attribute::A))
+            })
     }
 
     fn check_output(&self, output: usize) -> Checked {

@@ -104,17 +104,22 @@ impl<'a> Planned<'a> {
 
     /// The blocks that have a change or a new reference, and the data sources with a new result.
     fn touched(&self) -> BTreeSet<BlockId> {
-        let edited = self.commit.blocks.iter().filter(|(id, block)| {
-            let Some(then) = self.base.blocks.get(id) else { return true };
-            let is_read_anew = || {
-                then != *block
-                    || self.base.calls[..DEPTHS[**id]] != self.commit.calls[..DEPTHS[**id]]
-                    || self.commit.reads(block.a).into_iter().any(|read| self.alters(read))
-            };
-            self.base.describe(then.a) != self.commit.describe(block.a)
-                || block.kind == Kind::Data && is_read_anew()
-        });
-        edited.map(|(id, _)| *id).chain(self.changes.iter().map(|(tag, _)| tag.block)).collect()
+        self.commit
+            .blocks
+            .iter()
+            .filter(|(id, block)| {
+                let Some(then) = self.base.blocks.get(id) else { return true };
+                let is_read_anew = || {
+                    then != *block
+                        || self.base.calls[..DEPTHS[**id]] != self.commit.calls[..DEPTHS[**id]]
+                        || self.commit.reads(block.a).into_iter().any(|read| self.alters(read))
+                };
+                self.base.describe(then.a) != self.commit.describe(block.a)
+                    || block.kind == Kind::Data && is_read_anew()
+            })
+            .map(|(id, _)| *id)
+            .chain(self.changes.iter().map(|(tag, _)| tag.block))
+            .collect()
     }
 
     /// Whether `other` changes something that this plan relies on. Like Terraform's dependencies,
@@ -141,8 +146,13 @@ impl<'a> Planned<'a> {
     }
 
     fn is_output_contested(&self, output: usize, other: &Planned<'_>) -> bool {
-        let terms = self.commit.outputs.get(&output).into_iter().flatten();
-        let mut used = terms.flat_map(|term| used(self.commit, *term));
+        let mut used = self
+            .commit
+            .outputs
+            .get(&output)
+            .into_iter()
+            .flatten()
+            .flat_map(|term| used(self.commit, *term));
         self.redefines(output) && (other.redefines(output) || used.any(|id| other.deletes(id)))
     }
 

@@ -53,10 +53,11 @@ fn present<const N: usize>(fields: [(&str, Value); N]) -> Map<String, Value> {
 /// Removes the attributes that are null, since every object has the same ones.
 fn without_nulls(values: &Value) -> Value {
     match values {
-        Value::Object(fields) => {
-            let there = fields.iter().filter(|(_, value)| !value.is_null());
-            there.map(|(name, value)| (name.clone(), value.clone())).collect()
-        }
+        Value::Object(fields) => fields
+            .iter()
+            .filter(|(_, value)| !value.is_null())
+            .map(|(name, value)| (name.clone(), value.clone()))
+            .collect(),
         other => other.clone(),
     }
 }

@@ -42,10 +42,15 @@ fn compare(group: &str, variables: &str) {
     let (common, cases) = read(&text);
     let compared = |cases: &[Case]| -> String {
         let cases = cases.iter().filter(|case| !case.differs()).step_by(soak::or(1, 3));
-        let different = cases.filter_map(|case| {
-            Some(format!("{group}/{}\n{}", case.name, difference(group, &common, case, variables)?))
-        });
-        different.collect()
+        cases
+            .filter_map(|case| {
+                Some(format!(
+                    "{group}/{}\n{}",
+                    case.name,
+                    difference(group, &common, case, variables)?
+                ))
+            })
+            .collect()
     };
     let (first, second) = cases.split_at(cases.len() / 2);
     let different = std::thread::scope(|threads| {

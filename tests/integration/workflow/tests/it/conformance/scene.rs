@@ -96,9 +96,11 @@ impl Scene {
     /// Runs one step, and returns its result as lines.
     pub(super) fn step(&mut self, command: &str) -> Vec<String> {
         let words = words(command);
-        let variables = words.iter().map_while(|word| word.split_once('='));
-        let variables: Vec<(&str, &str)> =
-            variables.take_while(|(name, _)| is_name(name)).collect();
+        let variables: Vec<(&str, &str)> = words
+            .iter()
+            .map_while(|word| word.split_once('='))
+            .take_while(|(name, _)| is_name(name))
+            .collect();
         let words: Vec<&str> = words.iter().skip(variables.len()).map(String::as_str).collect();
         let lines = match words.as_slice() {
             ["drift", name, changes] => {

@@ -61,8 +61,10 @@ resource "test_thing" "topic" {{
 fn received(estate: &Estate, call: &str, argument: &str) -> BTreeSet<String> {
     let log = estate.path().join("account").join(test_provider::RECEIVED);
     let log = std::fs::read_to_string(log).unwrap_or_default();
-    let lines = log.lines().map(|line| serde_json::from_str::<Value>(line).unwrap());
-    let calls = lines.filter(|line| line["call"] == call);
+    let calls = log
+        .lines()
+        .map(|line| serde_json::from_str::<Value>(line).unwrap())
+        .filter(|line| line["call"] == call);
     calls.map(|line| line["provider"][argument].as_str().unwrap().to_owned()).collect()
 }
 

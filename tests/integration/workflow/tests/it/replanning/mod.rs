@@ -52,12 +52,15 @@ fn change_digest(estate: &Estate, file: &str) -> String {
 fn findings(output: &RunOutput, outcome: &str) -> Vec<String> {
     let document = output.json();
     let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
-    let verdicts = document["verdicts"].as_array().unwrap().iter().filter(|verdict| {
-        (verdict["stage"] == "resources" || verdict["stage"] == "upstream")
-            && verdict["outcome"] == outcome
-            && verdict["address"].is_string()
-    });
-    verdicts
+    document["verdicts"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .filter(|verdict| {
+            (verdict["stage"] == "resources" || verdict["stage"] == "upstream")
+                && verdict["outcome"] == outcome
+                && verdict["address"].is_string()
+        })
         .map(|v| format!("{}{}: {}", text(&v["address"]), text(&v["path"]), text(&v["message"])))
         .collect()
 }

@@ -32,11 +32,12 @@ pub(super) fn reviewed_changes(estate: &Estate) -> BTreeMap<String, String> {
         (name, change)
     });
     let outputs =
-        saved.plan.changes.outputs.iter().filter(|(_, output)| output.action != Action::NoOp);
-    let outputs = outputs.map(|(name, output)| {
-        let change = format!("{:?} {:?}", output.after, inputs.outputs.get(&**name));
-        (format!("output {name}"), change)
-    });
+        saved.plan.changes.outputs.iter().filter(|(_, output)| output.action != Action::NoOp).map(
+            |(name, output)| {
+                let change = format!("{:?} {:?}", output.after, inputs.outputs.get(&**name));
+                (format!("output {name}"), change)
+            },
+        );
     changes.chain(outputs).collect()
 }
 
@@ -45,8 +46,12 @@ pub(super) fn reviewed_changes(estate: &Estate) -> BTreeMap<String, String> {
 fn differences(planned: &Planned, estate: &Estate, case: &str) -> Vec<String> {
     plan(estate, case);
     let [reviewed, now] = [&planned.estate, estate].map(reviewed_changes);
-    let names = reviewed.keys().chain(now.keys().filter(|name| !reviewed.contains_key(*name)));
-    names.filter(|name| reviewed.get(*name) != now.get(*name)).cloned().collect()
+    reviewed
+        .keys()
+        .chain(now.keys().filter(|name| !reviewed.contains_key(*name)))
+        .filter(|name| reviewed.get(*name) != now.get(*name))
+        .cloned()
+        .collect()
 }
 
 /// Whether the review still holds after these inputs changed.

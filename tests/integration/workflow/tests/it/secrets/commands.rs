@@ -132,8 +132,11 @@ fn no_command_prints_a_secret() {
     let pages = std::fs::read_dir(fixture.estate.path().join("manual")).unwrap();
     let pages: BTreeSet<String> =
         pages.map(|page| page.unwrap().file_name().into_string().unwrap()).collect();
-    let covered = calls.iter().map(|(command, ..)| command).chain(&ELSEWHERE);
-    let covered = covered.map(|command| format!("plumb-{}.1", command.replace(' ', "-")));
+    let covered = calls
+        .iter()
+        .map(|(command, ..)| command)
+        .chain(&ELSEWHERE)
+        .map(|command| format!("plumb-{}.1", command.replace(' ', "-")));
     assert_eq!(pages, covered.chain(["plumb.1".to_owned()]).collect());
 }
 

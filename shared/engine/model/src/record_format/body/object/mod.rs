@@ -115,8 +115,11 @@ impl ObjectBody {
 
     /// Adds the resources to its dependencies.
     pub(crate) fn depend_on(&mut self, resources: &[String]) {
-        let new = resources.iter().filter(|resource| !self.dependencies.contains(resource));
-        let new: Vec<String> = new.cloned().collect();
+        let new: Vec<String> = resources
+            .iter()
+            .filter(|resource| !self.dependencies.contains(resource))
+            .cloned()
+            .collect();
         self.dependencies.extend(new);
     }
 

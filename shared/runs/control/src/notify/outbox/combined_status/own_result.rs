@@ -156,8 +156,11 @@ impl CommitRuns<'_> {
 /// The state and description of the status for all estates. The description has no counts until
 /// every run has ended, so that it need not be sent again after each run.
 fn summary(phases: &BTreeMap<String, Phase>, done: &str) -> (CommitState, String) {
-    let failed = phases.iter().filter(|(_, phase)| **phase == Phase::Failed);
-    let failed: Vec<&str> = failed.map(|(estate, _)| estate.as_str()).collect();
+    let failed: Vec<&str> = phases
+        .iter()
+        .filter(|(_, phase)| **phase == Phase::Failed)
+        .map(|(estate, _)| estate.as_str())
+        .collect();
     let affected = phases.values().filter(|phase| **phase != Phase::Untouched).count();
     match (phases.values().all(|phase| phase.has_ended()), failed.len()) {
         (false, 0) => (CommitState::Pending, format!("Not all estates are {done} yet")),

@@ -66,8 +66,9 @@ async fn a_promoted_commit_has_a_pull_request_on_each_branch(server: &GiteaServe
 
 async fn a_rebase_may_drop_a_commit(server: &GiteaServer) {
     let root = server.sha(ROOT);
-    let names = ["first", "urgent", "last"].into_iter();
-    let head = names.fold(root.clone(), |parent, name| add_file(server, &parent, name));
+    let head = ["first", "urgent", "last"]
+        .into_iter()
+        .fold(root.clone(), |parent, name| add_file(server, &parent, name));
     let number = open(server, "picked", &add_file(server, &root, "urgent"), &head).await;
     merge(server, number, "rebase").await;
     let host = server.client();

@@ -257,8 +257,11 @@ impl Server for GiteaServer {
     async fn green(&self, commit: &Commit) -> Vec<String> {
         let request = format!("GET ~/commits/{}/status", commit.sha);
         let shown = self.call(OWNER, &request, Value::Null).await;
-        let statuses = shown["statuses"].as_array().unwrap().iter();
-        let green = statuses.filter(|status| status["status"] == "success");
+        let green = shown["statuses"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .filter(|status| status["status"] == "success");
         green.map(|status| status["context"].as_str().unwrap().to_owned()).collect()
     }
 

@@ -67,10 +67,12 @@ fn read(hosted: &Hosted, path: &[&str], now: i64) -> Value {
             request.into_iter().map(|index| merge_request(hosted, index)).collect()
         }
         ["merge_requests", id] => merge_request(hosted, number(id)),
-        ["merge_requests", id, "commits"] => {
-            let newest_first = hosted.pull_requests[number(id)].commits.iter().rev();
-            newest_first.map(|index| commit(hosted, *index)).collect()
-        }
+        ["merge_requests", id, "commits"] => hosted.pull_requests[number(id)]
+            .commits
+            .iter()
+            .rev()
+            .map(|index| commit(hosted, *index))
+            .collect(),
         ["merge_requests", id, "approvals"] => approvals(hosted, number(id)),
         ["merge_requests", id, "notes"] => notes(hosted, number(id)),
         _ => panic!("GitLab does not serve GET {path:?}"),
@@ -165,15 +167,15 @@ fn notes(hosted: &Hosted, number: usize) -> Value {
     let own = hosted
         .comments_on(number)
         .map(|(id, comment)| note(id, "plumbline", &comment.body, comment.updated));
-    let reviews = hosted.pull_requests[number].reviews.iter().zip(FIRST_SYSTEM_NOTE..);
-    let reviews = reviews.map(|(review, id)| {
-        let body = match review.verdict {
-            Verdict::Approved => "approved this merge request",
-            Verdict::ChangesRequested => "requested changes",
-            Verdict::Dismissed => "unapproved this merge request",
-        };
-        note(id, review.by, body, review.submitted)
-    });
+    let reviews =
+        hosted.pull_requests[number].reviews.iter().zip(FIRST_SYSTEM_NOTE..).map(|(review, id)| {
+            let body = match review.verdict {
+                Verdict::Approved => "approved this merge request",
+                Verdict::ChangesRequested => "requested changes",
+                Verdict::Dismissed => "unapproved this merge request",
+            };
+            note(id, review.by, body, review.submitted)
+        });
     own.chain(reviews).collect()
 }
 

@@ -21,8 +21,10 @@ impl Team {
     }
 
     fn run_at(&self, stage: &Stage, estate: usize) -> Option<RunReference> {
-        let mut runs = self.machine.at(stage).into_iter();
-        runs.find(|run| self.is_deployed(run) && estate_named(run.estate.0.as_str()) == estate)
+        self.machine
+            .at(stage)
+            .into_iter()
+            .find(|run| self.is_deployed(run) && estate_named(run.estate.0.as_str()) == estate)
     }
 
     /// Pushes a change, and rejects or cancels its run when that waits or is about to apply.
