@@ -23,5 +23,5 @@ async fn handle(
         run_control::fetch::fetch(&function.environment, &hosts, &network, event.payload).await
     };
     let answer = observed(&event.context, &run, step).await?;
-    Ok(WithWorkers::of_run(answer, &run, &function.environment))
+    Ok(WithWorkers::for_run(answer, &run, &function.environment))
 }

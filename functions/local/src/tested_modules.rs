@@ -40,7 +40,10 @@ impl<'a> TestedModules<'a> {
     }
 
     /// Loads the modules of all runs in these files, and returns them with their diagnostics.
-    pub(crate) fn of_files(mut self, files: &[TestFile]) -> (Vec<Arc<Configuration>>, Diagnostics) {
+    pub(crate) fn add_files(
+        mut self,
+        files: &[TestFile],
+    ) -> (Vec<Arc<Configuration>>, Diagnostics) {
         let diagnostics = files.iter().flat_map(|file| self.of_runs(file).1).collect();
         (self.known.into_values().collect(), diagnostics)
     }
@@ -55,7 +58,7 @@ impl<'a> TestedModules<'a> {
         let mut found = ModulesOfRuns::new();
         let mut diagnostics = Diagnostics::new();
         for run in &file.runs {
-            match self.of_run(file, run) {
+            match self.for_run(file, run) {
                 Ok(module) => found.extend(module.map(|module| (run.name.clone(), module))),
                 Err(problems) => diagnostics.extend(problems),
             }
@@ -67,7 +70,7 @@ impl<'a> TestedModules<'a> {
         (found, diagnostics)
     }
 
-    fn of_run(
+    fn for_run(
         &mut self,
         file: &TestFile,
         run: &Run,

@@ -99,7 +99,7 @@ impl WorkingDirectory {
         };
         Ok(WorkingDirectory {
             entered_as: environment.as_entered(&path),
-            files: Arc::new(Disk::of_process(directories)),
+            files: Arc::new(Disk::for_process(directories)),
             terragrunt: WorkingCopy::detect(&path, environment),
             data: path.join(environment.get("TF_DATA_DIR").unwrap_or(".terraform")),
             data_name: environment.get("TF_DATA_DIR").unwrap_or(".terraform").into(),

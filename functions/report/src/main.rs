@@ -30,7 +30,7 @@ async fn handle(
             let run = run.clone();
             let step = dispatch(&function, request);
             let response = observed_response(&context, &run, step, Response::answer).await?;
-            return Ok(WithWorkers::of_run(response, &run, &function.environment));
+            return Ok(WithWorkers::for_run(response, &run, &function.environment));
         }
         Request::Order(invocation) => Some(invocation.run.run.to_string()),
         Request::Refusal(invocation) => Some(invocation.run.run.to_string()),

@@ -103,7 +103,7 @@ impl Disk {
     /// Resolves relative paths against a command's working directory. Listings omit Plumbline's
     /// own files, so that `fileset` finds the same files as in Terraform.
     #[doc(hidden)]
-    pub fn of_process(directories: ProcessDirectories) -> Disk {
+    pub fn for_process(directories: ProcessDirectories) -> Disk {
         Disk { directory: directories.resolved.clone(), process: Some(directories) }
     }
     fn resolve(&self, path: &Path) -> PathBuf {

@@ -161,7 +161,7 @@ impl ModuleObjects for S3ModuleObjects {
         let client = self.client(location).await;
         let request = client.get_object().bucket(&location.bucket).key(&location.key);
         let request = request.set_version_id(location.version.clone());
-        let content = retrying::send(Retries::of_idempotent(), || async {
+        let content = retrying::send(Retries::for_idempotent_request(), || async {
             let answer = request.clone().send().await?;
             if answer.content_length().is_some_and(|length| length.unsigned_abs() > limit) {
                 return Ok(None);
@@ -191,7 +191,8 @@ impl ModuleObjects for S3ModuleObjects {
             let request = client.list_objects_v2().bucket(&location.bucket).prefix(&location.key);
             let request = request.set_continuation_token(next);
             let page = || async { Ok(request.clone().send().await?) };
-            let answer = retrying::send(Retries::of_idempotent(), page).await.map_err(refused)?;
+            let answer =
+                retrying::send(Retries::for_idempotent_request(), page).await.map_err(refused)?;
             keys.extend(answer.contents().iter().filter_map(|object| object.key.clone()));
             if keys.len() > limit {
                 return Err(PackageError::Objects(format!(

@@ -25,14 +25,14 @@ pub struct Retries {
 
 impl Retries {
     /// For a request that does no harm if it arrives twice, such as a read.
-    pub fn of_idempotent() -> Retries {
+    pub fn for_idempotent_request() -> Retries {
         Retries { first_pause: FIRST_PAUSE, is_idempotent: true, started: Instant::now(), count: 0 }
     }
 
     /// For any other request. It is repeated only if it was throttled, because any other failure
     /// leaves its effect open.
-    pub fn of_write() -> Retries {
-        Retries { is_idempotent: false, ..Retries::of_idempotent() }
+    pub fn for_write() -> Retries {
+        Retries { is_idempotent: false, ..Retries::for_idempotent_request() }
     }
 
     /// Replaces [`FIRST_PAUSE`].

@@ -31,7 +31,7 @@ impl Transient {
     /// The transient failure that a response reports, if any. `code` is the error code of an AWS
     /// service, some of which throttle with the status 400 or 503. `header` looks up a header by
     /// its lower-case name.
-    pub fn of_response<'h>(
+    pub fn from_response<'h>(
         status: u16,
         code: Option<&str>,
         header: impl Fn(&str) -> Option<&'h str>,

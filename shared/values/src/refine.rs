@@ -190,7 +190,7 @@ impl Refiner {
             }
             if let Some(length) = known.length_max
                 && length == known.length_min.unwrap_or(0)
-                && let Some(value) = of_length(ty, length)
+                && let Some(value) = with_length(ty, length)
             {
                 return value;
             }
@@ -199,7 +199,7 @@ impl Refiner {
     }
 }
 
-fn of_length(ty: &Type, length: u64) -> Option<Value> {
+fn with_length(ty: &Type, length: u64) -> Option<Value> {
     let none = std::iter::empty::<(Arc<str>, Value)>;
     Some(match (ty, length) {
         (Type::List(t), 0) => Value::list((**t).clone(), Vec::new()),

@@ -135,7 +135,7 @@ fn tested_modules(
 ) -> Result<Vec<Arc<Configuration>>, Failure> {
     let sources = &root.sources;
     let (files, mut diagnostics) = test_files(session, flags, sources);
-    let (modules, found) = TestedModules::new(session, root)?.of_files(&files);
+    let (modules, found) = TestedModules::new(session, root)?.add_files(&files);
     diagnostics.extend(found);
     if diagnostics.has_errors() {
         Err(invalid_configuration(session, diagnostics, sources.clone()))

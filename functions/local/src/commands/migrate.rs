@@ -278,7 +278,7 @@ async fn hand_over(
             Ok(message) => (message, None),
             Err(error) => (None, Some(MissingPointer::from_error(&error))),
         },
-        Some(Err(error)) => (None, Some(MissingPointer::of_backend(error))),
+        Some(Err(error)) => (None, Some(MissingPointer::from_backend_error(error))),
         None => (None, None),
     };
     let place = format!("{} (estate {})", to.location(), to.name());

@@ -247,7 +247,7 @@ async fn marked_by_events(session: &Session, located: &LocatedProject, now: i64)
     let root = local_server::folder(&located.root);
     let store_environment = session.store_environment();
     let stores = if local_server::is_chosen(&located.root, &located.project) {
-        DeploymentStores::of_server(&located.project, &root, &*store_environment)
+        DeploymentStores::for_server(&located.project, &root, &*store_environment)
     } else {
         DeploymentStores {
             project: &located.project,

@@ -80,7 +80,7 @@ async fn check(session: &Session, flags: &Flags) -> Result<(Diagnostics, Arc<Sou
             files.iter().flat_map(|file| &file.runs).flat_map(|run| &run.expect_failures);
         diagnostics
             .extend(expected.filter_map(|named| Some(*parse_expected_failure(named).err()?)));
-        let (tested, found) = TestedModules::new(session, &source.configuration)?.of_files(&files);
+        let (tested, found) = TestedModules::new(session, &source.configuration)?.add_files(&files);
         diagnostics.extend(found);
         // Skip downloaded modules, which the user cannot fix.
         let installed = session.directory.modules();

@@ -108,7 +108,7 @@ impl Resources for LocalFunctions {
                 };
                 // Branches are checked every five minutes, so only failures of that are logged.
                 if !is_reconcile(&payload) {
-                    self.log.of_run(&estate, &run, step);
+                    self.log.for_run(&estate, &run, step);
                 }
                 let answer =
                     tokio::time::timeout(time, self.invoked(slot, function, payload)).await;
@@ -116,15 +116,15 @@ impl Resources for LocalFunctions {
                     Ok(Some(answer)) => Ok(answer),
                     Ok(None) => Err(TaskError("Lambda.ResourceNotFoundException".to_owned())),
                     Err(error @ StepError::Cancelled { .. }) => {
-                        self.log.of_run(&estate, &run, &error.to_string());
+                        self.log.for_run(&estate, &run, &error.to_string());
                         Err(TaskError("Cancelled".to_owned()))
                     }
                     Err(error @ StepError::Superseded { .. }) => {
-                        self.log.of_run(&estate, &run, &error.to_string());
+                        self.log.for_run(&estate, &run, &error.to_string());
                         Err(TaskError("Superseded".to_owned()))
                     }
                     Err(error) => {
-                        self.log.of_run(&estate, &run, &format!("will be retried: {error}"));
+                        self.log.for_run(&estate, &run, &format!("will be retried: {error}"));
                         Err(TaskError("Unavailable".to_owned()))
                     }
                 }
@@ -176,7 +176,7 @@ impl LocalFunctions {
         if let Some(sweep) = detail["drift"].as_str() {
             let [estates, drifted, not_checked] = ["estates", "drifted", "not_checked"]
                 .map(|name| detail[name].as_u64().map_or("?".to_owned(), |n| n.to_string()));
-            return self.log.of_run(
+            return self.log.for_run(
                 DRIFT,
                 sweep,
                 &format!("ended: {drifted} of {estates} estates have drifted, {not_checked} could not be checked"),
@@ -188,7 +188,7 @@ impl LocalFunctions {
             code => format!(" ({code})"),
         };
         let outcome = format!("ended: {}{code}", text("outcome"));
-        self.log.of_run(text("estate"), text("run"), &outcome);
+        self.log.for_run(text("estate"), text("run"), &outcome);
     }
 }
 
@@ -260,7 +260,7 @@ impl Steps {
         let dispatcher = Dispatcher { environment, hosts, repositories, executions, sdk, api };
         let (response, failures) = dispatcher.handle(request).await?;
         for failure in failures {
-            self.log.of_run(&estate, &run, &failure.to_string());
+            self.log.for_run(&estate, &run, &failure.to_string());
         }
         if waits {
             let directory = self.directories.get(&estate).map(|path| path.display());
@@ -269,7 +269,7 @@ impl Steps {
                 "waiting for approval: plumb{place} -estate={estate} approve -remote={} {run}",
                 self.api
             );
-            self.log.of_run(&estate, &run, &how);
+            self.log.for_run(&estate, &run, &how);
         }
         Ok(response)
     }

@@ -14,7 +14,7 @@ impl Log {
     }
 
     /// Logs a line about a run.
-    pub(super) fn of_run(&self, estate: &str, run: &str, text: &str) {
+    pub(super) fn for_run(&self, estate: &str, run: &str, text: &str) {
         self.line(&format!("{estate} {run}: {text}"));
     }
 }

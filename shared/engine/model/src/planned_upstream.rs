@@ -17,29 +17,29 @@ use values::address::{ConfigResource, Resource};
 pub struct StateSelector([Value; 3]);
 
 impl StateSelector {
-    pub fn of_request(request: &RemoteStateRequest) -> StateSelector {
+    pub fn from_request(request: &RemoteStateRequest) -> StateSelector {
         let RemoteStateRequest { backend, workspace, config } = request;
         StateSelector([Value::string(backend), Value::string(workspace), config.clone()])
     }
 
-    pub fn of_tfe_outputs(config: &Value) -> StateSelector {
+    pub fn from_tfe_outputs(config: &Value) -> StateSelector {
         let workspace = argument(config, "workspace");
         let organization = argument(config, "organization");
         StateSelector([Value::dynamic_null(), workspace, organization])
     }
 
     /// `None` if the data source does not read outputs.
-    pub fn of_data_source(resource: &Resource, config: &Value) -> Option<StateSelector> {
+    pub fn from_data_source(resource: &Resource, config: &Value) -> Option<StateSelector> {
         match &*resource.ty {
             "terraform_remote_state" => {
                 let workspace = argument(config, "workspace");
-                Some(StateSelector::of_request(&RemoteStateRequest {
+                Some(StateSelector::from_request(&RemoteStateRequest {
                     backend: argument(config, "backend").as_str()?.into(),
                     workspace: workspace.as_str().unwrap_or(DEFAULT_WORKSPACE).into(),
                     config: argument(config, "config"),
                 }))
             }
-            "tfe_outputs" => Some(StateSelector::of_tfe_outputs(config)),
+            "tfe_outputs" => Some(StateSelector::from_tfe_outputs(config)),
             _ => None,
         }
     }
@@ -73,7 +73,7 @@ pub struct PlannedUpstream {
 }
 
 impl PlannedUpstream {
-    pub fn note_read(&self, state: StateSelector, change: UpstreamChange) {
+    pub fn record_read(&self, state: StateSelector, change: UpstreamChange) {
         if self.change_of(&state).is_none() {
             write(&self.reads).push((state, Arc::new(change)));
         }
@@ -93,11 +93,11 @@ impl PlannedUpstream {
             .collect()
     }
 
-    pub fn note_following(&self, estate: &EstateName, resource: ConfigResource) {
+    pub fn record_following(&self, estate: &EstateName, resource: ConfigResource) {
         write(&self.effects).following.entry(estate.clone()).or_default().insert(resource);
     }
 
-    pub fn note_awaited(&self, estates: impl IntoIterator<Item = EstateName>) {
+    pub fn record_awaited(&self, estates: impl IntoIterator<Item = EstateName>) {
         write(&self.effects).awaited.extend(estates);
     }
 

@@ -141,7 +141,7 @@ impl Overlay {
         recorded: &mut BTreeMap<Arc<str>, Value>,
     ) {
         let change = UpstreamChange { estate: of.estate.clone(), outputs: of.planned.names() };
-        self.upstream.note_read(state, change);
+        self.upstream.record_read(state, change);
         let PlannedOutputs::Changed { outputs, .. } = &of.planned else { return };
         for (name, output) in outputs {
             let is_withheld = |value: &Value| withheld::subject(value).is_some();

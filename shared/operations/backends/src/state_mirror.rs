@@ -225,7 +225,7 @@ impl MirrorPlace for MirrorObject {
     }
 
     async fn write(&self, content: Bytes, over: Option<Held>) -> Result<bool, MirrorError> {
-        let written = retrying::send(Retries::of_write(), || async {
+        let written = retrying::send(Retries::for_write(), || async {
             let request = self.connection.s3().put_object().bucket(&self.bucket).key(&self.key);
             let request = request.set_expected_bucket_owner(self.owner.clone());
             let request = match &over {

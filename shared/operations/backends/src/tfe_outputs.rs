@@ -81,7 +81,8 @@ impl Tfe {
                 backend.set(name, &value);
             }
         }
-        match Box::pin(self.states.successor(&backend, StateSelector::of_tfe_outputs(config))).await
+        match Box::pin(self.states.successor(&backend, StateSelector::from_tfe_outputs(config)))
+            .await
         {
             Ok(Successor::Records(outputs, warning)) => {
                 let all = |with_secrets: bool| {

@@ -172,7 +172,7 @@ impl Redactor {
             self.learn(value.clone(), false);
         }
         for change in plan.changes.resources.iter().chain(&plan.drift) {
-            self.of_change(plan, change);
+            self.for_change(plan, change);
         }
         for secret in UpstreamSecrets::of(plan).texts() {
             self.learn(Value::string(secret), true);
@@ -194,7 +194,7 @@ impl Redactor {
         }
     }
 
-    fn of_change(&mut self, plan: &Plan, change: &ResourceInstanceChange) {
+    fn for_change(&mut self, plan: &Plan, change: &ResourceInstanceChange) {
         let resource = &change.address.resource;
         let provider = &change.provider.provider;
         let schema = plan.schemas.get(provider, resource.mode, &resource.ty);

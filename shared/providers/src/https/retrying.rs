@@ -10,7 +10,8 @@ use retries::{Idempotent, Retries, Transient};
 pub fn retries_of(https: &dyn Https, request: &Request<Bytes>) -> Retries {
     let is_idempotent =
         request.method().is_safe() || request.extensions().get::<Idempotent>().is_some();
-    let retries = if is_idempotent { Retries::of_idempotent() } else { Retries::of_write() };
+    let retries =
+        if is_idempotent { Retries::for_idempotent_request() } else { Retries::for_write() };
     retries.with_first_pause(https.first_pause())
 }
 
@@ -21,7 +22,7 @@ pub fn failure_of(
     code: Option<&str>,
     headers: &HeaderMap,
 ) -> Option<Transient> {
-    Transient::of_response(status.as_u16(), code, |name| headers.get(name)?.to_str().ok())
+    Transient::from_response(status.as_u16(), code, |name| headers.get(name)?.to_str().ok())
 }
 
 fn transient<B>(outcome: &Result<Response<B>, HttpsError>) -> Option<Transient> {

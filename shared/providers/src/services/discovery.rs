@@ -133,7 +133,7 @@ impl Services {
     }
     /// The retries of a GET request.
     pub(crate) fn retries(&self) -> Retries {
-        Retries::of_idempotent().with_first_pause(self.pause)
+        Retries::for_idempotent_request().with_first_pause(self.pause)
     }
 
     /// The URL of a host's service, such as `providers.v1`. It ends with a slash, so that relative

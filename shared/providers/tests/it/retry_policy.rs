@@ -7,7 +7,7 @@ const DATE: &str = "Wed, 21 Oct 2015 07:28:00 GMT";
 
 fn failure(status: u16, retry_after: Option<&str>) -> Transient {
     let header = |name: &str| if name == "date" { Some(DATE) } else { retry_after };
-    Transient::of_response(status, None, header).unwrap()
+    Transient::from_response(status, None, header).unwrap()
 }
 
 fn pauses(mut retries: Retries, failure: Transient) -> Vec<Duration> {
@@ -25,7 +25,8 @@ fn no_retry_comes_earlier_than_the_server_asks() {
         ("18446744073709551615", None),
     ] {
         for status in [429, 503] {
-            let pause = Retries::of_idempotent().pause_after(failure(status, Some(header)));
+            let pause =
+                Retries::for_idempotent_request().pause_after(failure(status, Some(header)));
             assert_eq!(pause.map(|pause| pause.as_secs()), seconds, "{status} {header}");
         }
     }
@@ -36,7 +37,7 @@ fn pauses_grow_and_end() {
     for (failure, count) in
         [(failure(429, None), 6), (failure(502, None), 4), (Transient::NO_RESPONSE, 2)]
     {
-        let pauses = pauses(Retries::of_idempotent(), failure);
+        let pauses = pauses(Retries::for_idempotent_request(), failure);
         assert_eq!(pauses.len(), count, "{failure:?}");
         assert!(pauses.is_sorted() && pauses[0] >= Duration::from_millis(500), "{pauses:?}");
     }
@@ -44,8 +45,8 @@ fn pauses_grow_and_end() {
 
 #[test]
 fn a_write_is_repeated_only_if_it_was_throttled() {
-    assert!(!pauses(Retries::of_write(), failure(429, None)).is_empty());
+    assert!(!pauses(Retries::for_write(), failure(429, None)).is_empty());
     for doubt in [failure(500, None), failure(503, Some("1")), Transient::NO_RESPONSE] {
-        assert!(pauses(Retries::of_write(), doubt).is_empty(), "{doubt:?}");
+        assert!(pauses(Retries::for_write(), doubt).is_empty(), "{doubt:?}");
     }
 }

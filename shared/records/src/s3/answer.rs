@@ -90,7 +90,7 @@ where
         let code = error.code().map(str::to_owned);
         let transient = error.raw_response().and_then(|response| {
             let header = |name: &str| response.headers().get(name);
-            Transient::of_response(response.status().as_u16(), code.as_deref(), header)
+            Transient::from_response(response.status().as_u16(), code.as_deref(), header)
         });
         Self {
             retry_after: transient.and_then(|transient| transient.retry_after),

@@ -33,7 +33,7 @@ impl Api<'_> {
         if !grant.is_some_and(|grant| grant.admits(secret, now)) {
             return Err(ApiError::NoTrialGrant);
         }
-        let deployment = Deployment::of_trial(principal).into();
+        let deployment = Deployment::for_trial(principal).into();
         let environment = self.environment.clone();
         let states = self.states.clone();
         let trial = Api { environment, deployment, states, ..*self };

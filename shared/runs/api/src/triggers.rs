@@ -32,14 +32,14 @@ impl Api<'_> {
         let delivery = Delivery { headers: &request.headers, body: &request.body };
         let webhook = GitHubWebhook::read(delivery)?;
         let (repository, secret) = self.webhook_secret(webhook.repository()).await?;
-        self.handle_event(webhook.of_repository(repository).verify(&secret)?).await
+        self.handle_event(webhook.for_repository(repository).verify(&secret)?).await
     }
 
     pub(super) async fn gitlab(&self, request: &ApiRequest) -> Result<ApiResponse, ApiError> {
         let delivery = Delivery { headers: &request.headers, body: &request.body };
         let webhook = GitLabWebhook::read(delivery)?;
         let (repository, secret) = self.webhook_secret(webhook.repository()).await?;
-        self.handle_event(webhook.of_repository(repository).verify(&secret)?).await
+        self.handle_event(webhook.for_repository(repository).verify(&secret)?).await
     }
 
     /// A repository's name as the settings spell it, and the secret of its webhook.

@@ -182,7 +182,7 @@ impl Dispatcher<'_> {
                 if matches!(action, OrderAction::Wait) {
                     let outbox = self.outbox(can_start).await?;
                     failures.extend(Box::pin(outbox.present_early_plan(environment, &run)).await?);
-                    failures.extend(Box::pin(outbox.note_order(&run, EventKind::Held)).await?);
+                    failures.extend(Box::pin(outbox.record_order(&run, EventKind::Held)).await?);
                     failures.extend(outbox.start_executions(self.executions).await);
                 }
                 let answer = Box::pin(self.coordinator().await?.handle(invocation)).await?;
@@ -190,7 +190,7 @@ impl Dispatcher<'_> {
                     && wants_early_plan(&environment.run_states().await?, hosts, &run).await?;
                 if let Some(kind) = event_of(action, &answer, plan_early) {
                     let outbox = self.outbox(can_start).await?;
-                    failures.extend(Box::pin(outbox.note_order(&run, kind)).await?);
+                    failures.extend(Box::pin(outbox.record_order(&run, kind)).await?);
                     failures.extend(outbox.start_executions(self.executions).await);
                 }
                 if plan_early {

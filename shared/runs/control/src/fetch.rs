@@ -127,7 +127,7 @@ async fn work(
     let unrelated = Box::pin(proposal::examine(step, &*repository, &commit, &files.0)).await?;
     let fetching = Box::pin(async {
         let checkout =
-            Box::pin(checkout::of_commit(step, repositories, repository.clone(), &planned, files))
+            Box::pin(checkout::for_commit(step, repositories, repository.clone(), &planned, files))
                 .await?;
         Box::pin(title::record(step, &*repository, &commit)).await?;
         let pinned = PinnedSources::new(repositories, repository.clone(), planned);
@@ -220,7 +220,7 @@ async fn make_bundle(
     if bundle.settings.is_prepared() {
         diagnostics = Diagnostics::new();
     }
-    let used = used_paths::of_configuration(&bundle, &source.configuration);
+    let used = used_paths::for_configuration(&bundle, &source.configuration);
     diagnostics.extend(refusals(step, &bundle, &source, &used, &gaps, oversized.as_ref()).await?);
     diagnostics.extend(
         requested_variables::screen_requested(step, &source.configuration.root.module).await?,

@@ -246,7 +246,7 @@ async fn render_preview(step: &mut Step<'_>, response: &Value) -> Result<Answer,
     };
     step.progress =
         Some(FinishedProgress { step: StepName::Plan, position: 0, text: output.progress });
-    step.store_note(&output.text, StepOutput::of_preview(output.part), |state| {
+    step.store_note(&output.text, StepOutput::for_preview(output.part), |state| {
         state.progress.code.clone_from(&code);
         if let Some(planned) = &planned {
             *state = lifecycle::handle(state.clone(), planned).state;

@@ -63,7 +63,7 @@ where
         ensure_rendered(environment, &run).await?;
     }
     let state = states.with_rendering(state).await?;
-    events::note_failure(&states, &state).await?;
+    events::record_failure(&states, &state).await?;
     let report = compose(environment, &states, &state, api).await?;
     let mut failures = Vec::new();
     for notifier in notifiers(state).await {

@@ -14,7 +14,7 @@ pub struct WithWorkers<T> {
 }
 
 impl<T> WithWorkers<T> {
-    pub fn of_run(response: T, run: &RunReference, environment: &FunctionEnvironment) -> Self {
+    pub fn for_run(response: T, run: &RunReference, environment: &FunctionEnvironment) -> Self {
         WithWorkers { response, protected: environment.protected_estates().contains(&run.estate.0) }
     }
 

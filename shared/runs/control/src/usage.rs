@@ -33,8 +33,9 @@ pub(crate) async fn after_fetch(
         return Ok(());
     }
     let used = used.following(links);
-    let read = settings_files::of_own(bundle).into_iter().collect::<UsedPaths>().following(links);
-    let others = settings_files::of_others(bundle, links);
+    let read =
+        settings_files::for_own_estate(bundle).into_iter().collect::<UsedPaths>().following(links);
+    let others = settings_files::for_other_estates(bundle, links);
     let others: ChangedPaths = others.iter().filter_map(|file| file.to_str()).collect();
     let deployment = step.environment.deployment().await?;
     let listed =

@@ -113,7 +113,7 @@ impl Move {
     }
 
     /// A change of which only the files are known, as a webhook or a pull request lists them.
-    pub fn of_files(files: &[String]) -> Move {
+    pub fn from_files(files: &[String]) -> Move {
         let files = files.iter().collect();
         let settings = SettingsChange::unknown();
         Move { files, settings, ..Move::unknown("", "") }

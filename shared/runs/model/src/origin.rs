@@ -232,8 +232,8 @@ impl Origin {
     pub fn rollout(&self) -> Rollout {
         match (&self.cause, &self.commit) {
             (Some(cause), _) => cause.after.rollout.clone(),
-            (None, Some(commit)) => Rollout::of_commit(commit),
-            (None, None) => Rollout::of_own(&self.run),
+            (None, Some(commit)) => Rollout::for_commit(commit),
+            (None, None) => Rollout::for_single_run(&self.run),
         }
     }
 

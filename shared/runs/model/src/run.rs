@@ -160,6 +160,6 @@ impl Run {
         self.kind().plans_and_applies()
             && self.request.options.is_empty()
             && !matches!(self.request.author, Author::Principal(_))
-            && self.commit().is_some_and(|commit| Rollout::of_commit(commit) == self.rollout())
+            && self.commit().is_some_and(|commit| Rollout::for_commit(commit) == self.rollout())
     }
 }

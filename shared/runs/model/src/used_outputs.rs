@@ -51,7 +51,7 @@ impl UsedOutputs {
     }
 
     /// The outputs of dependencies that these files of a Terragrunt unit refer to.
-    pub fn of_terragrunt<'t>(files: impl IntoIterator<Item = &'t str>) -> UsedOutputs {
+    pub fn from_terragrunt<'t>(files: impl IntoIterator<Item = &'t str>) -> UsedOutputs {
         let sources = Sources::new();
         let mut names = BTreeSet::new();
         for text in files {

@@ -66,7 +66,7 @@ impl StepOutput {
 
     /// The messages and verdicts of a preview's part, as JSON. A preview is not trusted with the
     /// rest of a report.
-    pub fn of_preview(part: StepReport) -> Option<Vec<u8>> {
+    pub fn for_preview(part: StepReport) -> Option<Vec<u8>> {
         let StepReport { messages, verdicts, .. } = part;
         serde_json::to_vec(&StepReport { messages, verdicts, ..StepReport::new() }).ok()
     }

@@ -18,7 +18,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 /// The directories of an estate's modules, its variable and backend files, and `plumb.toml`.
-pub fn of_configuration(bundle: &OpenBundle, configuration: &Configuration) -> UsedPaths {
+pub fn for_configuration(bundle: &OpenBundle, configuration: &Configuration) -> UsedPaths {
     let recorder = Recorder::new(bundle);
     // Take the directories from the `module` blocks, not from the modules that were loaded. A
     // directory that does not exist yet must count too, because a commit that adds it affects the

@@ -33,7 +33,7 @@ pub fn load_inputs<'a>(
     if let Some(workspace) = &deployed.workspace {
         inputs.workspace = workspace.as_str().into();
     }
-    inputs.variables = of_checkout(bundle, environment);
+    inputs.variables = for_checkout(bundle, environment);
     for (name, input) in &deployed.variables {
         match input {
             Input::Plain(text) => {
@@ -62,7 +62,7 @@ pub fn language_settings(bundle: &OpenBundle) -> project_settings::LanguageTable
 }
 
 /// The function's environment and the estate's variable files.
-pub fn of_checkout(bundle: &OpenBundle, environment: &BTreeMap<String, String>) -> VariableInputs {
+pub fn for_checkout(bundle: &OpenBundle, environment: &BTreeMap<String, String>) -> VariableInputs {
     let files = bundle.settings.var_files.clone();
     VariableInputs { environment: environment.clone(), files, arguments: Vec::new() }
 }

@@ -19,12 +19,12 @@ pub struct MarkedArtifacts {
 
 impl MarkedArtifacts {
     /// Lets a trial delete its artifacts. Runs with the same output would share them otherwise.
-    pub fn of_trial(inner: Arc<dyn ArtifactStore>) -> MarkedArtifacts {
+    pub fn for_trial(inner: Arc<dyn ArtifactStore>) -> MarkedArtifacts {
         MarkedArtifacts { inner, mark: TRIAL_MARK }
     }
 
     /// Lets IAM deny the artifacts to the standard workers.
-    pub fn of_protected_estate(inner: Arc<dyn ArtifactStore>) -> MarkedArtifacts {
+    pub fn for_protected_estate(inner: Arc<dyn ArtifactStore>) -> MarkedArtifacts {
         MarkedArtifacts { inner, mark: keys::PROTECTED_MARK }
     }
 

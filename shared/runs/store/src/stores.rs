@@ -35,7 +35,7 @@ impl<'a> DeploymentStores<'a> {
     /// The stores of a `plumb serve` whose folder is `root`. Run states stay in that folder even if
     /// the records are in S3: another server, or a stack, may use the same bucket, and cannot
     /// continue them.
-    pub fn of_server(
+    pub fn for_server(
         project: &'a Project,
         root: &'a Path,
         store_environment: &'a dyn StoreEnvironment,

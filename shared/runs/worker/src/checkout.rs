@@ -201,7 +201,7 @@ impl Checkout {
         inputs: &EstateInputs,
     ) -> (Resolved, Diagnostics) {
         let module = &source.configuration.root.module;
-        let mut given = variables::of_checkout(&self.bundle, &step.environment.variables);
+        let mut given = variables::for_checkout(&self.bundle, &step.environment.variables);
         let (mut resolved, mut diagnostics) =
             variables::values(&self.bundle, source, &given, inputs);
         if let Some(unit) = &self.preparation.unit {

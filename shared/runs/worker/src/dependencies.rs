@@ -22,7 +22,7 @@ use std::path::Path;
 /// Records the estates that a plan has read. Returns whether the run has to be ordered again,
 /// because it did not wait for one of them. Its plan may then depend on outputs that are about to
 /// change.
-pub(crate) async fn note_read(
+pub(crate) async fn record_read(
     step: &mut Step<'_>,
     deployment: &Deployment,
     bundle: &OpenBundle,

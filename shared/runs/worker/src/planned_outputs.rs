@@ -110,7 +110,7 @@ pub(crate) fn describe(
     }
     output.message(format!(
         "These need the results of another apply, and are planned after {}:\n  {}",
-        note_awaited(step, upstream),
+        record_awaited(step, upstream),
         listed(plan.changes.deferred.keys(), "\n  ")
     ))
 }
@@ -120,7 +120,7 @@ pub(crate) async fn defer_unit(
     step: &mut Step<'_>,
     inputs: &EstateInputs,
 ) -> Result<Answer, StepError> {
-    let awaited = inputs.overlay.as_ref().map(|overlay| note_awaited(step, &overlay.upstream));
+    let awaited = inputs.overlay.as_ref().map(|overlay| record_awaited(step, &overlay.upstream));
     if let Some(draft) = &step.draft {
         draft.lock().0.dependencies.outputs = Some(PlannedOutputs::Deferred);
     }
@@ -133,7 +133,7 @@ pub(crate) async fn defer_unit(
 }
 
 /// Puts the awaited estates into the preview's result, and returns their names.
-fn note_awaited(step: &Step<'_>, upstream: &PlannedUpstream) -> String {
+fn record_awaited(step: &Step<'_>, upstream: &PlannedUpstream) -> String {
     let awaited = upstream.effects().awaited;
     if let Some(draft) = &step.draft {
         draft.lock().0.dependencies.planned_after =

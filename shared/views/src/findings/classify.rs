@@ -133,7 +133,7 @@ impl Classifier<'_> {
             if kind == FindingKind::Changed
                 && let Some(change) = change
             {
-                let edit = ConfigurationEdit::of_change(&self.view, drift, change, &attribute);
+                let edit = ConfigurationEdit::for_change(&self.view, drift, change, &attribute);
                 finding.configuration = edit.map(|edit| edit.for_instance(&drift.address));
                 self.revert(drift, attribute);
             }

@@ -61,7 +61,7 @@ impl ConfigurationEdit {
 
     /// For an attribute, a block type or a key of a map. `planned` is the change that reverts it.
     /// `None` if it cannot be configured.
-    pub(super) fn of_change(
+    pub(super) fn for_change(
         view: &PlanView<'_>,
         drift: &ResourceInstanceChange,
         planned: &ResourceInstanceChange,

@@ -63,9 +63,9 @@ impl EstateRow {
 impl Site {
     /// The dashboard. Estates with a failed run or drift come first.
     pub fn dashboard(&self, dashboard: &Dashboard) -> ServedPage {
-        let own = dashboard.waiting_for_user.iter().map(|run| RolloutRow::of_run(run, Turn::User));
+        let own = dashboard.waiting_for_user.iter().map(|run| RolloutRow::for_run(run, Turn::User));
         let others =
-            dashboard.waiting_for_others.iter().map(|run| RolloutRow::of_run(run, Turn::Others));
+            dashboard.waiting_for_others.iter().map(|run| RolloutRow::for_run(run, Turn::Others));
         let rollouts = own.chain(others).collect();
         let estates = dashboard.estates.clone();
         self.home_page(&HomePage { rollouts, estates, applied: BTreeMap::new() })

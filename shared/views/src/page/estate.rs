@@ -76,7 +76,7 @@ impl Site {
     pub fn estate_page(&self, estate: &EstatePage) -> ServedPage {
         let mut budget = Budget(self.options.room);
         let waiting: Vec<_> =
-            estate.waiting.iter().map(|run| RolloutRow::of_run(run, Turn::User)).collect();
+            estate.waiting.iter().map(|run| RolloutRow::for_run(run, Turn::User)).collect();
         let content = html! {
             header {
                 div class="title" {

@@ -31,7 +31,7 @@ pub struct RolloutRow {
 }
 
 impl RolloutRow {
-    pub(super) fn of_run(run: &RunRow, turn: Turn) -> RolloutRow {
+    pub(super) fn for_run(run: &RunRow, turn: Turn) -> RolloutRow {
         let headline = Headline { what: run.kind.clone(), who: run.author.clone(), caution: None };
         RolloutRow { headline, commit: None, turn, runs: vec![run.clone()] }
     }

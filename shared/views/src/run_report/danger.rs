@@ -74,7 +74,7 @@ const SETTINGS: &[&str] = &[
 /// `volume` and so on.
 pub fn stateful(ty: &str) -> Option<&'static str> {
     let is_setting = |words: &str| words.split('_').any(|word| SETTINGS.contains(&word));
-    if let Some((kind, rest)) = ProviderFacts::of_type(ty).data_held_by(ty) {
+    if let Some((kind, rest)) = ProviderFacts::for_type(ty).data_held_by(ty) {
         return (!kind.is_empty() && !is_setting(rest)).then_some(kind);
     }
     // The first word is the provider's name.

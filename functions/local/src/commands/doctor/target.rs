@@ -97,7 +97,7 @@ impl Target {
                     "Check your AWS credentials. To create the file, run \"plumb setup\" and upload it to s3://{bucket}/settings/deployment.toml. For a trial, an empty file is enough."
                 ),
             ),
-            None => (of_server(&root, &project), "Run \"plumb setup\".".to_owned()),
+            None => (for_server(&root, &project), "Run \"plumb setup\".".to_owned()),
         };
         let Resources { settings, protected, secrets, mirror, store_refusal } = match opened {
             Ok(resources) => resources,
@@ -153,7 +153,7 @@ fn parse(settings: &[u8]) -> Result<Deployment, Box<dyn Error>> {
     Ok(Deployment::parse(&encoding::decode(settings)?)?)
 }
 
-fn of_server(root: &Path, project: &Project) -> Result<Resources, Box<dyn Error>> {
+fn for_server(root: &Path, project: &Project) -> Result<Resources, Box<dyn Error>> {
     let store_refusal = match serve::deployment(root, project.clone()) {
         Err(refusal) if project.estates.is_empty() => return Err(refusal.into()),
         served => served.err(),

@@ -50,7 +50,7 @@ impl RemoteRun {
                     }
                     Err(error) => return Err(refused(error)),
                 };
-                RemoteRun::of_commit(session, api, &commit, in_rollout).await
+                RemoteRun::for_commit(session, api, &commit, in_rollout).await
             }
             (None, Some(error)) => Err(refused(error)),
             (None, None) => RemoteRun::with_id(session, api, name).await,
@@ -59,7 +59,7 @@ impl RemoteRun {
 
     /// A commit can mean the run in its rollout, its newest run or an unfinished one, so these must
     /// be the same. A rollout lacks submitted previews and runs with options.
-    async fn of_commit(
+    async fn for_commit(
         session: &Session,
         api: &RemoteApi,
         commit: &str,

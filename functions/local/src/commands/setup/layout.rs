@@ -107,7 +107,7 @@ pub(super) async fn new(
                 .map(block)
                 .collect();
             let all = estates.values().map(|estate| &estate.backend).chain(&blocks);
-            Store::of_server(all, &repository_key(root))
+            Store::for_server(all, &repository_key(root))
         }
     };
     doubt_shared_states(&mut directories, &mut estates);

@@ -23,7 +23,7 @@ impl Store {
 
     /// The store for `plumb serve`. If all shared states are in one bucket, the records go there,
     /// under a prefix that `repository` makes unique.
-    pub(super) fn of_server<'a>(
+    pub(super) fn for_server<'a>(
         backends: impl Iterator<Item = &'a BackendSettings>,
         repository: &str,
     ) -> Store {

@@ -174,7 +174,7 @@ async fn invoke(walk: &Arc<ApplyWalk>, invocation: &ActionInvocation) -> bool {
             return false;
         }
     }
-    let call = PlannedCall::of_action(invocation);
+    let call = PlannedCall::for_action(invocation);
     if !walk.may_begin() || !walk.admit(&vertex_of(invocation), &call) {
         return false;
     }

@@ -378,7 +378,7 @@ impl Deletion<'_> {
         let on = Provisioned {
             address: self.address.clone(),
             scope,
-            data: RepetitionData::of_key(&self.address.key),
+            data: RepetitionData::for_key(&self.address.key),
             object: object.value.clone(),
         };
         self.walk.provision(on, provisioners).await?;

@@ -153,7 +153,7 @@ impl Target {
     /// Reads a data source again if a file that it wrote in an earlier invocation is missing.
     /// Returns `false` after reporting a file that differs.
     async fn restore_files(self: &Arc<Self>, private: &[u8]) -> bool {
-        let written = WrittenFile::of_private_data(private);
+        let written = WrittenFile::from_private_data(private);
         let files = &*self.walk.context.environment.files;
         let is_rebuilt = written.iter().any(|file| file.needs_building(files));
         if is_rebuilt {

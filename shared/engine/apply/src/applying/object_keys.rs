@@ -96,7 +96,7 @@ fn key_paths<'a>(ty: &str, schema: &'a TypedSchema, object: &Value) -> Option<Ve
     let is_set = |path: &str| {
         value_at(object, path).is_some_and(|value| value.is_wholly_known() && !value.is_null())
     };
-    let facts = ProviderFacts::of_type(ty);
+    let facts = ProviderFacts::for_type(ty);
     if let Some(names) = lookup_paths(facts, ty, &is_set) {
         return Some(names);
     }

@@ -454,7 +454,7 @@ impl Again {
         }
         for (absolute, keys) in keys {
             if reexpanded.contains(&absolute) {
-                working.set_expansion(absolute.clone(), Expansion::of_keys(keys));
+                working.set_expansion(absolute.clone(), Expansion::from_keys(keys));
             }
             working.finish_resource(&absolute);
         }

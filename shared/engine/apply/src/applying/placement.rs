@@ -39,7 +39,7 @@ impl TimeBudget {
 
     /// The budget of a future invocation. Calls may continue into the reserve before the deadline,
     /// which makes up for the time that starting providers takes.
-    pub fn of_length(invocation: Duration, parallelism: usize) -> TimeBudget {
+    pub fn with_length(invocation: Duration, parallelism: usize) -> TimeBudget {
         let calls = invocation - Deadline::threshold_of(invocation);
         TimeBudget { call: calls, calls, parallelism, may_pause: true }
     }
@@ -119,7 +119,7 @@ pub fn long_calls(
     estimator: &Estimator,
     invocation: Duration,
 ) -> Vec<LongCall> {
-    TimeBudget::of_length(invocation, DEFAULT_PARALLELISM).exceeded_by(
+    TimeBudget::with_length(invocation, DEFAULT_PARALLELISM).exceeded_by(
         configuration,
         plan,
         &[],

@@ -76,7 +76,7 @@ impl<'a> PlannedCalls<'a> {
             _ => CallKind::Create,
         };
         let provisioned = self.removed.any_run_with(self.configuration, change, kind);
-        Some(PlannedCall::of_change(change, kind, provisioned, self.configuration, &self.facts))
+        Some(PlannedCall::for_change(change, kind, provisioned, self.configuration, &self.facts))
     }
 
     /// The actions that a vertex invokes. Those before a replacement count with its create.
@@ -98,6 +98,6 @@ impl<'a> PlannedCalls<'a> {
     /// All calls of a vertex.
     pub(super) fn all(&self, vertex: &Vertex) -> Vec<PlannedCall> {
         let invocations = self.invocations(vertex);
-        invocations.iter().map(PlannedCall::of_action).chain(self.resource_call(vertex)).collect()
+        invocations.iter().map(PlannedCall::for_action).chain(self.resource_call(vertex)).collect()
     }
 }

@@ -39,7 +39,7 @@ pub(super) async fn remaining<'a>(
             let standing = recorder.invocation(&invocation.id()).await;
             own.has_begun |= standing.is_some();
             match standing {
-                None => own.calls.push(PlannedCall::of_action(&invocation)),
+                None => own.calls.push(PlannedCall::for_action(&invocation)),
                 Some(InvocationStanding::Done) => {}
                 Some(_) => failed.push(id),
             }

@@ -15,7 +15,7 @@ impl ApplyWalk {
     ) -> PlannedCall {
         let configuration = &self.context.configuration;
         let provisioned = self.removed.any_run_with(configuration, change, kind);
-        PlannedCall::of_change(change, kind, provisioned, configuration, &self.plan_facts)
+        PlannedCall::for_change(change, kind, provisioned, configuration, &self.plan_facts)
     }
 
     /// Whether a call of this vertex may start now. If there is no time for it, it is left to

@@ -38,6 +38,6 @@ impl Context {
     #[must_use]
     pub fn keeping_inputs_of(self, saved: &SavedPlan, changed_files: &[String]) -> Context {
         let Some(planned) = saved.inputs() else { return self };
-        Context { inputs: InputTracking::of_apply(planned, changed_files), ..self }
+        Context { inputs: InputTracking::for_apply(planned, changed_files), ..self }
     }
 }

@@ -86,7 +86,7 @@ async fn a_skipped_change_does_not_count_against_a_deadline() {
     let options = only("terraform_data.user");
     let (configuration, plan, _) =
         TestEstate::new().plan_with(&[("main.tf", &text)], &[], options.clone()).await;
-    let budget = TimeBudget::of_length(Duration::ZERO, 1);
+    let budget = TimeBudget::with_length(Duration::ZERO, 1);
     let estimator = Estimator::default();
     let long = budget.exceeded_by(&configuration, &plan, &options.targets, &estimator, &[]);
     assert!(long.iter().any(|call| call.address == "terraform_data.a[0]"), "{long:?}");

@@ -228,7 +228,7 @@ async fn an_object_that_another_instance_records_is_neither_offered_nor_adopted(
     let b = address("test_thing.b");
     let candidate = |id: &str| {
         Candidate::found(Some(id.into()), String::new())
-            .identified(ObjectId::of_stored(&object(id)))
+            .identified(ObjectId::from_stored(&object(id)))
     };
     let own = object("i-1").provider.to_string();
     // Under another provider, the same ID may belong to another object.

@@ -55,7 +55,7 @@ impl Deferrals {
         reason: DeferralReason,
     ) {
         if let Some(upstream) = &self.upstream {
-            upstream.note_awaited(estates);
+            upstream.record_awaited(estates);
             write(&self.obstacles).push((obstacle, reason));
         }
     }

@@ -44,7 +44,7 @@ pub struct RepetitionData {
 impl RepetitionData {
     /// The data that follows from an instance key, regardless of the current configuration. It has
     /// no `each.value`.
-    pub fn of_key(key: &InstanceKey) -> RepetitionData {
+    pub fn for_key(key: &InstanceKey) -> RepetitionData {
         let mut data = RepetitionData::default();
         match key {
             InstanceKey::None => {}
@@ -67,7 +67,7 @@ impl RepetitionData {
 impl Expansion {
     /// An expansion with these keys, regardless of the current configuration. Each `each.value` is
     /// unknown.
-    pub fn of_keys(keys: impl IntoIterator<Item = InstanceKey>) -> Expansion {
+    pub fn from_keys(keys: impl IntoIterator<Item = InstanceKey>) -> Expansion {
         let keys = Vec::from_iter(keys);
         let kind = match keys.iter().rfind(|key| **key != InstanceKey::None) {
             Some(InstanceKey::Int(_)) => UnknownExpansion::Count,
@@ -145,7 +145,7 @@ impl Expansion {
     }
 
     pub fn data(&self, key: &InstanceKey) -> RepetitionData {
-        let mut data = RepetitionData::of_key(key);
+        let mut data = RepetitionData::for_key(key);
         match (self, key) {
             (Expansion::Unknown(UnknownExpansion::Count), _) => {
                 data.count_index = Some(Value::unknown(Type::Number));

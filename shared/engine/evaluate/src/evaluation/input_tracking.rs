@@ -41,7 +41,7 @@ impl InputTracking {
         InputTracking { recording: Some(Arc::default()), ..InputTracking::default() }
     }
 
-    pub fn of_apply(planned: PlanInputs, changed_files: &[String]) -> InputTracking {
+    pub fn for_apply(planned: PlanInputs, changed_files: &[String]) -> InputTracking {
         InputTracking {
             planned: Some(Arc::new(planned)),
             changed_files: Arc::new(changed_files.iter().cloned().collect()),

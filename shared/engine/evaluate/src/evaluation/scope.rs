@@ -120,7 +120,7 @@ impl<'a> ModuleScope<'a> {
             && own.resource == *resource
             && key().is_none_or(|key| key == own.key)
         {
-            return super::Expansion::of_keys([own.key.clone()]).collect(|_| this.clone());
+            return super::Expansion::from_keys([own.key.clone()]).collect(|_| this.clone());
         }
         let working = &self.context.working;
         let absolute = resource.absolute(self.module);

@@ -166,7 +166,7 @@ impl Working {
             keys.entry(address.containing()).or_default().push(address.key.clone());
         }
         for (resource, keys) in keys {
-            self.set_expansion(resource.clone(), Expansion::of_keys(keys));
+            self.set_expansion(resource.clone(), Expansion::from_keys(keys));
             self.finish_resource(&resource);
         }
     }

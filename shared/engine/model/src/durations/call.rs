@@ -84,7 +84,7 @@ pub(super) struct RemoteWork {
 
 impl PlannedCall {
     /// One call of a resource change. `provisioned` says whether provisioners run with it.
-    pub fn of_change(
+    pub fn for_change(
         change: &ResourceInstanceChange,
         kind: CallKind,
         provisioned: bool,
@@ -142,7 +142,7 @@ impl PlannedCall {
     }
 
     /// The invocation of an action.
-    pub fn of_action(invocation: &ActionInvocation) -> PlannedCall {
+    pub fn for_action(invocation: &ActionInvocation) -> PlannedCall {
         PlannedCall {
             address: invocation.address.to_string(),
             ty: invocation.address.action.ty.clone(),

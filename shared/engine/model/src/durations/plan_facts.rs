@@ -19,7 +19,7 @@ impl PlanFacts {
     pub fn from_plan(plan: &Plan) -> PlanFacts {
         let mut removals = BTreeSet::new();
         for change in plan.changes.resources.iter().filter(|change| change.action != Action::NoOp) {
-            let cases = &ProviderFacts::of_type(&change.address.resource.ty).slow_cases;
+            let cases = &ProviderFacts::for_type(&change.address.resource.ty).slow_cases;
             let listed = cases.iter().flat_map(|case| &case.plan_removes);
             removals.extend(listed.filter(|removal| makes(change, removal)));
         }

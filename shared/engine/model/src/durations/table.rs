@@ -44,7 +44,7 @@ pub(super) struct Listing {
 
 /// Looks up a call. `holds` says whether a condition is true of it.
 pub(super) fn lookup(ty: &str, kind: CallKind, holds: impl Fn(Condition) -> bool) -> Listing {
-    let facts = ProviderFacts::of_type(ty);
+    let facts = ProviderFacts::for_type(ty);
     let prefixes = ty.rmatch_indices('_').map(|(at, _)| format!("{}_*", &ty[..at]));
     let by_prefix = prefixes.filter_map(|prefix| facts.durations.get(&prefix));
     let derived = if ty.starts_with("aws_") { DERIVED.get(ty) } else { None };

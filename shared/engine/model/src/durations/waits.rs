@@ -43,7 +43,7 @@ pub(super) fn longest_default(ty: &str, kind: CallKind) -> Option<Duration> {
 }
 
 fn listed(ty: &str, kind: CallKind) -> impl Iterator<Item = (&'static Wait, Duration)> {
-    ProviderFacts::of_type(ty)
+    ProviderFacts::for_type(ty)
         .waits
         .iter()
         .filter(move |wait| wait.types.contains(ty))

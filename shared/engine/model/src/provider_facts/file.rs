@@ -106,7 +106,7 @@ impl ProviderFacts {
     }
 
     /// The facts of the provider that the first word of a resource type or data source names.
-    pub fn of_type(ty: &str) -> &'static ProviderFacts {
+    pub fn for_type(ty: &str) -> &'static ProviderFacts {
         ProviderFacts::named(ty.split_once('_').map_or(ty, |(name, _)| name))
     }
 
@@ -157,10 +157,10 @@ impl ProviderFacts {
 }
 
 pub fn computed_fields(ty: &str) -> Option<&'static ComputedFields> {
-    ProviderFacts::of_type(ty).computed_fields.get(ty)
+    ProviderFacts::for_type(ty).computed_fields.get(ty)
 }
 
 /// All parts in the file of a type's provider.
 pub fn parts(ty: &str) -> &'static [Part] {
-    &ProviderFacts::of_type(ty).parts
+    &ProviderFacts::for_type(ty).parts
 }

@@ -19,19 +19,19 @@ const IN_ALL_TYPES: [&str; 8] = [
 /// Whether the file of a type's provider lists the values that its service sets, so that a change
 /// of any other value was made by someone else.
 pub fn lists_service_values(ty: &str) -> bool {
-    ProviderFacts::of_type(ty).set_by_service.is_some()
+    ProviderFacts::for_type(ty).set_by_service.is_some()
 }
 
 /// Whether a value that the configuration does not set is the service's to change.
 pub fn is_set_by_service(ty: &str, path: &[PathStep]) -> bool {
-    let mut alternatives = ProviderFacts::of_type(ty).alternatives.get(ty).into_iter().flatten();
+    let mut alternatives = ProviderFacts::for_type(ty).alternatives.get(ty).into_iter().flatten();
     is_always_set_by_service(ty, path) || alternatives.any(|pattern| pattern.covers(path))
 }
 
 /// Like [`is_set_by_service`], for an object whose configuration is gone, so that any of several
 /// alternatives may have been the one that it set.
 pub fn is_always_set_by_service(ty: &str, path: &[PathStep]) -> bool {
-    let mut listed = ProviderFacts::of_type(ty)
+    let mut listed = ProviderFacts::for_type(ty)
         .set_by_service
         .iter()
         .flatten()

@@ -24,11 +24,11 @@ impl ObjectId {
         ObjectId { provider: provider.to_string(), id, arn, region, identity: None }
     }
 
-    pub fn of_value(provider: &ProviderConfigAddress, object: &Value) -> ObjectId {
+    pub fn from_value(provider: &ProviderConfigAddress, object: &Value) -> ObjectId {
         ObjectId::new(provider, |name| object.attribute(name)?.unmark().as_str().map(str::to_owned))
     }
 
-    pub fn of_stored(object: &StoredObject) -> ObjectId {
+    pub fn from_stored(object: &StoredObject) -> ObjectId {
         let json = crate::stored_json::parse(&object.attributes).unwrap_or_default();
         let id = ObjectId::new(&object.provider, |name| json[name].as_str().map(str::to_owned));
         let identity = if id.arn.is_none() { object.identity.as_ref() } else { None };
@@ -62,7 +62,7 @@ impl<'a> RecordedObjects<'a> {
                 continue;
             }
             let objects = recorded.current.iter().chain(recorded.deposed.values());
-            for id in objects.map(ObjectId::of_stored) {
+            for id in objects.map(ObjectId::from_stored) {
                 if let Some(name) = id.name().cloned() {
                     all.entry(name).or_default().push((address, id));
                 }

@@ -63,7 +63,7 @@ impl Arguments {
 
     /// The arguments of a `recorded` object that is deleted. A deletion evaluates none, so one
     /// counts as set if the resource's `body` still exists and names it.
-    pub fn of_deleted(ty: &str, body: Option<&Body>, recorded: &Value) -> Arguments {
+    pub fn for_deleted(ty: &str, body: Option<&Body>, recorded: &Value) -> Arguments {
         let mut arguments = Arguments { is_deleted: true, ..Arguments::default() };
         if let Some(body) = body {
             arguments.add_body(&Path::root(), body, recorded);

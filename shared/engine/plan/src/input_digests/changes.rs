@@ -41,7 +41,7 @@ pub(crate) fn of_changes<'c>(
             && let Some((module, all)) =
                 removed.before_destroy(&context.configuration, &change.address)
         {
-            let data = &RepetitionData::of_key(&change.address.key);
+            let data = &RepetitionData::for_key(&change.address.key);
             let site = ExpressionSite {
                 this: Some(&change.before),
                 ..ExpressionSite::new(&module, data, None)
@@ -136,7 +136,7 @@ fn of_invocation(tracer: &Tracer<'_>, plan: &Plan, invocation: &ActionInvocation
 }
 
 fn data(expansion: Option<Arc<Expansion>>, key: &InstanceKey) -> RepetitionData {
-    expansion.map_or_else(|| RepetitionData::of_key(key), |expansion| expansion.data(key))
+    expansion.map_or_else(|| RepetitionData::for_key(key), |expansion| expansion.data(key))
 }
 
 /// The arguments that the planned object does not show in full: unknown and write-only ones.

@@ -104,7 +104,7 @@ fn object(members: Vec<(Arc<str>, Residual)>) -> Residual {
     let value =
         Value::object(members.iter().map(|(name, member)| (name.clone(), member.value.clone())));
     let pending =
-        Pending::of_members(members.into_iter().map(|(name, member)| (name, member.pending)));
+        Pending::from_members(members.into_iter().map(|(name, member)| (name, member.pending)));
     Residual { value, pending }
 }
 
@@ -128,7 +128,7 @@ fn instances(
                 .into_iter()
                 .enumerate()
                 .map(|(index, element)| (index.to_string().into(), element.pending));
-            Residual { value, pending: Pending::of_members(pending) }
+            Residual { value, pending: Pending::from_members(pending) }
         }
         Expansion::Unknown(_) => return None,
     })

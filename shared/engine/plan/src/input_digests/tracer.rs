@@ -285,7 +285,7 @@ impl<'a> Tracer<'a> {
             _ if is_keyed => expansion.keys(),
             _ => return Some(outputs(InstanceKey::None)),
         };
-        Some(Pending::of_members(keys.into_iter().filter_map(|key| {
+        Some(Pending::from_members(keys.into_iter().filter_map(|key| {
             let member = match &key {
                 InstanceKey::String(key) => key.clone(),
                 InstanceKey::Int(index) => index.to_string().into(),
@@ -297,7 +297,7 @@ impl<'a> Tracer<'a> {
 
     /// Traces these outputs of a module instance.
     fn outputs(&self, module: &ModuleInstance, names: &[&Arc<str>]) -> Pending {
-        Pending::of_members(
+        Pending::from_members(
             names.iter().map(|&name| {
                 (name.clone(), self.named(module, Named::Output(name.clone())).pending)
             }),

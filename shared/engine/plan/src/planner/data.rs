@@ -143,7 +143,7 @@ async fn read_now(
     let deferrals = &walk.context.deferrals;
     let schema = &declared.schema;
     let may_be_planned = deferrals.upstream.is_some()
-        && StateSelector::of_data_source(&address.resource, config).is_some();
+        && StateSelector::from_data_source(&address.resource, config).is_some();
     let mut answer =
         read_unchecked(&*provider, schema, address, config, deferrals.permission).await;
     if !may_be_planned

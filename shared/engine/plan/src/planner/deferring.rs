@@ -105,7 +105,7 @@ impl DeferredWork {
                 .as_ref()
                 .is_some_and(|object| object.status != ObjectStatus::Tainted);
             let triggered = || {
-                replace_triggers::triggered(walk, address, &RepetitionData::of_key(&address.key))
+                replace_triggers::triggered(walk, address, &RepetitionData::for_key(&address.key))
             };
             if untainted
                 && reason_of(&self.deferred, address).is_some()

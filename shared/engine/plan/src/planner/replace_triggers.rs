@@ -146,7 +146,7 @@ fn triggered_by(
     let Some(trigger) = Trigger::parse(expression) else { return Some(false) };
     let Subject::Resource(resource) = &trigger.reference.subject else { return Some(false) };
     let path = trigger.path(walk, address, data)?;
-    note_read(walk, address, &trigger.reference, &path);
+    record_read(walk, address, &trigger.reference, &path);
     let (key, within) = match &*path {
         [PathStep::Index(index), within @ ..] => (InstanceKey::Int(*index as u64), within),
         [PathStep::Key(key), within @ ..] => (InstanceKey::String(key.clone()), within),
@@ -197,7 +197,7 @@ fn part(value: &Value, path: &[PathStep]) -> Option<Value> {
 }
 
 /// Logs the trigger as a read of the instance, so that it enters the plan's read set.
-fn note_read(
+fn record_read(
     walk: &PlanWalk,
     address: &ResourceInstance,
     reference: &Reference,

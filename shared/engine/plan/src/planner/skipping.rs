@@ -140,7 +140,7 @@ impl CleanTracker {
     ) -> Option<Fingerprint> {
         let schema = &declared.schema;
         let provider = &declared.provider_address;
-        if ProviderFacts::of_type(&address.resource.ty).is_clock_dependent(&address.resource.ty) {
+        if ProviderFacts::for_type(&address.resource.ty).is_clock_dependent(&address.resource.ty) {
             return None;
         }
         // Nothing derived from a write-only argument is stored.

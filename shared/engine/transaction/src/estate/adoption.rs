@@ -411,7 +411,8 @@ impl Estate {
             return Ok(());
         }
         let state = self.read().await?.state;
-        let holders = RecordedObjects::like(address, &state).holders(&ObjectId::of_stored(&object));
+        let holders =
+            RecordedObjects::like(address, &state).holders(&ObjectId::from_stored(&object));
         // The result of a move takes the place of its source.
         let is_source = |holder: &ResourceInstance| {
             body.moved_from.as_ref().is_some_and(|from| from.address == holder.to_string())

@@ -128,7 +128,7 @@ pub(super) fn deleted_by_others<'r>(
 
 fn has_same_id(then: &InstanceState, now: &InstanceState) -> bool {
     let [then, now] =
-        [then, now].map(|instance| instance.current.as_ref().map(ObjectId::of_stored));
+        [then, now].map(|instance| instance.current.as_ref().map(ObjectId::from_stored));
     then.zip(now).is_some_and(|(then, now)| then.may_be(&now))
 }
 

@@ -53,7 +53,7 @@ impl Pending {
     }
 
     /// A collection whose members are computed separately, given by name or position.
-    pub fn of_members(members: impl IntoIterator<Item = (Arc<str>, Pending)>) -> Pending {
+    pub fn from_members(members: impl IntoIterator<Item = (Arc<str>, Pending)>) -> Pending {
         let members: BTreeMap<_, _> =
             members.into_iter().filter(|(_, member)| member.digest != Digest::ZERO).collect();
         if members.is_empty() {
@@ -113,13 +113,13 @@ impl Residual {
     fn tuple(items: Vec<Residual>) -> Residual {
         let value = Value::tuple(Vec::from_iter(items.iter().map(|item| item.value.clone())));
         let items = items.into_iter().enumerate();
-        let pending = Pending::of_members(items.map(|(at, item)| (position(at), item.pending)));
+        let pending = Pending::from_members(items.map(|(at, item)| (position(at), item.pending)));
         Residual { value, pending }
     }
 
     fn object(members: BTreeMap<Arc<str>, Residual>) -> Residual {
         let value = Value::object(members.iter().map(|(name, m)| (name.clone(), m.value.clone())));
-        let pending = Pending::of_members(members.into_iter().map(|(name, m)| (name, m.pending)));
+        let pending = Pending::from_members(members.into_iter().map(|(name, m)| (name, m.pending)));
         Residual { value, pending }
     }
 
@@ -166,7 +166,7 @@ impl Residual {
         let whole = Residual::known(value);
         let members = if is_aligned { whole.members() } else { None };
         let pending = match members {
-            Some(members) => Pending::of_members(members.into_iter().map(|(name, member)| {
+            Some(members) => Pending::from_members(members.into_iter().map(|(name, member)| {
                 let from = self.member(&name);
                 (name, with_stack(|| from.converted(member.value, digester)).pending)
             })),

@@ -83,7 +83,7 @@ impl CredentialEndpoint {
     }
 
     /// Starts to serve the process's own credentials, which it loads again for each request.
-    pub async fn of_process(
+    pub async fn for_process(
         process: Arc<dyn StoreEnvironment>,
         random: &dyn Random,
     ) -> io::Result<CredentialEndpoint> {

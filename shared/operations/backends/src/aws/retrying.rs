@@ -49,7 +49,7 @@ impl<E: ProvideErrorMetadata + Error + 'static> From<SdkError<E>> for SdkFailure
             (Some(code), None) => format!("{code} (status {status} from {server})"),
             (None, _) => format!("{server} returned {status}"),
         };
-        let transient = Transient::of_response(status, code, |name| response.headers().get(name));
+        let transient = Transient::from_response(status, code, |name| response.headers().get(name));
         SdkFailure { status: Some(status), code: code.map(str::to_owned), transient, message }
     }
 }

@@ -21,7 +21,7 @@ impl StateFiles {
 
     /// `None` unless this request has returned planned outputs.
     pub fn planned_change(&self, request: &RemoteStateRequest) -> Option<Arc<UpstreamChange>> {
-        self.overlay.as_ref()?.upstream.change_of(&StateSelector::of_request(request))
+        self.overlay.as_ref()?.upstream.change_of(&StateSelector::from_request(request))
     }
 
     /// Returns whether the estate that one request has `read` has planned outputs.
@@ -45,7 +45,7 @@ impl StateFiles {
     ) -> Result<CheckedOutputs, RemoteStateError> {
         match &mut recorded {
             Ok((outputs, _)) => {
-                self.add_planned(read, StateSelector::of_request(request), outputs);
+                self.add_planned(read, StateSelector::from_request(request), outputs);
             }
             Err(RemoteStateError::Absent { .. }) => {
                 if let Some(outputs) = self.of_new_estate(request, read) {
@@ -70,7 +70,7 @@ impl StateFiles {
 
     /// The planned outputs for a state that does not exist. Also notes that it was requested.
     fn of_new_estate(&self, request: &RemoteStateRequest, read: &EstatesRead) -> Option<Outputs> {
-        let selector = StateSelector::of_request(request);
+        let selector = StateSelector::from_request(request);
         let mut outputs = Outputs::new();
         if !read.names().is_empty() {
             return self.add_planned(read, selector, &mut outputs).then_some(outputs);

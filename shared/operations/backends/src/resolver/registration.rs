@@ -45,12 +45,12 @@ pub struct MissingPointer {
 impl MissingPointer {
     pub fn from_error(error: &HandoverError) -> MissingPointer {
         match error {
-            HandoverError::Backend(error) => MissingPointer::of_backend(error),
+            HandoverError::Backend(error) => MissingPointer::from_backend_error(error),
             error => MissingPointer { problem: error.to_string(), is_repairable: true },
         }
     }
 
-    pub fn of_backend(error: &BackendError) -> MissingPointer {
+    pub fn from_backend_error(error: &BackendError) -> MissingPointer {
         MissingPointer { problem: error.to_string(), is_repairable: error.is_ever_writable() }
     }
 

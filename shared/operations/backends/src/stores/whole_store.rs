@@ -97,7 +97,7 @@ async fn folders_in(connection: &S3Connection) -> Result<BTreeSet<String>, SdkFa
         let request = request.prefix(&settings.prefix).delimiter("/").set_continuation_token(token);
         let request = request.set_expected_bucket_owner(settings.expected_bucket_owner.clone());
         let attempt = || async { Ok(request.clone().send().await?) };
-        let page = retrying::send(Retries::of_idempotent(), attempt).await?;
+        let page = retrying::send(Retries::for_idempotent_request(), attempt).await?;
         // A server that ignores the delimiter lists the keys instead.
         let keys = page.contents().iter().filter_map(|object| object.key());
         let names = page

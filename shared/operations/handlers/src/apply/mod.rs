@@ -249,7 +249,7 @@ pub async fn long_calls(
     invocation: Duration,
 ) -> Result<Vec<LongCall>, RunError> {
     let (source, _) = source::from_bundle(&saved.bundle);
-    let budget = TimeBudget::of_length(invocation, context.environment.parallelism);
+    let budget = TimeBudget::with_length(invocation, context.environment.parallelism);
     exceeding(context, &source.configuration, saved, settings, budget).await
 }
 

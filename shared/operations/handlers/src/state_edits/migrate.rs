@@ -48,7 +48,7 @@ impl Migration<'_> {
         let warnings = contract::assert(self.terms).await?;
         let records = self.to.take_over(&state, self.name, principal).await?;
         if let Some(Writer { terraform_version }) = parse(self.file) {
-            self.to.note_terraform_version(&terraform_version).await?;
+            self.to.record_terraform_version(&terraform_version).await?;
         }
         Ok(TakenOver { records, warnings })
     }

@@ -275,7 +275,7 @@ impl RemoteApi {
         let may_be_throttled = status == StatusCode::TOO_MANY_REQUESTS
             || matches!(status.as_u16(), 500 | 503) && content["message"].is_string();
         let header = |name: &str| response.headers().get(name)?.to_str().ok();
-        let reply = match (Transient::of_response(status.as_u16(), None, header), own_error) {
+        let reply = match (Transient::from_response(status.as_u16(), None, header), own_error) {
             (None, _) | (_, Some(INVALID_SETTINGS)) => Reply::Final,
             (_, Some(_)) if status == StatusCode::INTERNAL_SERVER_ERROR => Reply::Final,
             (_, Some(_)) if status == StatusCode::SERVICE_UNAVAILABLE => Reply::Unavailable,

@@ -46,7 +46,7 @@ impl Api<'_> {
             .filter_map(|row| known.get(row.runs.first()?.run.as_str())?.commit.as_ref())
             .collect();
         let ids: Vec<_> =
-            commits.iter().map(|commit| TallyId::of_commit(commit, Mode::Deploy)).collect();
+            commits.iter().map(|commit| TallyId::for_commit(commit, Mode::Deploy)).collect();
         let tallies = try_join_all(ids.iter().map(|id| self.states.tally(id))).await?;
         let mut missing = Vec::new();
         for (commit, tally) in commits.iter().zip(&tallies) {

@@ -138,7 +138,7 @@ impl Api<'_> {
                 let repository = (*repository).clone();
                 let sha = sha.to_owned();
                 let commit = Commit { repository, sha, branch: String::new(), pull_request: None };
-                let tally = self.states.tally(&TallyId::of_commit(&commit, mode)).await?;
+                let tally = self.states.tally(&TallyId::for_commit(&commit, mode)).await?;
                 if estates.iter().any(|estate| tally.estates.contains_key(estate.0.as_str())) {
                     let commit =
                         tally.members.as_ref().map_or(commit, |members| members.commit.clone());

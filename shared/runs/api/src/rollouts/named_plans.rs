@@ -83,7 +83,7 @@ impl Api<'_> {
         let commit =
             run.commit().map(|own| Commit { sha: sha.to_ascii_lowercase(), ..own.clone() });
         if !commit.is_some_and(|commit| {
-            TallyId::all_of(&run.request).contains(&TallyId::of_commit(&commit, run.request.mode))
+            TallyId::all_of(&run.request).contains(&TallyId::for_commit(&commit, run.request.mode))
         }) {
             return Err(ApiError::Body(format!("run {id} is not part of this commit's rollout")));
         }

@@ -106,7 +106,7 @@ async fn decide(
         let before = run.previous_commit().map(str::to_owned);
         let authors = run.request.authors.clone();
         let delivery = Delivery { before, after: commit.sha.clone(), pusher, authors };
-        states.note_delivery(&deployment, branch, &delivery).await?;
+        states.record_delivery(&deployment, branch, &delivery).await?;
     }
     for _ in 0..ATTEMPTS {
         let read = states.ledger(run).await?;

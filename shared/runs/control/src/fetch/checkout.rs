@@ -119,7 +119,7 @@ impl WholeCommit {
 
 /// Completes `files`, those of `commit`, with its submodules, and leaves out what the estate cannot
 /// get.
-pub(super) async fn of_commit(
+pub(super) async fn for_commit(
     step: &Step<'_>,
     repositories: &dyn Repositories,
     repository: Arc<dyn Repository>,

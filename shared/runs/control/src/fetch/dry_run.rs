@@ -134,7 +134,7 @@ impl<'a> Unpacked<'a> {
         }
         let (source, loaded, mut diagnostics) =
             Box::pin(self.load(step, network, &bundle, estate, interruptions)).await;
-        let used = used_paths::of_configuration(&bundle, &source.configuration);
+        let used = used_paths::for_configuration(&bundle, &source.configuration);
         let oversized = self.oversized.as_ref();
         diagnostics.extend(refusals(step, &bundle, &source, &used, &self.gaps, oversized).await?);
         if loaded != Loaded::Nothing {

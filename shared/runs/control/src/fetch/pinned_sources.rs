@@ -274,7 +274,7 @@ pub(super) fn read_unit(
     bundle: &OpenBundle,
     settings: &DeployedEstate,
 ) -> (Unit, Environment) {
-    let environment = Environment::of_plan(&step.run.estate.0, settings, &[]);
+    let environment = Environment::for_plan(&step.run.estate.0, settings, &[]);
     (Unit::read(&bundle.root, &bundle.directory, &environment), environment)
 }
 

@@ -96,8 +96,8 @@ pub(super) async fn compare_with_configuration(
     let unrelated = changed.filter(|changed| {
         let runs_programs = bundle.settings.is_prepared()
             || programs::in_configuration(&source.configuration).is_some();
-        let used = used_paths::of_configuration(bundle, &source.configuration).following(links);
-        let foreign = settings_files::of_others(bundle, links);
+        let used = used_paths::for_configuration(bundle, &source.configuration).following(links);
+        let foreign = settings_files::for_other_estates(bundle, links);
         (is_broken_on_branch || !runs_programs)
             && used.among(changed).all(|file| foreign.contains(Path::new(file)))
     });

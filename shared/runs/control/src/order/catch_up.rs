@@ -166,7 +166,7 @@ impl<'a> Coordinator<'a> {
     ) -> Result<Option<StoredRun>, StepError> {
         let push = ledger.unplanned_push().filter(|push| Some(*push) != ledger.position());
         for commit in ledger.position().into_iter().chain(push) {
-            let rollout = Rollout::of_commit(&branch.commit(commit.to_owned()));
+            let rollout = Rollout::for_commit(&branch.commit(commit.to_owned()));
             let entry = Entry::read(&self.states, &rollout, estate).await?;
             if let Some(entry) = entry.filter(|entry| entry.ending().is_none())
                 && ledger.open_run(&entry.run).is_none()

@@ -80,8 +80,11 @@ impl Coordinator<'_> {
             return Box::pin(self.end_preview(&state, state.status())).await.map(drop);
         }
 
-        let rollout =
-            if state.request.options.is_partial() { Rollout::of_own(run) } else { state.rollout() };
+        let rollout = if state.request.options.is_partial() {
+            Rollout::for_single_run(run)
+        } else {
+            state.rollout()
+        };
         let ended = Ended { state, rollout };
         let graph = self.learn_reads(&ended).await?;
         if ended.state.kind().is_check() {

@@ -378,7 +378,7 @@ fn unapplied_rollouts(run: &Run, ledger: &Ledger) -> Vec<Rollout> {
         .unapplied_pushes()
         .into_iter()
         .take(MAX_ROLLOUTS)
-        .map(|sha| Rollout::of_commit(&Commit { sha: sha.to_owned(), ..own.clone() }))
+        .map(|sha| Rollout::for_commit(&Commit { sha: sha.to_owned(), ..own.clone() }))
         .collect()
 }
 

@@ -68,7 +68,7 @@ impl Coordinator<'_> {
         }
         let plan = self.states.plan_basis(estate, run).await?.unwrap_or_default();
         if state.status() == Status::Applied {
-            self.states.note_applied(estate, &plan, state.progress.updated).await?;
+            self.states.record_applied(estate, &plan, state.progress.updated).await?;
         }
         if options.is_targeted() {
             addresses.retain(|address| {

@@ -24,7 +24,7 @@ pub(super) const MAX_ROLLOUTS: usize = 32;
 /// The rollouts that a run belongs to: that of its commit and, if another run caused it, that run's
 /// rollout.
 pub(super) fn own_rollouts(state: &Run) -> BTreeSet<Rollout> {
-    state.commit().map(Rollout::of_commit).into_iter().chain([state.rollout()]).collect()
+    state.commit().map(Rollout::for_commit).into_iter().chain([state.rollout()]).collect()
 }
 
 /// An estate's newest run in a rollout.
@@ -157,7 +157,7 @@ async fn enlist_one(states: &RunStates, state: &StoredRun) -> Result<(), RunStat
     let request = state.unverified_request();
     let proposed = request.proposed_commit();
     let requested = request.requested;
-    let rollout = proposed.map_or_else(|| request.rollout(), Rollout::of_previews);
+    let rollout = proposed.map_or_else(|| request.rollout(), Rollout::for_previews);
     let key = entry_key(&rollout, &state.estate)?;
     if states.create_record(&key, encode(&Entry::pending(&state.id, requested))).await? {
         return Ok(());

@@ -276,7 +276,7 @@ impl Starter<'_> {
         moves: Option<Vec<Move>>,
         max_reads: usize,
     ) -> Vec<EstateReference> {
-        let moves = moves.or_else(|| Some(vec![Move::of_files(request.files.as_ref()?)]));
+        let moves = moves.or_else(|| Some(vec![Move::from_files(request.files.as_ref()?)]));
         let branch = &Branch::from_commit(&request.commit);
         let edit = Edit { branch, mode: request.mode, moves: moves.as_deref() };
         self.states.affected_estates(self.deployment, edit, max_reads).await
@@ -368,7 +368,7 @@ impl Starter<'_> {
             authors: authors.clone(),
         };
         if *mode != Mode::Deploy
-            || !self.states.note_delivery(self.deployment, &branch, &delivery).await?
+            || !self.states.record_delivery(self.deployment, &branch, &delivery).await?
         {
             return Ok(None);
         }

@@ -100,14 +100,14 @@ impl Contributions {
         Ok(Some(self.add(merge.authors.clone(), Some(merge))))
     }
 
-    pub(super) fn of_commit(&self, commit: &Commit) -> Option<&Contribution> {
+    pub(super) fn for_commit(&self, commit: &Commit) -> Option<&Contribution> {
         self.list.iter().find(|contribution| contribution.commits.contains(&commit.sha))
     }
 
     /// The pull request of `edit`, the last commit that changed the estate, or else that of the
     /// run's own `commit`.
     pub(super) fn last_merge(&self, commit: &Commit, edit: &Commit) -> Option<&Merge> {
-        [edit, commit].into_iter().find_map(|commit| self.of_commit(commit)?.merge.as_ref())
+        [edit, commit].into_iter().find_map(|commit| self.for_commit(commit)?.merge.as_ref())
     }
 
     /// The number of the [last merge](Self::last_merge).
@@ -117,7 +117,7 @@ impl Contributions {
 
     /// The authors of a run's plan.
     pub(crate) fn authorship(&self, run: &Run) -> Authorship {
-        let own = run.commit().and_then(|commit| self.of_commit(commit));
+        let own = run.commit().and_then(|commit| self.for_commit(commit));
         let mut logins: BTreeSet<_> =
             self.list.iter().flat_map(|contribution| &contribution.authors).cloned().collect();
         if run.kind() != RunKind::Push {

@@ -63,7 +63,7 @@ pub(crate) async fn decide(
         if let Some(error) = &contributions.unread_authors {
             return Err(unreadable(error));
         }
-        if contributions.of_commit(commit).is_some_and(|own| own.is_refused) {
+        if contributions.for_commit(commit).is_some_and(|own| own.is_refused) {
             return Err(refusal(DECLINED));
         }
         let edit = states.last_edit(origin.estate.0.as_str(), commit).await?;
@@ -279,7 +279,7 @@ impl Search<'_> {
                 let run = previews
                     .get(self.origin.estate.0.as_str())
                     .ok_or_else(|| refused("the comment did not show a plan of this estate"))?;
-                self.store.of_run(run).await?
+                self.store.for_run(run).await?
             }
             None => self.store.of_comment(&comment.body).await?,
         };

@@ -81,7 +81,7 @@ pub(crate) async fn prepare_comment(
     let details = report.details.as_mut().filter(|details| details.plan.is_some());
     let Some(details) = details else { return Ok(()) };
     let store = ShownStore { states, estate: &state.estate };
-    let Some(shown) = store.of_run(&state.id).await? else { return Ok(()) };
+    let Some(shown) = store.for_run(&state.id).await? else { return Ok(()) };
     let sentence = format!(
         "An approving review of this commit, given after this comment, approves exactly these \
          changes (digest `{}`). If the plan after the merge has the same changes, it is applied \

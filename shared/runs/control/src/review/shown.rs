@@ -50,7 +50,7 @@ impl ShownStore<'_> {
         self.states.create_record(&key, encode(shown)).await.map(drop)
     }
 
-    pub(super) async fn of_run(&self, run: &RunId) -> Result<Option<Shown>, RunStateError> {
+    pub(super) async fn for_run(&self, run: &RunId) -> Result<Option<Shown>, RunStateError> {
         let record = self.states.read_json(&keys::shown_changes(self.estate, run)?).await?;
         Ok(record.map(|(shown, _)| shown))
     }
@@ -77,7 +77,7 @@ impl ShownStore<'_> {
 
     pub(super) async fn of_comment(&self, comment: &str) -> Result<Option<Shown>, RunStateError> {
         match self.states.read_json::<RunId>(&self.comment_key(comment)?).await? {
-            Some((run, _)) => self.of_run(&run).await,
+            Some((run, _)) => self.for_run(&run).await,
             None => Ok(None),
         }
     }

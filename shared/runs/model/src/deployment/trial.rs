@@ -27,7 +27,7 @@ static SETTINGS: LazyLock<DeployedEstate> = LazyLock::new(|| DeployedEstate {
 impl Deployment {
     /// The settings that the API uses for requests of `plumb doctor -trial`. They contain only the
     /// built-in trial estate and this principal.
-    pub fn of_trial(principal: &Principal) -> Deployment {
+    pub fn for_trial(principal: &Principal) -> Deployment {
         let permissions = PrincipalTable {
             estates: [ESTATE.to_owned()].into(),
             actions: [Action::Read, Action::Approve, Action::Cancel].into(),

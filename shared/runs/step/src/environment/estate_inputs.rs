@@ -277,7 +277,7 @@ impl EstateInputs {
             // read.
             if matches!(compute, Compute::CodeBuild { .. }) && !self.has_own_identity() {
                 let process = self.store_environment.clone();
-                self.endpoint = Some(CredentialEndpoint::of_process(process, random).await?);
+                self.endpoint = Some(CredentialEndpoint::for_process(process, random).await?);
             }
             return Ok(());
         };

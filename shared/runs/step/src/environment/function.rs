@@ -253,7 +253,7 @@ impl FunctionEnvironment {
 
     pub(super) fn deployment_stores<'a>(&'a self, project: &'a Project) -> DeploymentStores<'a> {
         if let Some(local) = &self.local {
-            return DeploymentStores::of_server(project, local.root(), &*self.store_environment);
+            return DeploymentStores::for_server(project, local.root(), &*self.store_environment);
         }
         let root = match &project.store {
             StoreTable::Dir(table) => table.path.as_deref().and_then(|path| path.parent()),
@@ -360,12 +360,12 @@ impl FunctionEnvironment {
             Stores::open(project, estate, directories, Opening::Create, store_environment).await?;
         let protected = self.protected_estates();
         if protected.contains(estate) {
-            stores.artifacts = Arc::new(MarkedArtifacts::of_protected_estate(stores.artifacts));
+            stores.artifacts = Arc::new(MarkedArtifacts::for_protected_estate(stores.artifacts));
         } else if !protected.is_empty() {
             stores.artifacts = Arc::new(StandardArtifacts::new(stores.artifacts, protected));
         }
         if is_trial(estate) {
-            stores.artifacts = Arc::new(MarkedArtifacts::of_trial(stores.artifacts));
+            stores.artifacts = Arc::new(MarkedArtifacts::for_trial(stores.artifacts));
         }
         Ok(stores)
     }

@@ -33,30 +33,30 @@ impl FunctionEnvironment {
     }
 }
 
-fn of_previews(key: &Key) -> Result<Key, StoreError> {
+fn for_previews(key: &Key) -> Result<Key, StoreError> {
     Key::new(format!("{}{key}", keys::preview_packages()))
 }
 
 #[async_trait]
 impl ArtifactStore for PreviewMirror {
     async fn put(&self, key: &Key, content: Bytes, mode: PutMode) -> Result<(), StoreError> {
-        self.0.put(&of_previews(key)?, content, mode).await
+        self.0.put(&for_previews(key)?, content, mode).await
     }
 
     async fn put_file(&self, key: &Key, file: &Path, mode: PutMode) -> Result<(), StoreError> {
-        self.0.put_file(&of_previews(key)?, file, mode).await
+        self.0.put_file(&for_previews(key)?, file, mode).await
     }
 
     async fn get(&self, key: &Key) -> Result<Option<Bytes>, StoreError> {
         match self.0.get(key).await? {
-            None => self.0.get(&of_previews(key)?).await,
+            None => self.0.get(&for_previews(key)?).await,
             found => Ok(found),
         }
     }
 
     async fn get_range(&self, key: &Key, range: Range<u64>) -> Result<Option<Bytes>, StoreError> {
         match self.0.get_range(key, range.clone()).await? {
-            None => self.0.get_range(&of_previews(key)?, range).await,
+            None => self.0.get_range(&for_previews(key)?, range).await,
             found => Ok(found),
         }
     }
@@ -76,7 +76,7 @@ impl ArtifactStore for PreviewMirror {
     }
 
     async fn delete(&self, key: &Key) -> Result<(), StoreError> {
-        self.0.delete(&of_previews(key)?).await
+        self.0.delete(&for_previews(key)?).await
     }
 
     fn location(&self) -> String {

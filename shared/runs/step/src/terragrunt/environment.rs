@@ -16,7 +16,7 @@ pub struct Environment(Option<BTreeMap<String, Value>>);
 
 impl Environment {
     /// The variables of an estate's plan step, if that inherits `inherited`. Secrets are unknown.
-    pub fn of_plan(
+    pub fn for_plan(
         name: &EstateName,
         estate: &DeployedEstate,
         inherited: &[(OsString, OsString)],

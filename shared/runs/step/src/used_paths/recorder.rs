@@ -28,7 +28,7 @@ impl Recorder {
         let root = normalize(&bundle.root);
         let directory = root.join(bundle.real_directory());
         let own = settings_files::own_directory(bundle);
-        let others = settings_files::of_others(bundle, &Links::default());
+        let others = settings_files::for_other_estates(bundle, &Links::default());
         let foreign = others
             .iter()
             .filter_map(|file| file.strip_prefix(&own).ok())

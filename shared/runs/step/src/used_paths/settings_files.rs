@@ -19,7 +19,7 @@ pub fn for_estate(estate: &EstateTable) -> impl Iterator<Item = PathBuf> {
 }
 
 /// Those of the bundle's estate. If its directory is a link, they start at the link's target.
-pub fn of_own(bundle: &OpenBundle) -> BTreeSet<PathBuf> {
+pub fn for_own_estate(bundle: &OpenBundle) -> BTreeSet<PathBuf> {
     let directory = own_directory(bundle);
     bundle
         .settings
@@ -38,8 +38,8 @@ pub(super) fn own_directory(bundle: &OpenBundle) -> PathBuf {
 }
 
 /// Those of other estates that this one does not load.
-pub fn of_others(bundle: &OpenBundle, links: &Links) -> BTreeSet<PathBuf> {
-    let mut own = of_own(bundle);
+pub fn for_other_estates(bundle: &OpenBundle, links: &Links) -> BTreeSet<PathBuf> {
+    let mut own = for_own_estate(bundle);
     // A link may give such a file a name under which it is loaded automatically.
     own.extend(links.0.values().cloned());
     let directory = own_directory(bundle);

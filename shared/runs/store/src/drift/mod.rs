@@ -88,13 +88,13 @@ impl RunStates {
 
     /// Records which findings an applied plan reverted, so that they count as new if they are found
     /// again.
-    pub async fn note_applied(
+    pub async fn record_applied(
         &self,
         estate: &EstateReference,
         plan: &PlanBasis,
         at: i64,
     ) -> Result<(), RunStateError> {
-        self.change_findings(estate, |record| record.note_applied(plan, at)).await.map(drop)
+        self.change_findings(estate, |record| record.record_applied(plan, at)).await.map(drop)
     }
 
     /// Counts an automatic revert against the limit of each of these findings.

@@ -253,7 +253,7 @@ impl FindingsRecord {
     }
 
     /// Notes the findings that a plan reverted when it was applied at the time `at`.
-    pub fn note_applied(&mut self, plan: &PlanBasis, at: i64) {
+    pub fn record_applied(&mut self, plan: &PlanBasis, at: i64) {
         for entry in &mut self.entries {
             if entry.finding.since <= at && plan.reverts(&entry.finding) {
                 entry.reverted = Some(at);

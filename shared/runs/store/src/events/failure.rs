@@ -53,7 +53,7 @@ fn is_final_failure(state: &Run) -> bool {
 }
 
 /// Records the run if it is a failed event-triggered check. Repeating it changes nothing.
-pub async fn note_failure(states: &RunStates, state: &Run) -> Result<(), RunStateError> {
+pub async fn record_failure(states: &RunStates, state: &Run) -> Result<(), RunStateError> {
     if !is_final_failure(state) {
         return Ok(());
     }

@@ -24,7 +24,7 @@ mod resource_identifiers;
 mod suspicion;
 
 pub use attribution::Calls;
-pub use failure::{is_first_failure, note_failure};
+pub use failure::{is_first_failure, record_failure};
 pub use index::ResourceIndex;
 pub use related_estates::estates_related_to;
 pub use suspicion::{suspected_drift, suspected_drift_in};

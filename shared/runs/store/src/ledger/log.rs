@@ -84,7 +84,7 @@ impl RunStates {
     }
 
     /// Notes the webhook of a push. Returns whether an earlier one was lost or is late.
-    pub async fn note_delivery(
+    pub async fn record_delivery(
         &self,
         deployment: &Deployment,
         branch: &Branch,

@@ -45,10 +45,10 @@ impl TallyId {
     }
 
     /// Identifies the progress record of a commit's runs in this mode.
-    pub fn of_commit(commit: &Commit, mode: Mode) -> TallyId {
+    pub fn for_commit(commit: &Commit, mode: Mode) -> TallyId {
         match mode {
             Mode::Plan => TallyId::previews(commit),
-            _ => TallyId::rollout(&Rollout::of_commit(commit)),
+            _ => TallyId::rollout(&Rollout::for_commit(commit)),
         }
     }
 
@@ -62,7 +62,7 @@ impl TallyId {
                 let cause =
                     request.cause.as_ref().map(|cause| TallyId::rollout(&cause.after.rollout));
                 let own =
-                    request.commit.as_ref().map(|commit| TallyId::of_commit(commit, request.mode));
+                    request.commit.as_ref().map(|commit| TallyId::for_commit(commit, request.mode));
                 let mut all: Vec<TallyId> = cause.into_iter().chain(own).collect();
                 all.dedup();
                 all

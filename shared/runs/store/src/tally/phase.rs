@@ -60,7 +60,7 @@ pub(super) fn of_estates(
     let mut candidates = Vec::new();
     for (run, events) in &runs {
         let Some(first) = events.first() else { continue };
-        let phase = of_run(events, &ended, is_preview);
+        let phase = for_run(events, &ended, is_preview);
         // Prefer the estate's other runs to one whose push did not affect the estate, and to one
         // that was declined, cancelled or superseded (unless it is a follow-up run). Neither shows
         // how far the estate has come.
@@ -100,7 +100,7 @@ pub(super) fn of_estates(
 
 /// The phase of one run, from its events. `ended` has the digests of the IDs of the commit's runs
 /// that have ended.
-fn of_run(events: &[&Event], ended: &BTreeSet<String>, is_preview: bool) -> Phase {
+fn for_run(events: &[&Event], ended: &BTreeSet<String>, is_preview: bool) -> Phase {
     let has = |kind| events.iter().any(|event| event.kind == kind);
     let is_closed = is_preview || has(EventKind::Closed);
     let is_held = |event: &&Event| event.kind == EventKind::Held && !ended.contains(&event.detail);

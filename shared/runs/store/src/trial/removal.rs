@@ -16,7 +16,7 @@ const AT_ONCE: usize = 8;
 pub struct TrialStores {
     pub runs: Arc<dyn RecordStore>,
     pub records: Arc<dyn RecordStore>,
-    /// With a [trial's mark](crate::marked_artifacts::MarkedArtifacts::of_trial).
+    /// With a [trial's mark](crate::marked_artifacts::MarkedArtifacts::for_trial).
     pub artifacts: Arc<dyn ArtifactStore>,
 }
 

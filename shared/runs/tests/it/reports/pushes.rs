@@ -175,7 +175,7 @@ async fn a_commit_that_arrives_with_the_merge_of_a_pull_belongs_to_that_push() {
         authors: [].into(),
     };
     states
-        .note_delivery(&deployment, &Branch::from_commit(&rig.commit('b', None)), &hers)
+        .record_delivery(&deployment, &Branch::from_commit(&rig.commit('b', None)), &hers)
         .await
         .unwrap();
     let run = rig.fetched_push("network", 'b', 'd').await;

@@ -23,7 +23,7 @@ async fn only_the_response_for_a_protected_estate_selects_the_protected_workers(
     ] {
         protect(&mut scene, estates);
         let answer = Answer::Success { run: run.clone() };
-        assert_eq!(json!(WithWorkers::of_run(answer, &run, &scene.environment)), expected);
+        assert_eq!(json!(WithWorkers::for_run(answer, &run, &scene.environment)), expected);
     }
 }
 

@@ -169,7 +169,7 @@ impl<'a> GitHubWebhook<'a> {
 
     /// Gives the event another spelling of its repository's name.
     #[must_use]
-    pub fn of_repository(self, name: &str) -> Self {
+    pub fn for_repository(self, name: &str) -> Self {
         Self { repository: name.to_owned(), ..self }
     }
 

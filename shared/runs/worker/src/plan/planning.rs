@@ -68,7 +68,7 @@ pub(super) async fn plan(
         return Err(StepError::Cancelled { by });
     }
     refuse_interrupted(context)?;
-    if dependencies::note_read(step, deployment, &checkout.bundle, inputs).await? {
+    if dependencies::record_read(step, deployment, &checkout.bundle, inputs).await? {
         return Ok(Break(Answer::Continue { run: step.run.clone() }));
     }
     let mut outcome = outcome?;

@@ -63,7 +63,7 @@ pub(super) async fn prepare(
     // Preparation may have failed because it read the outputs of an estate that this run did not
     // wait for. If so, schedule the run again behind that estate instead of failing it.
     if (finished.is_err() || step.draft.is_some())
-        && dependencies::note_read(step, deployment, bundle, &inputs).await?
+        && dependencies::record_read(step, deployment, bundle, &inputs).await?
     {
         return Ok(Break(Answer::Continue { run: step.run.clone() }));
     }

@@ -18,7 +18,7 @@ pub(super) async fn store(
     (checkout, source): (&Checkout, &Source),
     mut usage: PlanUsage,
 ) -> Result<(), StepError> {
-    usage.paths.merge(used_paths::of_configuration(&checkout.bundle, &source.configuration));
+    usage.paths.merge(used_paths::for_configuration(&checkout.bundle, &source.configuration));
     // A variable that the request sets may select another file than later plans read.
     usage.is_complete &=
         step.state.scope().is_full() && step.state.request.options.variables.is_empty();

@@ -45,7 +45,7 @@ impl Deferral {
 
     pub(super) fn note(&self, inputs: &EstateInputs) {
         if let Some(overlay) = &inputs.overlay {
-            overlay.upstream.note_awaited(self.awaited.iter().cloned());
+            overlay.upstream.record_awaited(self.awaited.iter().cloned());
         }
     }
 }

@@ -96,7 +96,7 @@ impl UnitFiles {
     }
 
     pub(super) fn used_outputs(&self) -> UsedOutputs {
-        UsedOutputs::of_terragrunt(self.configuration.iter().map(|file| file.text.as_str()))
+        UsedOutputs::from_terragrunt(self.configuration.iter().map(|file| file.text.as_str()))
     }
 
     /// Refuses values that Terragrunt would compute differently for the apply. `differing` names

@@ -33,7 +33,7 @@ impl PinnedSources {
     pub(super) fn find(step: &Step<'_>, bundle: &OpenBundle, settings: &DeployedEstate) -> Self {
         // Terragrunt's paths have no symbolic links.
         let root = bundle.root.canonicalize().unwrap_or_else(|_| bundle.root.clone());
-        let environment = Environment::of_plan(&step.run.estate.0, settings, &[]);
+        let environment = Environment::for_plan(&step.run.estate.0, settings, &[]);
         let unit = Unit::read(&root, &root.join(&bundle.settings.directory), &environment);
         let dependencies = unit.all_dependencies(&environment);
         let units = || dependencies.iter().chain([&unit]);

@@ -31,7 +31,7 @@ pub(super) fn check(
 ) {
     let bundle = &fetched.bundle;
     let settings = &fetched.settings.estate;
-    let environment = Environment::of_plan(name, settings, sandbox.inherited());
+    let environment = Environment::for_plan(name, settings, sandbox.inherited());
     let unit = Unit::read(&bundle.root, &bundle.directory, &environment);
     let programs = Programs { sandbox, name, settings };
     programs.check_terragrunt(causes);

@@ -84,7 +84,7 @@ impl<'a> Trial<'a> {
         let stores = TrialStores {
             runs: deployment.runs().await?,
             records: own.records,
-            artifacts: Arc::new(MarkedArtifacts::of_trial(own.artifacts)),
+            artifacts: Arc::new(MarkedArtifacts::for_trial(own.artifacts)),
         };
         let mut random = [0; 32];
         session.random.fill(&mut random);

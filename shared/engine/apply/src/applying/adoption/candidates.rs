@@ -139,7 +139,9 @@ impl Settling<'_> {
         let recorded = RecordedObjects::like(self.address, self.prior);
         let unrecorded = objects.into_iter().filter_map(|object| {
             let id = text(&object, "id");
-            if !recorded.possible_holders(&ObjectId::of_value(self.configured, &object)).is_empty()
+            if !recorded
+                .possible_holders(&ObjectId::from_value(self.configured, &object))
+                .is_empty()
             {
                 return None;
             }
@@ -156,14 +158,14 @@ impl Settling<'_> {
         claim: &Claim,
         objection: &Objection,
     ) -> Candidate {
-        let object = ObjectId::of_value(self.configured, &found.object.value);
+        let object = ObjectId::from_value(self.configured, &found.object.value);
         objection.against(found.shown_id(claim)).identified(object)
     }
 
     /// Another instance that may record this object.
     pub(crate) fn recorded_elsewhere(&self, object: &Value) -> Option<String> {
         let recorded = RecordedObjects::like(self.address, self.prior);
-        let holders = recorded.possible_holders(&ObjectId::of_value(self.configured, object));
+        let holders = recorded.possible_holders(&ObjectId::from_value(self.configured, object));
         holders.into_iter().find(|holder| *holder != self.address).map(ToString::to_string)
     }
 }

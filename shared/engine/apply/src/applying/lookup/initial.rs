@@ -21,7 +21,7 @@ fn is_default_rule(rule: &Value) -> bool {
 impl Settling<'_> {
     pub(crate) fn starts_empty(&self, name: &str) -> bool {
         let ty = &*self.address.resource.ty;
-        let listed = ProviderFacts::of_type(ty).empty_at_first.get(ty);
+        let listed = ProviderFacts::for_type(ty).empty_at_first.get(ty);
         listed.is_some_and(|names| names.iter().any(|listed| listed == name))
     }
 

@@ -14,7 +14,7 @@ use values::address::{Resource, ResourceInstance, ResourceMode};
 const PROGRAM_ARGUMENTS: [&str; 4] = ["program", "command", "lifecycle_commands", "os_commands"];
 
 fn effect(resource: &Resource) -> Option<&'static Effect> {
-    ProviderFacts::of_type(&resource.ty).effects.get(&*resource.ty)
+    ProviderFacts::for_type(&resource.ty).effects.get(&*resource.ty)
 }
 
 /// The argument that names the file which a data source writes.

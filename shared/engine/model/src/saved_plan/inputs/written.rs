@@ -66,7 +66,7 @@ impl WrittenFile {
     }
 
     /// The files in the private data that [`private_data`] has made.
-    pub fn of_private_data(private: &[u8]) -> Vec<WrittenFile> {
+    pub fn from_private_data(private: &[u8]) -> Vec<WrittenFile> {
         serde_json::from_slice(private).unwrap_or_default()
     }
 

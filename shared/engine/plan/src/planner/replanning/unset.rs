@@ -52,7 +52,7 @@ pub(super) fn with_saved_service_values(
     fresh: &Value,
 ) -> Value {
     let body = block.map(|block| &*block.config);
-    let arguments = Arguments::of_deleted(&saved.address.resource.ty, body, &saved.before);
+    let arguments = Arguments::for_deleted(&saved.address.resource.ty, body, &saved.before);
     restore_service_values(&arguments, saved, fresh)
 }
 

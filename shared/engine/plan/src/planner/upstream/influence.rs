@@ -106,7 +106,7 @@ impl Influences {
             for estate in
                 known.resources.get(&resource).into_iter().flat_map(|influence| &influence.changed)
             {
-                upstream.note_following(estate, resource.clone());
+                upstream.record_following(estate, resource.clone());
             }
         }
     }

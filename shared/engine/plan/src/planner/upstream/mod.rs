@@ -65,7 +65,7 @@ pub(super) async fn around(
 /// because its estate could not be planned at all.
 pub(super) fn defers_result(walk: &PlanWalk, address: &ResourceInstance, config: &Value) -> bool {
     let change = walk.context.deferrals.upstream.as_ref().and_then(|upstream| {
-        upstream.change_of(&StateSelector::of_data_source(&address.resource, config)?)
+        upstream.change_of(&StateSelector::from_data_source(&address.resource, config)?)
     });
     let Some(change) = change else { return false };
     if change.outputs.is_some() {

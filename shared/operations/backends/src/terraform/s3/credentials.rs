@@ -86,7 +86,7 @@ pub(super) async fn check_account(
         return Ok(());
     }
     let sts = sts_client(settings, sdk)?;
-    let identity = retrying::send(Retries::of_idempotent(), || async {
+    let identity = retrying::send(Retries::for_idempotent_request(), || async {
         Ok(sts.get_caller_identity().send().await?)
     });
     let identity = identity.await.map_err(|cause| {
@@ -170,8 +170,9 @@ async fn assume(sts: &Client, role: &BackendSettings) -> Result<Credentials, Bac
         let tag = Tag::builder().key(key).value(value).build();
         request = request.tags(tag.map_err(|error| refused(error.to_string()))?);
     }
-    let answer =
-        retrying::send(Retries::of_idempotent(), || async { Ok(request.clone().send().await?) });
+    let answer = retrying::send(Retries::for_idempotent_request(), || async {
+        Ok(request.clone().send().await?)
+    });
     let answer = answer.await.map_err(|failure: SdkFailure| match &failure.code {
         Some(code) if failure.transient.is_none() => refused(format!(
             "STS returned {code}; check that the role's trust policy allows your identity"

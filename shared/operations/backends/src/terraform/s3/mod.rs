@@ -290,7 +290,7 @@ pub(crate) async fn read_object(
 ) -> Result<Option<Held>, SdkFailure> {
     let request =
         connection.s3().get_object().bucket(bucket).key(key).set_expected_bucket_owner(owner);
-    let read = retrying::send(Retries::of_idempotent(), || async {
+    let read = retrying::send(Retries::for_idempotent_request(), || async {
         let object = request.clone().send().await?;
         let version = object.e_tag().map(str::to_owned);
         let body = object.body.collect().await.map_err(|error| SdkFailure::interrupted(&error))?;

@@ -74,7 +74,7 @@ impl S3State {
     /// Overwrites the object if its ETag is `over`, or creates it if `over` is `None`. Returns
     /// false if that condition fails.
     async fn put(&self, key: &str, content: Bytes, over: Option<String>) -> Result<bool, String> {
-        let written = retrying::send(Retries::of_write(), || async {
+        let written = retrying::send(Retries::for_write(), || async {
             let request = self.bucket.connection.s3().put_object();
             let request = match &over {
                 Some(tag) => request.if_match(tag),
@@ -100,7 +100,7 @@ impl S3State {
     /// The request has no condition, so a second one could delete what another process has written
     /// since the first.
     async fn delete_object(&self, key: &str) -> Result<(), SdkFailure> {
-        retrying::send(Retries::of_write(), || async {
+        retrying::send(Retries::for_write(), || async {
             let request = self.bucket.connection.s3().delete_object();
             request.bucket(&self.bucket.objects.bucket).key(key).send().await?;
             Ok(())
@@ -143,7 +143,7 @@ impl S3State {
     async fn release_lock_file(&self) -> Result<(), String> {
         let Some(key) = &self.lock_file else { return Ok(()) };
         // Each attempt first checks that the lock is still this process's.
-        let mut retries = Retries::of_idempotent();
+        let mut retries = Retries::for_idempotent_request();
         while let Some(held) = self.bucket.get(key).await.map_err(|error| error.to_string())?
             && self.holder.wrote(&held.content)
         {

@@ -53,7 +53,7 @@ pub(super) fn event_of(state: &Run) -> Option<ChatEvent> {
 }
 
 impl ChatMessage {
-    pub(super) fn of_run(report: &Report, state: &Run) -> ChatMessage {
+    pub(super) fn for_run(report: &Report, state: &Run) -> ChatMessage {
         let commit = report.commit.as_ref().map(|commit| {
             let sha: String = commit.sha.chars().take(SHORT_HASH).collect();
             format!("Commit {sha} on {} of {}", commit.branch, commit.repository)

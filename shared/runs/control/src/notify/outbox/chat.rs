@@ -42,7 +42,7 @@ impl ChatNotifier {
 
     async fn message(&self, report: &Report) -> Result<Option<ChatMessage>, NotifyError> {
         if !self.state.kind().is_check() {
-            return Ok(Some(ChatMessage::of_run(report, &self.state)));
+            return Ok(Some(ChatMessage::for_run(report, &self.state)));
         }
         let found = self.outbox.states.drift_transitions(&self.state.estate, &self.state.id).await;
         let found = found.map_err(|error| NotifyError {

@@ -31,7 +31,7 @@ pub(crate) async fn record_expected(
         runs.extend(following.map(|name| (EstateReference(name), None)));
     }
     if !runs.is_empty() {
-        states.expect_runs(&TallyId::of_commit(commit, mode), commit, &runs).await?;
+        states.expect_runs(&TallyId::for_commit(commit, mode), commit, &runs).await?;
     }
     Ok(runs)
 }
@@ -49,7 +49,7 @@ pub async fn expect_estates(
     if runs.is_empty() || states.store().get(&combined_status::key(commit)?).await?.is_none() {
         return Ok(None);
     }
-    let id = TallyId::of_commit(commit, mode);
+    let id = TallyId::for_commit(commit, mode);
     let names =
         runs.iter().map(|(estate, run)| run.as_ref().map_or(estate.0.as_str(), RunId::as_str));
     let holder = derived_id(&names.chain([id.as_str()]).collect::<Vec<_>>());

@@ -277,8 +277,8 @@ impl Outbox {
     }
 
     /// Turns on batching, so that the runs of all estates for one commit share a few notifications.
-    /// The caller must then call [`Outbox::note_order`] whenever a run is held, allowed to plan or
-    /// followed up, and [`Outbox::start_executions`] at the end of each invocation.
+    /// The caller must then call [`Outbox::record_order`] whenever a run is held, allowed to plan
+    /// or followed up, and [`Outbox::start_executions`] at the end of each invocation.
     #[must_use]
     pub fn batching(self) -> Outbox {
         Outbox { pace: Pace::Batched, ..self }
@@ -287,7 +287,7 @@ impl Outbox {
     /// Records that a run has to wait for other estates, may plan, or has started its follow-up
     /// runs, and updates its commit's statuses and comments accordingly. Returns the notifications
     /// that failed.
-    pub async fn note_order(
+    pub async fn record_order(
         &self,
         run: &RunReference,
         kind: EventKind,

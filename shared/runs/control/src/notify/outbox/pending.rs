@@ -15,7 +15,7 @@ use run_store::tally::EventKind;
 
 impl Outbox {
     /// Sets the status of a preview before it is fetched. The run of a push gets its own only from
-    /// [`Outbox::note_order`], because a push that does not affect the estate gets no status.
+    /// [`Outbox::record_order`], because a push that does not affect the estate gets no status.
     pub(crate) async fn announce_preview(
         &self,
         run: &RunReference,

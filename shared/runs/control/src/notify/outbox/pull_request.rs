@@ -280,7 +280,7 @@ impl Shared for Comment<'_> {
             return Ok(Posted { inputs: inputs.digest, ..last.sent.successor() });
         };
         let mode = if inputs.is_preview { Mode::Plan } else { Mode::Deploy };
-        let tally = states.tally(&TallyId::of_commit(&newest.commit, mode)).await?;
+        let tally = states.tally(&TallyId::for_commit(&newest.commit, mode)).await?;
         let described: BTreeSet<&str> = sections.iter().map(|section| &*section.estate).collect();
         let mut missing = unfinished(&tally);
         missing.retain(|estate| !described.contains(estate));

@@ -113,7 +113,7 @@ impl Notifier for TallyNotifier {
         if kind.needs_attention() && state.kind() != RunKind::Preview {
             // Strings always have a JSON form.
             progress.announcement =
-                serde_json::to_string(&ChatMessage::of_run(report, state)).unwrap_or_default();
+                serde_json::to_string(&ChatMessage::for_run(report, state)).unwrap_or_default();
         }
         let mut status = StatusUpdate::from_report(report, StatusKind::Estate);
         if let Some(exemption) = exemption {

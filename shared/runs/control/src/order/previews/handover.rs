@@ -172,7 +172,7 @@ pub(crate) async fn was_premature(
         return Ok(false);
     }
     // An upstream preview that ends from here on leaves the estate to this run.
-    let rollout = Rollout::of_previews(commit);
+    let rollout = Rollout::for_previews(commit);
     let withdraw = |entry: &mut Option<Entry>| {
         if let Some(entry) = entry.as_mut().filter(|entry| entry.run == run.id) {
             entry.phase = Phase::Pending;

@@ -52,7 +52,7 @@ impl Coordinator<'_> {
             return Ok(OrderAnswer::Success);
         };
         let states = &self.states;
-        let rollout = Rollout::of_previews(commit);
+        let rollout = Rollout::for_previews(commit);
         self.enter(run, &rollout).await?;
         let graph =
             ProposedOrder::read(states, commit).await?.graph(states, &self.deployment).await?;
@@ -89,7 +89,7 @@ impl Coordinator<'_> {
     ) -> Result<BTreeSet<EstateReference>, RunStateError> {
         let Coordinator { states, deployment, protected, .. } = self;
         // Admit the run first, so that outputs which it misses start another preview.
-        let rollout = Rollout::of_previews(commit);
+        let rollout = Rollout::for_previews(commit);
         self.mark_admitted(run, &rollout).await?;
         let reader = Reader { estate: &run.estate, deployment, protected };
         let handover = Handover::collect(states, &rollout, graph, &reader).await?;
@@ -125,7 +125,7 @@ impl Coordinator<'_> {
         let Some(commit) = run.origin().and_then(Origin::proposed_commit) else {
             return Ok(Vec::new());
         };
-        let ended = Ended { run, commit, rollout: Rollout::of_previews(commit), now: self.now() };
+        let ended = Ended { run, commit, rollout: Rollout::for_previews(commit), now: self.now() };
         let entry = Entry::read(&self.states, &ended.rollout, &run.estate).await?;
         let mut started = Vec::new();
         let is_own = entry.is_some_and(|entry| entry.run == run.id && entry.ending().is_none());
@@ -233,7 +233,7 @@ impl Coordinator<'_> {
             return Ok(None);
         }
         let after = UpstreamRun::new(run.estate.clone(), run.id.clone(), rollout.clone());
-        let cause = Cause::of_planned_outputs(after, chain);
+        let cause = Cause::from_planned_outputs(after, chain);
         if !Entry::notify(&self.states, reader, &cause, &follow_up_id(reader, &cause), *now).await?
         {
             return Ok(None);

@@ -28,7 +28,7 @@ impl ProposedOrder {
         states: &RunStates,
         commit: &Commit,
     ) -> Result<ProposedOrder, RunStateError> {
-        let key = keys::proposal(Rollout::of_previews(commit).id().as_str())?;
+        let key = keys::proposal(Rollout::for_previews(commit).id().as_str())?;
         Ok(states.document(&key).await?.unwrap_or_default())
     }
 
@@ -37,7 +37,7 @@ impl ProposedOrder {
         commit: &Commit,
         change: impl Fn(&mut ProposedOrder) + Send + Sync,
     ) -> Result<ProposedOrder, RunStateError> {
-        let key = keys::proposal(Rollout::of_previews(commit).id().as_str())?;
+        let key = keys::proposal(Rollout::for_previews(commit).id().as_str())?;
         let change = |stored: &mut Option<ProposedOrder>| change(stored.get_or_insert_default());
         Ok(states.change_document(&key, change).await?.unwrap_or_default())
     }

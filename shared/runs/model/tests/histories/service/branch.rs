@@ -30,7 +30,8 @@ impl Service {
         let added = git.added(before, after);
         let is_forced = !git.contains(after, before);
         let files = added.iter().flat_map(|commit| git.changed_by(*commit));
-        let listed = Move::of_files(&files.map(|file| file.path().to_owned()).collect::<Vec<_>>());
+        let listed =
+            Move::from_files(&files.map(|file| file.path().to_owned()).collect::<Vec<_>>());
         let delivery = Delivery {
             before: Some(before.to_string()),
             after: after.to_string(),

@@ -106,7 +106,7 @@ impl CommitRuns<'_> {
         let mut lacks_comment = false;
         let mut pull_requests = BTreeSet::from_iter(self.commit.pull_request);
         for (mode, exists) in [(Mode::Plan, &mut has_previews), (Mode::Deploy, &mut has_rollout)] {
-            let tally = states.tally(&TallyId::of_commit(self.commit, mode)).await?;
+            let tally = states.tally(&TallyId::for_commit(self.commit, mode)).await?;
             *exists = tally.members.is_some();
             lacks_comment |= has_uncommented_failure(&tally);
             pull_requests.extend(tally.pull_requests());
