@@ -96,8 +96,8 @@ pub(crate) fn wide_source_error(sources: &Sources, file: FileId) -> Option<Diagn
     };
     sources.withhold_file(file);
     let detail = format!(
-        "This file is encoded in {name}, but all input files must be UTF-8 encoded. Save it as UTF-8; in PowerShell, \
-         write it with \"Out-File -Encoding utf8\" instead of \">\"."
+        "This file is encoded in {name}, but all input files must be UTF-8 encoded. Save it as \
+         UTF-8; in PowerShell, write it with \"Out-File -Encoding utf8\" instead of \">\"."
     );
     Some(Diagnostic::error(SUMMARY, detail).at(Span::new(file, 0, 0)))
 }

@@ -178,8 +178,8 @@ impl Reference {
             "action" => Err(Box::new(
                 Diagnostic::error(
                     "Invalid reference",
-                    "Actions can not be referenced in this context: they have no value. Refer to them only in the \
-                     \"actions\" argument of an action_trigger block.",
+                    "Actions can not be referenced in this context: they have no value. Refer to \
+                     them only in the \"actions\" argument of an action_trigger block.",
                 )
                 .at(traversal.span()),
             )),

@@ -103,8 +103,8 @@ impl Reader {
             match &inner.kind {
                 ExpressionKind::FunctionCall(call) if self.depth == MAX_DEPTH => {
                     self.kind = FailureKind::Limit;
-                    self.refuse(format!("Types can be nested at most {MAX_DEPTH} levels deep. Use \"any\" for the \
-                        deeper levels."), call.name_span)
+                    self.refuse(format!("Types can be nested at most {MAX_DEPTH} levels deep. Use \
+                        \"any\" for the deeper levels."), call.name_span)
                 }
                 ExpressionKind::FunctionCall(call) => {
                     self.depth += 1;
@@ -233,8 +233,8 @@ impl Reader {
                     Ok(default) if is_too_large(&default, nested.as_ref()) => {
 self.kind = FailureKind::Limit;
                         let detail = format!(
-                            "Including its nested defaults, this default value exceeds the limit of \
-                             {MAX_VALUES_IN_DEFAULT} elements."
+                            "Including its nested defaults, this default value exceeds the limit \
+                             of {MAX_VALUES_IN_DEFAULT} elements."
                         );
                         self.errors.push(Diagnostic::error("Result too large", detail).at(span));
                     }

@@ -14,8 +14,9 @@ pub enum ProviderError {
     NotInstalled { provider: ProviderAddress },
     /// The package on disk is not the one that the lock file names.
     #[error(
-        "the package of provider {provider} {version} does not match any of the checksums in the dependency lock \
-         file, so it was not run. If the change is intended, run `{PLUMB} init -upgrade`"
+        "the package of provider {provider} {version} does not match any of the checksums in the \
+         dependency lock file, so it was not run. If the change is intended, run `{PLUMB} init \
+         -upgrade`"
     )]
     ChecksumMismatch { provider: ProviderAddress, version: String },
     /// The process could not be started, or did not complete its handshake.

@@ -54,8 +54,8 @@ pub enum StoreError {
 
     /// The store has a layout that this version of Plumbline does not support.
     #[error(
-        "the store at {root} has layout {found:?}, and this version supports {supported:?}; use the version of \
-         Plumbline that wrote it, or a newer one"
+        "the store at {root} has layout {found:?}, and this version supports {supported:?}; use \
+         the version of Plumbline that wrote it, or a newer one"
     )]
     UnsupportedLayout {
         /// The store's location.
@@ -77,8 +77,8 @@ pub enum StoreError {
 
     /// A body is larger than the store can hold, and was not written.
     #[error(
-        "{key} would be {size} bytes, but the store's limit is {limit}; split up the large value, or use a store \
-         with a higher limit"
+        "{key} would be {size} bytes, but the store's limit is {limit}; split up the large value, \
+         or use a store with a higher limit"
     )]
     TooLarge {
         /// The key that was to be written.

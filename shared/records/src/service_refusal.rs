@@ -181,8 +181,8 @@ impl ServiceRefusal {
                 key.as_deref().unwrap_or("of the bucket"),
             ),
             RefusalCause::OwnerMismatch { pinned, .. } => format!(
-                "{operation} on {location} was refused: the bucket might not belong to the expected owner, account \
-                 {pinned}"
+                "{operation} on {location} was refused: the bucket might not belong to the \
+                 expected owner, account {pinned}"
             ),
             RefusalCause::AccessDenied(denial) => format!(
                 "{operation} on {location} was refused: {} does not have permission",
@@ -236,14 +236,15 @@ impl ServiceRefusal {
                 denied(&format!("{action}{}", on.unwrap_or_default()), denial)
             }
             RefusalCause::KeyUnusable { .. } => {
-                "Objects encrypted with the key cannot be read or written until it is usable again. This is not a \
-                 permissions problem."
+                "Objects encrypted with the key cannot be read or written until it is usable \
+                 again. This is not a permissions problem."
                     .to_owned()
             }
             RefusalCause::OwnerMismatch { bucket, pinned } => format!(
-                "Every request requires bucket {bucket} to belong to account {pinned}, so that another account's \
-                 bucket of the same name is never used. S3 denied the request without naming a policy, which \
-                 happens if the bucket has a different owner or if the bucket policy does not allow this identity."
+                "Every request requires bucket {bucket} to belong to account {pinned}, so that \
+                 another account's bucket of the same name is never used. S3 denied the request \
+                 without naming a policy, which happens if the bucket has a different owner or if \
+                 the bucket policy does not allow this identity."
             ),
             RefusalCause::Throttled => {
                 "The service throttled the requests. They were retried with backoff until the time limit was reached."
@@ -261,8 +262,8 @@ impl ServiceRefusal {
                     .to_owned()
             }
             RefusalCause::NoCredentials => {
-                "No credentials were found in the environment, the shared configuration, or a container or instance \
-                 role."
+                "No credentials were found in the environment, the shared configuration, or a \
+                 container or instance role."
                     .to_owned()
             }
             RefusalCause::CredentialsFailed { cause } => format!("The AWS SDK reports: {cause}."),
@@ -298,8 +299,8 @@ fn denied(what: &str, denial: &Denial) -> String {
         ),
         BlameKind::NoAllow => format!("{what} is not allowed by any statement of {policy}."),
         BlameKind::Undisclosed => format!(
-            "{what} is denied or not allowed by {policy}, or the resource does not exist: AWS does not say which for \
-             cross-account requests."
+            "{what} is denied or not allowed by {policy}, or the resource does not exist: AWS does \
+             not say which for cross-account requests."
         ),
     }
 }

@@ -13,8 +13,8 @@ const MAX_BYTES: usize = 512 << 20;
 pub(super) const MAX_TEXT_BYTES: usize = 64 << 20;
 /// The limit on the number of values nested in a value, and of types nested in its type.
 const MAX_PARTS: u32 = 1 << 25;
-const REPEATED: &str = "which exceeds the memory limit. A repeated value counts each time it appears: refer only to \
-    the parts that you need.";
+const REPEATED: &str = "which exceeds the memory limit. A repeated value counts each time it \
+    appears: refer only to the parts that you need.";
 /// The approximate size of one element of a collection, in bytes.
 const ELEMENT: usize = 64;
 
@@ -68,7 +68,8 @@ impl Evaluator<'_> {
         if bytes > most {
             let detail = format!(
                 "These values take more than {most} bytes when serialized, {REPEATED} A number \
-                 with over {} digits also exceeds the limit: in YAML, quote a hash such as 1e23456.",
+                 with over {} digits also exceeds the limit: in YAML, quote a hash such as \
+                 1e23456.",
                 Number::MOST_DIGITS
             );
             self.refuse_once(detail, place);
@@ -95,9 +96,11 @@ impl Evaluator<'_> {
             return true;
         }
         self.refuse_once(
-            format!("Evaluating this expression creates more than {MAX_BYTES} bytes of intermediate values, which exceeds \
-                the memory limit. Nested loops multiply: loop over fewer elements, or move parts into separate \
-                local values."),
+            format!(
+                "Evaluating this expression creates more than {MAX_BYTES} bytes of \
+                intermediate values, which exceeds the memory limit. Nested loops multiply: loop \
+                over fewer elements, or move parts into separate local values."
+            ),
             place,
         );
         false

@@ -40,9 +40,9 @@ impl LeftOut {
     pub(crate) fn diagnostic(&self, is_sensitive: bool) -> Diagnostic {
         let path = if is_sensitive { "a path".to_owned() } else { format!("{:?}", self.path) };
         let detail = format!(
-            "This call needs {path}, which the commit has but which was left out of the run's source archive. A plan \
-             without it could destroy resources. Add it, or the part that the estate reads, to the estate's `paths` in \
-             deployment.toml."
+            "This call needs {path}, which the commit has but which was left out of the run's \
+             source archive. A plan without it could destroy resources. Add it, or the part that \
+             the estate reads, to the estate's `paths` in deployment.toml."
         );
         Diagnostic::error("Source is incomplete", detail)
     }

@@ -64,8 +64,8 @@ fn parses(text: &[u8]) -> bool {
 
 fn too_large(file: FileId) -> Diagnostic {
     let detail = format!(
-        "Formatting this file would exceed the limit of {MAX_SPACES} spaces of indentation and alignment. The file \
-         was not changed."
+        "Formatting this file would exceed the limit of {MAX_SPACES} spaces of indentation and \
+         alignment. The file was not changed."
     );
     Diagnostic::error("Result too large", detail).at(Span::new(file, 0, 0))
 }

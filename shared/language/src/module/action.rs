@@ -246,8 +246,8 @@ impl Decoder<'_> {
                 ),
                 None => self.error(
                     format!("Invalid \"event\" value {word}"),
-                    "An event must be one of before_create, after_create, before_update and after_update, without \
-                     quotes.",
+                    "An event must be one of before_create, after_create, before_update and \
+                     after_update, without quotes.",
                     element.span,
                 ),
             }
@@ -264,8 +264,9 @@ impl Decoder<'_> {
                 Some(action) => found.push(action),
                 None => self.error(
                     "Invalid action argument inside action_triggers",
-                    "Each element of \"actions\" must be the address of an action in the same module, such as \
-                     action.type.name, with an instance key if the action uses count or for_each.",
+                    "Each element of \"actions\" must be the address of an action in the same \
+                     module, such as action.type.name, with an instance key if the action uses \
+                     count or for_each.",
                     element.span,
                 ),
             }

@@ -278,8 +278,8 @@ impl Loader<'_> {
         let directory = self.child_directory(&caller.module, call, &path)?;
         if ancestors.contains(&directory) {
             let detail = format!(
-                "The module in {} calls itself, directly or indirectly, which would recurse forever. Remove one of \
-                 the calls.",
+                "The module in {} calls itself, directly or indirectly, which would recurse \
+                 forever. Remove one of the calls.",
                 shown_directory(&directory).display()
             );
             self.diagnostics.push(Diagnostic::error("Module calls itself", detail).at(call.span));

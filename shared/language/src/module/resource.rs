@@ -383,8 +383,8 @@ impl Decoder<'_> {
                     self.error(
                         format!("Invalid {kind} resource lifecycle nested block"),
                         format!(
-                            "The block \"action_trigger\" is valid only for managed resources (\"resource\" blocks), \
-                             not for {plural}."
+                            "The block \"action_trigger\" is valid only for managed resources \
+                             (\"resource\" blocks), not for {plural}."
                         ),
                         inner.header_span(),
                     );

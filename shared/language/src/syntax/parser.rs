@@ -360,8 +360,8 @@ impl<'t> Parser<'t> {
             if !self.recovering {
                 let place = self.peek();
                 let detail = format!(
-                    "Brackets, templates, operators and blocks can be nested at most {MAX_NESTING} levels deep. Move \
-                     the inner parts into local values."
+                    "Brackets, templates, operators and blocks can be nested at most {MAX_NESTING} \
+                     levels deep. Move the inner parts into local values."
                 );
                 self.report("Configuration nested too deeply", detail, place);
                 self.exceeds_limit = true;

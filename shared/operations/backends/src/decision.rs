@@ -292,8 +292,9 @@ fn strongest_claim(facts: &StateFacts) -> Option<Decision> {
         return Some(decision);
     }
     let doubt = format!(
-        "it may be one of the estates {}, {}, which have records and are no longer in plumb.toml. If it was renamed, restore the old \
-         name, or move its records with `{PLUMB} migrate-store -from={} -from-estate=OLD`",
+        "it may be one of the estates {}, {}, which have records and are no longer in plumb.toml. \
+         If it was renamed, restore the old name, or move its records with `{PLUMB} migrate-store \
+         -from={} -from-estate=OLD`",
         first.name,
         others.join(", "),
         shell_word(&first.store)

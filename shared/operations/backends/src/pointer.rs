@@ -120,14 +120,16 @@ impl Pointer {
         } else {
             let from = if self.store.starts_with('/') { &*from } else { "OLD.toml" };
             format!(
-                "Otherwise set that store and estate in plumb.toml. If the store is a directory in another checkout, work there. To move the records to \
-                 this estate's store, run `{PLUMB} migrate-store -from={from} -from-estate={}`",
+                "Otherwise set that store and estate in plumb.toml. If the store is a directory in \
+                 another checkout, work there. To move the records to this estate's store, run \
+                 `{PLUMB} migrate-store -from={from} -from-estate={}`",
                 shell_word(&self.estate)
             )
         };
         format!(
-            "If this estate is a copy of that one, give it its own state, or delete the copied state file.\n\n{reach}. If the records no longer \
-             exist, see \"If the records are lost\" in the migration guide"
+            "If this estate is a copy of that one, give it its own state, or delete the copied \
+             state file.\n\n{reach}. If the records no longer exist, see \"If the records are \
+             lost\" in the migration guide"
         )
     }
 }

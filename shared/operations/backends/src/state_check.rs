@@ -87,12 +87,14 @@ impl Caveat {
                 )
             }
             Caveat::OtherLineage { place } => format!(
-                "{place} holds a state with another lineage than this estate's records. Plumbline uses only the records, so it does \
-                 not see the objects in that state. If that is intended, run `{PLUMB} init -keep-records`."
+                "{place} holds a state with another lineage than this estate's records. Plumbline \
+                 uses only the records, so it does not see the objects in that state. If that is \
+                 intended, run `{PLUMB} init -keep-records`."
             ),
             Caveat::PointerOutdated { place } => format!(
-                "Terraform has rewritten or moved {place}, so a second migration or later changes by Terraform could go unnoticed. \
-                 To renew the pointer to the records, run `{PLUMB} migrate`. To return to Terraform, run `{PLUMB} migrate -back`."
+                "Terraform has rewritten or moved {place}, so a second migration or later changes \
+                 by Terraform could go unnoticed. To renew the pointer to the records, run \
+                 `{PLUMB} migrate`. To return to Terraform, run `{PLUMB} migrate -back`."
             ),
         };
         Diagnostic::warning(self.summary(), detail)
@@ -105,8 +107,8 @@ impl Caveat {
                 "Plumbline could not check whether Terraform has applied changes that those records lack: {error}."
             ),
             Caveat::OtherLineage { place } => format!(
-                "{place} holds a state with another lineage, whose outputs are ignored. If that is intended, run `{PLUMB} init \
-                 -keep-records` for that estate."
+                "{place} holds a state with another lineage, whose outputs are ignored. If that is \
+                 intended, run `{PLUMB} init -keep-records` for that estate."
             ),
             Caveat::PointerOutdated { .. } => return None,
         };

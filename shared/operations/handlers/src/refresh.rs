@@ -87,8 +87,8 @@ impl RefreshSettings {
                 context.estate.update_clean_index(planned.observed, &reading.state).await
         {
             let detail = format!(
-                "This plan is not affected, but later plans with -refresh=changed will not know what it has read, \
-                 including any drift: {error}."
+                "This plan is not affected, but later plans with -refresh=changed will not know \
+                 what it has read, including any drift: {error}."
             );
             diagnostics
                 .push(Diagnostic::warning("The index of clean instances was not updated", detail));

@@ -141,8 +141,8 @@ pub(super) fn move_from_null_resource(
         return Response::failed(ProviderDiagnostic::error(
             summary,
             format!(
-                "Cannot move an object of type {} to {TYPE}: only null_resource from the provider hashicorp/null is \
-                 supported as the source.",
+                "Cannot move an object of type {} to {TYPE}: only null_resource from the provider \
+                 hashicorp/null is supported as the source.",
                 request.source_type
             ),
         ));

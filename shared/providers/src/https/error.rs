@@ -31,8 +31,8 @@ pub enum HttpsError {
     BrokenOff(String, #[source] Box<dyn Error + Send + Sync>),
     /// The root certificates could not be loaded.
     #[error(
-        "cannot load the system's root certificates, which are needed to verify servers: {0}. Install the \
-         ca-certificates package, or set SSL_CERT_FILE to a certificate bundle"
+        "cannot load the system's root certificates, which are needed to verify servers: {0}. \
+         Install the ca-certificates package, or set SSL_CERT_FILE to a certificate bundle"
     )]
     NoRoots(String),
     /// The response could not be saved.

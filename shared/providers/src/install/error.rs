@@ -95,8 +95,9 @@ pub enum InstallError {
     ChecksumMismatch { provider: ProviderAddress, version: Box<Version> },
     /// The package does not match the checksum that its source published.
     #[error(
-        "Error while installing {} v{version}: {}. The package was discarded. It was altered in transit or at its \
-         source; run `{PLUMB} init` again, and contact the registry or mirror operator if this persists",
+        "Error while installing {} v{version}: {}. The package was discarded. It was altered in \
+         transit or at its source; run `{PLUMB} init` again, and contact the registry or mirror \
+         operator if this persists",
         provider.for_display(), wrong(.got, .expected)
     )]
     WrongPackage {
@@ -123,8 +124,9 @@ pub enum InstallError {
     Files { provider: ProviderAddress, path: String, source: io::Error },
     /// The plugin cache directory does not exist and cannot be created.
     #[error(
-        "The specified plugin cache dir {path} cannot be opened: {source}. Choose another directory, or remove \
-         plugin_cache_dir from the CLI configuration and TF_PLUGIN_CACHE_DIR from the environment"
+        "The specified plugin cache dir {path} cannot be opened: {source}. Choose another \
+         directory, or remove plugin_cache_dir from the CLI configuration and TF_PLUGIN_CACHE_DIR \
+         from the environment"
     )]
     NoCache {
         /// The configured path.

@@ -17,8 +17,8 @@ pub enum RequestError {
     Credentials { host: HostName, source: HelperError },
     /// The token is not a valid HTTP header value.
     #[error(
-        "the token for {host} contains characters that are not allowed in an HTTP header, such as a newline; remove \
-         them"
+        "the token for {host} contains characters that are not allowed in an HTTP header, such as \
+         a newline; remove them"
     )]
     Unsendable { host: HostName },
 }

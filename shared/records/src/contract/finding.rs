@@ -127,20 +127,21 @@ impl Setting {
     pub fn protects(self) -> &'static str {
         match self {
             Self::Versioning => {
-                "Without versioning, a record that is overwritten or deleted by mistake cannot be recovered, and \
-                 Plumbline loses track of its resource."
+                "Without versioning, a record that is overwritten or deleted by mistake cannot be \
+                 recovered, and Plumbline loses track of its resource."
             }
             Self::Lifecycle => {
-                "Old record versions, saved plans and source archives contain secrets, so they must expire. Current \
-                 records must never expire, or the next plan would re-create existing resources."
+                "Old record versions, saved plans and source archives contain secrets, so they \
+                 must expire. Current records must never expire, or the next plan would re-create \
+                 existing resources."
             }
             Self::PublicAccessBlock => {
-                "Records contain every value in the configuration, including secrets. No bucket policy or ACL may \
-                 make them public, even briefly."
+                "Records contain every value in the configuration, including secrets. No bucket \
+                 policy or ACL may make them public, even briefly."
             }
             Self::EncryptionKey => {
-                "Without the key, records cannot be read or written, so an apply could change infrastructure and \
-                 fail to record it."
+                "Without the key, records cannot be read or written, so an apply could change \
+                 infrastructure and fail to record it."
             }
             Self::TlsOnly => {
                 "A request without TLS exposes records, and the secrets in them, to anyone on the network path."
@@ -149,22 +150,22 @@ impl Setting {
                 "A tool that writes records unconditionally can silently overwrite what a run has just recorded."
             }
             Self::TlsVerification => {
-                "Without verified TLS, anyone who impersonates the API server receives the records and the \
-                 credentials."
+                "Without verified TLS, anyone who impersonates the API server receives the records \
+                 and the credentials."
             }
             Self::NamespaceAccess => {
                 "Without write access to its records, an apply could change infrastructure and fail to record it."
             }
             Self::ReadIsolation => {
-                "Records contain every value in the configuration, including secrets. Anyone who can read the \
-                 namespace's Secrets can read all of them."
+                "Records contain every value in the configuration, including secrets. Anyone who \
+                 can read the namespace's Secrets can read all of them."
             }
             Self::EncryptionAtRest => {
                 "Secrets that are not encrypted in etcd are readable in its files and in every backup."
             }
             Self::EstateBoundary => {
-                "Without a boundary, an identity that can write one estate's records can write those of every other \
-                 estate in the namespace."
+                "Without a boundary, an identity that can write one estate's records can write \
+                 those of every other estate in the namespace."
             }
         }
     }

@@ -101,9 +101,9 @@ pub enum ContractError {
     /// A key that was just written is missing from the store's listing. Planning finds records by
     /// listing them, so it would not see the resources that it has created.
     #[error(
-        "cannot use {location}: {key} was written but is missing from the listing. A plan finds records by listing \
-         them and would re-create any resource that is not listed. Use a store with consistent listings, and check \
-         that the identity can list the whole prefix"
+        "cannot use {location}: {key} was written but is missing from the listing. A plan finds \
+         records by listing them and would re-create any resource that is not listed. Use a store \
+         with consistent listings, and check that the identity can list the whole prefix"
     )]
     NotListed {
         location: String,

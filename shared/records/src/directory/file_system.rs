@@ -15,9 +15,10 @@ pub(super) fn require_local(root: &Path) -> Result<(), StoreError> {
         Some(FileSystem::Network(kind)) => Err(StoreError::Unsuitable {
             location: root.display().to_string(),
             problem: format!(
-                "it is on a network file system ({kind}), where locks and renames may not be visible to other \
-                 machines, so concurrent applies could overwrite each other's records. Use a directory on a local \
-                 disk or, to share records between machines, an S3 or Kubernetes store (see `store` in plumb.toml)"
+                "it is on a network file system ({kind}), where locks and renames may not be \
+                 visible to other machines, so concurrent applies could overwrite each other's \
+                 records. Use a directory on a local disk or, to share records between machines, \
+                 an S3 or Kubernetes store (see `store` in plumb.toml)"
             ),
         }),
     }

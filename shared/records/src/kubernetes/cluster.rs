@@ -102,8 +102,8 @@ pub enum ClusterError {
 
     /// The process is not in a pod, or the service account token is not mounted.
     #[error(
-        "no service account is available: {cause}. In a pod, set automountServiceAccountToken; otherwise, specify a \
-         kubeconfig"
+        "no service account is available: {cause}. In a pod, set automountServiceAccountToken; \
+         otherwise, specify a kubeconfig"
     )]
     InCluster {
         /// The underlying error. It is part of the message, so `source()` does not return it.
@@ -119,8 +119,8 @@ pub enum ClusterError {
 
     /// The connection details from the cluster's cloud provider are unusable.
     #[error(
-        "cannot connect to {server:?} with the details from its cloud provider: {problem}. Check that the cluster is \
-         active"
+        "cannot connect to {server:?} with the details from its cloud provider: {problem}. Check \
+         that the cluster is active"
     )]
     Description {
         server: String,

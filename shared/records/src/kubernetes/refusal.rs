@@ -18,9 +18,9 @@ use crate::Key;
 pub enum Refusal {
     /// Two Secrets hold the same key.
     #[error(
-        "the Secrets {right} and {other} in {place} both hold the record {key}, so a write to one would leave the \
-         other out of date. The correct name is {right}; compare the two and delete the copy: {} delete secret \
-         {other}",
+        "the Secrets {right} and {other} in {place} both hold the record {key}, so a write to one \
+         would leave the other out of date. The correct name is {right}; compare the two and \
+         delete the copy: {} delete secret {other}",
         place.kubectl()
     )]
     DuplicateKey {
@@ -34,8 +34,9 @@ pub enum Refusal {
 
     /// A Secret's name is not the one that is derived from the key that it holds.
     #[error(
-        "the Secret {secret} in {place} holds the record {key}, which belongs in the Secret {expected}. Reads would \
-         miss it, and a create would duplicate it. If it is a copy, delete it: {} delete secret {secret}",
+        "the Secret {secret} in {place} holds the record {key}, which belongs in the Secret \
+         {expected}. Reads would miss it, and a create would duplicate it. If it is a copy, delete \
+         it: {} delete secret {secret}",
         place.kubectl()
     )]
     Misnamed {
@@ -49,9 +50,9 @@ pub enum Refusal {
 
     /// A Secret of another estate holds a key of this one.
     #[error(
-        "the Secret {secret} in {place} holds the record {key} of estate {ours}, but is labelled with estate \
-         {found:?}. Both estates would write to it. If it belongs to this estate, run: {} label --overwrite secret \
-         {secret} {ESTATE}={ours}",
+        "the Secret {secret} in {place} holds the record {key} of estate {ours}, but is labelled \
+         with estate {found:?}. Both estates would write to it. If it belongs to this estate, run: \
+         {} label --overwrite secret {secret} {ESTATE}={ours}",
         place.kubectl()
     )]
     ForeignEstate {
@@ -67,9 +68,10 @@ pub enum Refusal {
 
     /// A label that identifies a record is missing or has the wrong value.
     #[error(
-        "the Secret {secret} in {place} is a record, but {}. Admission policies identify records by their labels, so \
-         Plumbline does not repair them automatically. If the record belongs to this estate, run: {} label \
-         --overwrite secret {secret} {MANAGED_BY}={PLUMBLINE} {ESTATE}={estate}",
+        "the Secret {secret} in {place} is a record, but {}. Admission policies identify records \
+         by their labels, so Plumbline does not repair them automatically. If the record belongs \
+         to this estate, run: {} label --overwrite secret {secret} {MANAGED_BY}={PLUMBLINE} \
+         {ESTATE}={estate}",
         found_label(label, found.as_deref()), place.kubectl()
     )]
     Unlabelled {
@@ -85,9 +87,9 @@ pub enum Refusal {
 
     /// A record's key annotation is missing or invalid.
     #[error(
-        "the Secret {secret} in {place} is a record, but its annotation {KEY} is {}. The record cannot be identified \
-         without it. Restore it if you know the key ({} annotate --overwrite secret {secret} {KEY}=KEY); \
-         otherwise, restore the Secret from a backup",
+        "the Secret {secret} in {place} is a record, but its annotation {KEY} is {}. The record \
+         cannot be identified without it. Restore it if you know the key ({} annotate --overwrite \
+         secret {secret} {KEY}=KEY); otherwise, restore the Secret from a backup",
         found.as_ref().map_or_else(|| "missing".to_owned(), |found| format!("not a valid key: {found:?}")),
         place.kubectl()
     )]
@@ -100,8 +102,9 @@ pub enum Refusal {
 
     /// A Secret has the name of one key, but is annotated with another.
     #[error(
-        "the Secret {secret} in {place} belongs to the record {key}, but is annotated as {found}. It was edited or \
-         copied. If the annotation is wrong, run: {} annotate --overwrite secret {secret} {KEY}={key}",
+        "the Secret {secret} in {place} belongs to the record {key}, but is annotated as {found}. \
+         It was edited or copied. If the annotation is wrong, run: {} annotate --overwrite secret \
+         {secret} {KEY}={key}",
         place.kubectl()
     )]
     KeyCollision {
@@ -115,8 +118,8 @@ pub enum Refusal {
 
     /// A key does not belong to the store's estate.
     #[error(
-        "the key {key} is outside {root}, the prefix of estate {estate}, so it was not read or written. Open the \
-         store for the estate that the key belongs to{}",
+        "the key {key} is outside {root}, the prefix of estate {estate}, so it was not read or \
+         written. Open the store for the estate that the key belongs to{}",
         secret.as_ref().map_or_else(String::new, |secret| format!("; the Secret {secret} holds it"))
     )]
     KeyOutsideEstate {
@@ -130,9 +133,10 @@ pub enum Refusal {
 
     /// A record is being deleted, and will be gone once its finalizers finish.
     #[error(
-        "the Secret {secret} in {place}, which holds the record {key}, is being deleted and is blocked by the \
-         finalizers {finalizers:?}; anything written to it would be lost. To finish the deletion, run: {} patch \
-         secret {secret} --type=merge -p '{{\"metadata\":{{\"finalizers\":null}}}}'",
+        "the Secret {secret} in {place}, which holds the record {key}, is being deleted and is \
+         blocked by the finalizers {finalizers:?}; anything written to it would be lost. To finish \
+         the deletion, run: {} patch secret {secret} --type=merge -p \
+         '{{\"metadata\":{{\"finalizers\":null}}}}'",
         place.kubectl()
     )]
     BeingDeleted {
@@ -146,16 +150,16 @@ pub enum Refusal {
 
     /// The namespace is being deleted, with everything in it.
     #[error(
-        "the {place} is being deleted, along with every record in it. Copy the remaining records ({} get secrets -l \
-         {MANAGED_BY}={PLUMBLINE} -o yaml), and use another namespace",
+        "the {place} is being deleted, along with every record in it. Copy the remaining records \
+         ({} get secrets -l {MANAGED_BY}={PLUMBLINE} -o yaml), and use another namespace",
         place.kubectl()
     )]
     NamespaceTerminating { place: Arc<Place> },
 
     /// The authorizer denied the request.
     #[error(
-        "this identity is not allowed to {verb} {resource} in {place}{}. Create a role: {} create role \
-         plumbline-{verb} --verb={verb} --resource={resource}, and bind it to the identity",
+        "this identity is not allowed to {verb} {resource} in {place}{}. Create a role: {} create \
+         role plumbline-{verb} --verb={verb} --resource={resource}, and bind it to the identity",
         authorizer_reason(reason), place.kubectl()
     )]
     NotAuthorized {
@@ -200,23 +204,25 @@ pub enum Refusal {
 
     /// The name of an estate cannot be the value of a label.
     #[error(
-        "estate {estate:?} cannot be stored in Kubernetes: its name is used as a label, which must have 1 to 63 \
-         letters, digits, \"-\", \"_\" and \".\" and start and end with a letter or digit. Rename the estate"
+        "estate {estate:?} cannot be stored in Kubernetes: its name is used as a label, which must \
+         have 1 to 63 letters, digits, \"-\", \"_\" and \".\" and start and end with a letter or \
+         digit. Rename the estate"
     )]
     EstateNotALabel { estate: String },
 
     /// The namespace's name is invalid.
     #[error(
-        "invalid namespace {namespace:?}: the name must have 1 to 63 characters from a-z, 0-9 and \"-\", and must \
-         not start or end with \"-\". To list namespaces, run: kubectl get namespaces"
+        "invalid namespace {namespace:?}: the name must have 1 to 63 characters from a-z, 0-9 and \
+         \"-\", and must not start or end with \"-\". To list namespaces, run: kubectl get \
+         namespaces"
     )]
     NamespaceName { namespace: String },
 
     /// A listing is incomplete or does not end.
     #[error(
-        "the list of Secrets in {place} is unreliable: {problem}. Resources whose records are not listed would be \
-         created again. A proxy may be altering the API server's responses; compare with: {} get secrets \
-         --chunk-size=500 --no-headers | wc -l",
+        "the list of Secrets in {place} is unreliable: {problem}. Resources whose records are not \
+         listed would be created again. A proxy may be altering the API server's responses; \
+         compare with: {} get secrets --chunk-size=500 --no-headers | wc -l",
         place.kubectl()
     )]
     ListingWithoutEnd {

@@ -11,13 +11,13 @@ pub(super) fn bucket_remedy(denial: &Denial, commands: &Commands) -> Remedy {
     };
     match (blame.policy, blame.how) {
         (PolicyKind::Resource, BlameKind::ExplicitDeny) => Remedy::command(
-            "Change the bucket policy statement that denies it, or use an identity that the statement does not apply \
-             to.",
+            "Change the bucket policy statement that denies it, or use an identity that the \
+             statement does not apply to.",
             commands.s3api("get-bucket-policy", "--query Policy --output text"),
         ),
         (PolicyKind::Resource, _) => Remedy::command(
-            "Ask the bucket's owner to allow it in the bucket policy. For cross-account access, the identity's own \
-             policy must also allow it.",
+            "Ask the bucket's owner to allow it in the bucket policy. For cross-account access, \
+             the identity's own policy must also allow it.",
             commands.s3api("get-bucket-policy", "--query Policy --output text"),
         ),
         _ => other_remedy(denial, "s3"),
@@ -48,11 +48,11 @@ pub(super) fn key_remedy(denial: &Denial, commands: &Commands) -> Remedy {
         (PolicyKind::Resource, how) => {
             let undisclosed = how == BlameKind::Undisclosed;
             let advice = if undisclosed {
-                "For cross-account access, check that the key exists in that region, and ask its owner to allow \
-                 it in the key policy. The identity's own policy must also allow it."
+                "For cross-account access, check that the key exists in that region, and ask its \
+                 owner to allow it in the key policy. The identity's own policy must also allow it."
             } else {
-                "Ask the key's administrator to allow the identity to use the key, with a grant or in the key \
-                 policy."
+                "Ask the key's administrator to allow the identity to use the key, with a grant or \
+                 in the key policy."
             };
             match denial.principal.as_deref().and_then(commands::grantee) {
                 Some(grantee) if !undisclosed => {
@@ -133,8 +133,8 @@ fn other_remedy(denial: &Denial, service: &str) -> Remedy {
         ),
         (PolicyKind::ServiceControl, _) => Remedy::command(
             format!(
-                "Ask the organization's administrators to allow {action} for the account; this cannot be changed \
-                 from inside the account."
+                "Ask the organization's administrators to allow {action} for the account; this \
+                 cannot be changed from inside the account."
             ),
             organization_policies(account, "SERVICE_CONTROL_POLICY"),
         ),
@@ -147,8 +147,8 @@ fn other_remedy(denial: &Denial, service: &str) -> Remedy {
                 "Allow {action} in the policy of the VPC endpoint, or use another network route."
             ),
             format!(
-                "aws ec2 describe-vpc-endpoints --query \
-                 \"VpcEndpoints[?ends_with(ServiceName, '.{service}')].[VpcEndpointId, PolicyDocument]\""
+                "aws ec2 describe-vpc-endpoints --query \"VpcEndpoints[?ends_with(ServiceName, \
+                 '.{service}')].[VpcEndpointId, PolicyDocument]\""
             ),
         ),
     }

@@ -341,8 +341,9 @@ fn remedy(cause: &RefusalCause, commands: &Commands) -> Remedy {
             unusable_key_remedy(key.as_deref(), problem, commands)
         }
         RefusalCause::OwnerMismatch { .. } => Remedy::command(
-            "Check the bucket name and the expected owner, and test whether the bucket belongs to that account. \
-             Change the expected owner only if you trust the actual one; never remove it to get past this error.",
+            "Check the bucket name and the expected owner, and test whether the bucket belongs to \
+             that account. Change the expected owner only if you trust the actual one; never \
+             remove it to get past this error.",
             commands.s3api("head-bucket", ""),
         )
         .and(WHO),

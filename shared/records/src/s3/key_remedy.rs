@@ -22,8 +22,8 @@ pub(super) fn remedy(key: Option<&str>, problem: &KeyProblem, commands: &Command
             };
             Remedy::command(
                 format!(
-                    "Cancel the deletion{until}, or everything encrypted with the key is permanently lost. Then \
-                     enable the key, because cancelling leaves it disabled."
+                    "Cancel the deletion{until}, or everything encrypted with the key is \
+                     permanently lost. Then enable the key, because cancelling leaves it disabled."
                 ),
                 kms("cancel-key-deletion", ""),
             )
@@ -43,8 +43,8 @@ pub(super) fn remedy(key: Option<&str>, problem: &KeyProblem, commands: &Command
                 kms("describe-key", "--query KeyMetadata.KeyState"),
             ),
             _ => Remedy::command(
-                "Check the key's state and return it to Enabled: enable it, cancel its deletion, import its key \
-                 material, or connect its custom key store.",
+                "Check the key's state and return it to Enabled: enable it, cancel its deletion, \
+                 import its key material, or connect its custom key store.",
                 kms("describe-key", "--query KeyMetadata"),
             ),
         },
@@ -59,8 +59,9 @@ pub(super) fn remedy(key: Option<&str>, problem: &KeyProblem, commands: &Command
             });
             let encryption = encryption.to_string().replace('"', "\\\"");
             Remedy::command(
-                "Check which key the bucket uses: its ARN may point to another account or region. Objects encrypted \
-                 with a deleted key are lost. For new objects, configure an existing key or create one.",
+                "Check which key the bucket uses: its ARN may point to another account or region. \
+                 Objects encrypted with a deleted key are lost. For new objects, configure an \
+                 existing key or create one.",
                 commands.s3api("get-bucket-encryption", ""),
             )
             .and(format!(

@@ -91,8 +91,8 @@ impl<'a> Pages<'a> {
 
     fn corrupt(&self, problem: &str) -> StoreError {
         let problem = format!(
-            "{problem}. The server, or a proxy in front of it, returns invalid responses: use AWS, another server, \
-             or a newer version of this one"
+            "{problem}. The server, or a proxy in front of it, returns invalid responses: use AWS, \
+             another server, or a newer version of this one"
         );
         StoreError::Corrupt { location: self.connection.location(), problem }
     }

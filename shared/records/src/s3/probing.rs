@@ -149,8 +149,9 @@ impl Probe<'_> {
         StoreError::Unsuitable {
             location: connection.location(),
             problem: format!(
-                "the server at {} does not enforce conditional requests: {how}. Concurrent applies would overwrite \
-                 each other's records. Use AWS, another server, or a newer version of this one",
+                "the server at {} does not enforce conditional requests: {how}. Concurrent applies \
+                 would overwrite each other's records. Use AWS, another server, or a newer version \
+                 of this one",
                 connection.other_server().unwrap_or_default()
             ),
         }

@@ -103,8 +103,9 @@ impl S3Settings {
         }
         if bucket.ends_with(".mrap") || bucket.starts_with("arn:") && bucket.contains(":s3::") {
             return Some(
-                "a multi-region access point can send a write and the next read to different regions, so a new \
-                 record may appear to be missing; use the bucket or a regional access point"
+                "a multi-region access point can send a write and the next read to different \
+                 regions, so a new record may appear to be missing; use the bucket or a regional \
+                 access point"
                     .to_owned(),
             );
         }
@@ -150,8 +151,9 @@ pub(super) fn tags_problem(tags: &BTreeMap<String, String>) -> Option<String> {
             || value_length > MAX_TAG_VALUE_LENGTH)
             .then(|| {
                 format!(
-                    "invalid tag {key:?}: a key must have 1 to {MAX_TAG_KEY_LENGTH} characters and must not start with \
-                     \"aws:\", and a value can have at most {MAX_TAG_VALUE_LENGTH} characters"
+                    "invalid tag {key:?}: a key must have 1 to {MAX_TAG_KEY_LENGTH} characters and \
+                     must not start with \"aws:\", and a value can have at most \
+                     {MAX_TAG_VALUE_LENGTH} characters"
                 )
             })
     })

@@ -152,8 +152,9 @@ fn a_waiver_names_a_setting_of_this_store() {
     assert!(matches!(other, WaiverError::OtherStore { setting: Setting::ReadIsolation, .. }));
     assert_eq!(
         other.to_string(),
-        "allow_insecure lists read_isolation, which applies only to kubernetes stores; valid settings are \
-         versioning, lifecycle, public_access_block, encryption_key, tls_only, conditional_writes"
+        "allow_insecure lists read_isolation, which applies only to kubernetes stores; valid \
+         settings are versioning, lifecycle, public_access_block, encryption_key, tls_only, \
+         conditional_writes"
     );
     let unknown = Waivers::parse(["versioned"], &settings).unwrap_err();
     assert!(

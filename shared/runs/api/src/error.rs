@@ -23,9 +23,9 @@ pub enum ApiError {
     NoRoute,
     /// The request is not authenticated.
     #[error(
-        "not authenticated; sign the request with AWS credentials or send a valid bearer token (plumb \
-         reads it from PLUMB_TOKEN). If a browser asks you to sign in to plumb serve, enter any \
-         user name, and your token as the password"
+        "not authenticated; sign the request with AWS credentials or send a valid bearer token \
+         (plumb reads it from PLUMB_TOKEN). If a browser asks you to sign in to plumb serve, enter \
+         any user name, and your token as the password"
     )]
     Nobody,
     /// A browser sent the request from a page of another site.
@@ -194,8 +194,8 @@ pub enum ApiError {
     NotStoppable { run: String },
     /// The first of the two approvals that a plan needs if every approver is an author.
     #[error(
-        "{principal} is an author of this change, as is every other approver, so it needs two of them; this approval is \
-         recorded, and another approver must now run `plumb approve {run}`"
+        "{principal} is an author of this change, as is every other approver, so it needs two of \
+         them; this approval is recorded, and another approver must now run `plumb approve {run}`"
     )]
     NeedsSecondApproval { principal: String, run: String },
     /// The run's request cannot be repeated.

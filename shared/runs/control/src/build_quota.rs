@@ -82,8 +82,9 @@ async fn fail(step: &mut Step<'_>, cause: &str, quota: &str) -> Result<Answer, S
         _ => "Nothing was changed",
     };
     let text = format!(
-        "Error: {cause}. {changes}. In Service Quotas, raise the CodeBuild quota \"{quota}\" for this region. If that shows a value above 0 \
-         and no builds are running, ask AWS Support to enable builds for the account. Then plan again."
+        "Error: {cause}. {changes}. In Service Quotas, raise the CodeBuild quota \"{quota}\" for \
+         this region. If that shows a value above 0 and no builds are running, ask AWS Support to \
+         enable builds for the account. Then plan again."
     );
     step.failed(BUILD_QUOTA, StepOutput::error(text)).await
 }

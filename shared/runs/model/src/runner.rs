@@ -139,8 +139,9 @@ impl Runner {
                 "Warning: CodeBuild ends this build after {minutes} minutes, whatever LongRunnerTimeoutMinutes says. The step keeps to that limit."
             )),
             BuildTimeout::Unknown => Some(
-                "Warning: This build could not read its own timeout, and relies on LongRunnerTimeoutMinutes. An account may end builds after 45 minutes. \
-                 See the build's log; in a VPC, the subnets need a route to CodeBuild."
+                "Warning: This build could not read its own timeout, and relies on \
+                 LongRunnerTimeoutMinutes. An account may end builds after 45 minutes. See the \
+                 build's log; in a VPC, the subnets need a route to CodeBuild."
                     .to_owned(),
             ),
         }

@@ -116,8 +116,9 @@ pub fn check_requested(options: &RunOptions, module: &Module) -> Diagnostics {
         let problem = match module.variables.get(name.as_str()) {
             None => "the root module does not declare it. Check its name",
             Some(variable) if variable.sensitive || variable.ephemeral => {
-                "it is sensitive, and a run's options are not secret. The value was stored with the run until now, and \
-                 older versions in the store may still hold it, so rotate it. Set the new value from a secret in deployment.toml"
+                "it is sensitive, and a run's options are not secret. The value was stored with \
+                 the run until now, and older versions in the store may still hold it, so rotate \
+                 it. Set the new value from a secret in deployment.toml"
             }
             Some(variable) if variable.constant => {
                 "it is a constant, which may decide which modules are fetched. Set it in deployment.toml"

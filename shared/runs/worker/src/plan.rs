@@ -19,8 +19,9 @@ use run_step::output::StepOutput;
 use run_step::step::{Step, step};
 use std::ops::ControlFlow::{Break, Continue};
 
-const PLANNING_ALONE: &str = "A data source wrote a file outside the checkout while another step was running, so \
-    the plan is made again while other steps wait. To avoid this, write the file below ${path.module}.";
+const PLANNING_ALONE: &str = "A data source wrote a file outside the checkout while another step \
+    was running, so the plan is made again while other steps wait. To avoid this, write the file \
+    below ${path.module}.";
 
 /// Plans a run's configuration, and stores the plan.
 ///

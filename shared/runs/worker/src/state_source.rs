@@ -307,8 +307,9 @@ pub(crate) async fn changed_workspace(
         others.insert(DEFAULT_WORKSPACE.to_owned());
     }
     let detail = format!(
-        "plumb.toml gives the estate {} the workspace {workspace:?}, but it already has {others:?}. Restore `workspace` in plumb.toml. To \
-         switch to the other workspace, set `workspace` in deployment.toml.",
+        "plumb.toml gives the estate {} the workspace {workspace:?}, but it already has \
+         {others:?}. Restore `workspace` in plumb.toml. To switch to the other workspace, set \
+         `workspace` in deployment.toml.",
         default.name()
     );
     let error = Diagnostic::error("A commit cannot change an estate's workspace", detail);

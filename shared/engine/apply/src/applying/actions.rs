@@ -272,8 +272,9 @@ fn in_doubt(invocation: &ActionInvocation, why: &str) -> Diagnostic {
     Diagnostic::error(
         "An action is in doubt",
         format!(
-            "{invocation} {why}: it may have done all, part or none of its work. This plan does not invoke it again. \
-             Check its effects and, if it is incomplete, run \"{PLUMB} apply -invoke={}\".",
+            "{invocation} {why}: it may have done all, part or none of its work. This plan does \
+             not invoke it again. Check its effects and, if it is incomplete, run \"{PLUMB} apply \
+             -invoke={}\".",
             values::quote::shell_quoted(&invocation.address)
         ),
     )
@@ -307,8 +308,8 @@ async fn configured(
     };
     if !config.is_wholly_known() {
         let detail = format!(
-            "The configuration of {address} still contains unknown values, so it cannot be invoked. Something that \
-             it refers to was not created."
+            "The configuration of {address} still contains unknown values, so it cannot be \
+             invoked. Something that it refers to was not created."
         );
         walk.invocation_failed(
             invocation,
@@ -320,8 +321,8 @@ async fn configured(
     let violations = assert_object_compatible(&declared.schema.block, &invocation.config, &kept);
     for violation in &violations {
         let detail = format!(
-            "With the values known now, {address} would be invoked with different arguments than planned: \
-             {violation}. Plan again."
+            "With the values known now, {address} would be invoked with different arguments than \
+             planned: {violation}. Plan again."
         );
         walk.invocation_failed(
             invocation,

@@ -158,9 +158,13 @@ impl Target {
         if !state.is_wholly_known() {
             self.fail(
                 INVALID_RESULT,
-                format!("After the apply operation, the provider still indicated an unknown value for {}. All values \
-                    must be known after apply, so this is always a bug in the provider and should be reported in \
-                    the provider's own repository. The other values were still recorded.", self.address),
+                format!(
+                    "After the apply operation, the provider still indicated an unknown value \
+                    for {}. All values must be known after apply, so this is always a bug in the \
+                    provider and should be reported in the provider's own repository. The other \
+                    values were still recorded.",
+                    self.address
+                ),
             );
             state = without_unknowns(&state);
             ok = false;

@@ -166,8 +166,9 @@ fn drift_error(verdict: &Verdict) -> Diagnostic {
     if let (Some(planned), Some(actual)) = (&verdict.planned, &verdict.actual) {
         detail.push_str(&format!(" (planned {planned}, found {actual})"));
     }
-    detail.push_str(&format!(". This resource and its dependents were skipped; the other changes continue. Run \"{PLUMB} plan\" to see what \
-         is left."),
-    );
+    detail.push_str(&format!(
+        ". This resource and its dependents were skipped; the other changes \
+         continue. Run \"{PLUMB} plan\" to see what is left."
+    ));
     Diagnostic::error("Remote object changed since the plan", detail).for_address(address)
 }

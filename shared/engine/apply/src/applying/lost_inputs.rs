@@ -123,11 +123,14 @@ impl LostValue {
             names.iter().map(|name| format!("\n  - {name}")).collect()
         };
         let detail = format!(
-            "An earlier attempt of this apply was stopped while it used {}. These may have received the value:{}\n\n\
-             An ephemeral value is not stored, and may be different now, so these changes were not made:{}\n\n\
-             If the value differs each time, as a generated password does, send it again to the first list: raise the version \
-             of each write-only argument (such as password_wo_version), or plan with -replace=ADDRESS. Then plan and apply \
-             again. If it has not changed, just plan and apply again.",
+            "An earlier attempt of this apply was stopped while it used {}. These may have \
+             received the value:{}\n\n\
+             An ephemeral value is not stored, and may be different now, so these changes were not \
+             made:{}\n\n\
+             If the value differs each time, as a generated password does, send it again to the \
+             first list: raise the version of each write-only argument (such as \
+             password_wo_version), or plan with -replace=ADDRESS. Then plan and apply again. If it \
+             has not changed, just plan and apply again.",
             self.sources,
             list(&self.received_by),
             list(&refused),
@@ -205,8 +208,9 @@ impl ApplyWalk {
             Ok(None) => target.fail(
                 "A written file was lost",
                 format!(
-                    "An earlier attempt of this apply wrote the file of {address}, but it is missing or different here, so the \
-                     changes that may read it were not made. Plan and apply again, which writes the file first."
+                    "An earlier attempt of this apply wrote the file of {address}, but it is \
+                     missing or different here, so the changes that may read it were not made. \
+                     Plan and apply again, which writes the file first."
                 ),
             ),
             Err(failure) => target.report_failure(failure),

@@ -396,8 +396,8 @@ fn warn_if_incomplete(plan: &Plan, skipped: &BTreeSet<String>, diagnostics: &mut
         diagnostics.push(targeting::incomplete(skipped));
     }
     if !plan.changes.deferred.is_empty() {
-        let detail = "The plan deferred changes that could not be planned yet, and outputs that depend on them were \
-            not updated. Plan and apply again until nothing is deferred.";
+        let detail = "The plan deferred changes that could not be planned yet, and outputs that \
+            depend on them were not updated. Plan and apply again until nothing is deferred.";
         diagnostics.push(Diagnostic::warning("Some changes were deferred", detail));
     }
 }

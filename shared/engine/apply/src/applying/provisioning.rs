@@ -121,12 +121,12 @@ impl ApplyWalk {
     fn stopped(&self, detail: &str) -> Diagnostic {
         let why = match self.context.stop.cause() {
             Some(StopCause::Deadline) if self.context.stop.is_handing_over() => {
-                "The server was shutting down, so the provisioner was stopped. It may have done part of its work, \
-                 and this plan does not run it again."
+                "The server was shutting down, so the provisioner was stopped. It may have done \
+                 part of its work, and this plan does not run it again."
             }
             Some(StopCause::Deadline) => {
-                "This attempt of the apply reached its deadline, so the provisioner was stopped. It may have done \
-                 part of its work, and this plan does not run it again."
+                "This attempt of the apply reached its deadline, so the provisioner was stopped. \
+                 It may have done part of its work, and this plan does not run it again."
             }
             _ => "The apply was interrupted, so the provisioner was stopped.",
         };
@@ -198,8 +198,11 @@ impl Target {
             if self.walk.context.stop.cause() == Some(StopCause::Interrupt) {
                 self.fail(
                     "Provisioners were not run",
-                    format!("The apply was interrupted before the provisioners of {} started, so it is recorded as \
-                        tainted and the next plan replaces it.", self.address),
+                    format!(
+                        "The apply was interrupted before the provisioners of {} started, so \
+                        it is recorded as tainted and the next plan replaces it.",
+                        self.address
+                    ),
                 );
             }
             return Err(Some(LEFT.into()));
@@ -274,9 +277,12 @@ impl Target {
         }
         self.fail(
             "Provisioners were interrupted",
-            format!("An earlier attempt of this apply stopped while the provisioners of {} were running. They may \
-                have run fully or partly, and are not run again for this object. It is recorded as tainted, so the \
-                next plan replaces it.", self.address),
+            format!(
+                "An earlier attempt of this apply stopped while the provisioners of {} were \
+                running. They may have run fully or partly, and are not run again for this object. \
+                It is recorded as tainted, so the next plan replaces it.",
+                self.address
+            ),
         );
     }
 }

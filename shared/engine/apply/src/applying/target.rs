@@ -31,8 +31,8 @@ use values::address::ResourceInstance;
 use values::schema::{Attribute, AttributeType, Block};
 use values::{Path, Value};
 
-const NOT_MADE: &str = "It refers to something that this plan did not create, so the provider was not called. Plan \
-    again, without -target if you used it.";
+const NOT_MADE: &str = "It refers to something that this plan did not create, so the provider was \
+    not called. Plan again, without -target if you used it.";
 
 /// One planned change, with the provider, schema and context that are needed to apply it.
 pub(super) struct Target {

@@ -169,8 +169,8 @@ impl Context {
             return Err(Diagnostic::error(
                 "Configuration for import target does not exist",
                 format!(
-                    "The configuration does not declare {address}. Add the resource block, then run the command \
-                     again."
+                    "The configuration does not declare {address}. Add the resource block, then \
+                     run the command again."
                 ),
             ));
         };
@@ -199,8 +199,9 @@ fn taken_by_move(
     let origin = moves.get(address)?;
     state.instances.get(origin)?.current.as_ref()?;
     let detail = format!(
-        "The next apply moves {origin} to {address}. If you imported an object there, the move would fail and \
-         {origin} would be destroyed. Choose another address, or remove the move from the configuration."
+        "The next apply moves {origin} to {address}. If you imported an object there, the move \
+         would fail and {origin} would be destroyed. Choose another address, or remove the move \
+         from the configuration."
     );
     Some(Diagnostic::error("Another object moves to this address", detail))
 }

@@ -188,8 +188,8 @@ fn without_repetitions(diagnostics: Diagnostics) -> Diagnostics {
 fn interrupted() -> Diagnostics {
     let error = Diagnostic::error(
         "Operation interrupted",
-        "The operation was aborted. Completed changes are recorded. Provider calls in progress were abandoned, so \
-         the next plan reads their objects again.",
+        "The operation was aborted. Completed changes are recorded. Provider calls in progress \
+         were abandoned, so the next plan reads their objects again.",
     );
     [error].into_iter().collect()
 }

@@ -112,8 +112,8 @@ impl DeclaredAction {
                 continue;
             }
             let detail = format!(
-                "Ephemeral values are not valid for {:?}, because it is not a write-only attribute and must be saved \
-                 in the plan.",
+                "Ephemeral values are not valid for {:?}, because it is not a write-only attribute \
+                 and must be saved in the plan.",
                 &**name
             );
             let error = Diagnostic::error("Invalid use of ephemeral value", detail);

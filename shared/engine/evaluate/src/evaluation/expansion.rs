@@ -250,8 +250,8 @@ pub(super) const MAX_INSTANCES: u64 = 1 << 20;
 
 pub(super) fn too_many_instances(expression: &Expression) -> Diagnostic {
     let detail = format!(
-        "\"count\" and \"for_each\" would exceed the limit of {MAX_INSTANCES} instances. Correct this argument, or \
-         split the configuration."
+        "\"count\" and \"for_each\" would exceed the limit of {MAX_INSTANCES} instances. Correct \
+         this argument, or split the configuration."
     );
     Diagnostic::error("Too many instances", detail).at(expression.span)
 }

@@ -82,8 +82,8 @@ impl CallFailure {
                 let error = ProviderDiagnostic::error(
                     "Provider deferred changes when Terraform did not allow deferrals",
                     format!(
-                        "The provider deferred this change although deferrals are not enabled. To plan the other \
-                     changes, run \"{PLUMB} plan -allow-deferral\"."
+                        "The provider deferred this change although deferrals are not enabled. To \
+                         plan the other changes, run \"{PLUMB} plan -allow-deferral\"."
                     ),
                 );
                 in_body([error], body, block, address)

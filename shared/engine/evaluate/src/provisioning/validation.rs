@@ -58,9 +58,9 @@ fn not_supported(kind: &str) -> Diagnostic {
     Diagnostic::error(
         format!("Not supported: the {kind:?} provisioner"),
         format!(
-            "This configuration uses the {kind:?} provisioner, which connects to a remote machine and is not \
-             supported. The configuration is rejected because skipping the provisioner would change its meaning. \
-             Use \"local-exec\", or a provider feature such as user data."
+            "This configuration uses the {kind:?} provisioner, which connects to a remote machine \
+             and is not supported. The configuration is rejected because skipping the provisioner \
+             would change its meaning. Use \"local-exec\", or a provider feature such as user data."
         ),
     )
 }

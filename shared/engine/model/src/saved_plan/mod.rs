@@ -225,8 +225,8 @@ pub enum SavedPlanError {
     },
     /// Another version of Plumbline wrote the plan file.
     #[error(
-        "the plan file has format {found}, but this version of Plumbline reads format {FORMAT}; apply it with the \
-         version that created it, or create a new plan with `{PLUMB} plan`"
+        "the plan file has format {found}, but this version of Plumbline reads format {FORMAT}; \
+         apply it with the version that created it, or create a new plan with `{PLUMB} plan`"
     )]
     UnknownFormat {
         /// Its format.

@@ -50,8 +50,9 @@ pub enum NewEstate {
 pub enum ExistingStateError {
     /// There is a sign of state outside the records.
     #[error(
-        "this estate has no records, but {evidence}. Planning from an empty state could create every resource twice. \
-         Run `{PLUMB} migrate` to import the state or, if no resources exist yet, run `{init}`",
+        "this estate has no records, but {evidence}. Planning from an empty state could create \
+         every resource twice. Run `{PLUMB} migrate` to import the state or, if no resources exist \
+         yet, run `{init}`",
         init = Remedy::InitAsNew
     )]
     MayExist {

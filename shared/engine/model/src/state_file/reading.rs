@@ -28,9 +28,9 @@ pub enum StateFileError {
     Encoding(#[from] EncodingError),
     /// Terraform 0.12 wrote it, so its providers have no namespace.
     #[error(
-        "it was written by Terraform 0.12, which did not record the namespaces of providers. Add them with a current \
-         Terraform; replace \"hashicorp\" if required_providers has another source, and use -state=FILE for a pulled \
-         file:{}\n\nThen run this command again",
+        "it was written by Terraform 0.12, which did not record the namespaces of providers. Add \
+         them with a current Terraform; replace \"hashicorp\" if required_providers has another \
+         source, and use -state=FILE for a pulled file:{}\n\nThen run this command again",
         legacy_providers::commands(.names)
     )]
     LegacyProviders {
@@ -44,8 +44,8 @@ pub enum StateFileError {
     Encrypted,
     /// The file has an unsupported format version.
     #[error(
-        "it has format version {found}, but only version {FORMAT} is supported. To upgrade the state of Terraform 0.11 \
-         or older, run `terraform apply` with Terraform 0.12"
+        "it has format version {found}, but only version {FORMAT} is supported. To upgrade the \
+         state of Terraform 0.11 or older, run `terraform apply` with Terraform 0.12"
     )]
     Format {
         /// The file's format version.

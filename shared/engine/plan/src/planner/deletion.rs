@@ -224,8 +224,12 @@ impl Target {
                 address,
                 Diagnostic::error(
                     "Missing resource schema from provider",
-                    format!("The provider {provider_address} does not support the resource type {:?}, so the object \
-                        recorded for {address} cannot be read or deleted. Use the provider version that created it.", &**ty),
+                    format!(
+                        "The provider {provider_address} does not support the resource type \
+                        {:?}, so the object recorded for {address} cannot be read or deleted. Use \
+                        the provider version that created it.",
+                        &**ty
+                    ),
                 ),
             );
             return None;

@@ -94,8 +94,9 @@ async fn read(walk: &Arc<PlanWalk>, import: Import) -> Option<GeneratedResource>
         walk.context.report([Diagnostic::error(
             "Configuration for import target does not exist",
             format!(
-                "The configuration for the given import target {address} does not exist. Configuration cannot be \
-                 generated for resources that use \"count\" or \"for_each\"; write the resource block yourself."
+                "The configuration for the given import target {address} does not exist. \
+                 Configuration cannot be generated for resources that use \"count\" or \
+                 \"for_each\"; write the resource block yourself."
             ),
         )
         .at(import.to.span)]);

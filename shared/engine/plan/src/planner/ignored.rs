@@ -25,8 +25,8 @@ pub(super) fn check(context: &EvalContext, declared: &Declared) -> bool {
         Some(Diagnostic::warning(
             "Redundant ignore_changes element",
             format!(
-                "The attribute {name} is decided by the provider alone and cannot be configured, so there are no \
-                 configuration changes to ignore. Remove it from ignore_changes."
+                "The attribute {name} is decided by the provider alone and cannot be configured, \
+                 so there are no configuration changes to ignore. Remove it from ignore_changes."
             ),
         ).at(block.span))
     });

@@ -81,8 +81,8 @@ fn identity(value: Value) -> Result<ImportKey, Unsuitable> {
             Some(Cause::Ephemeral),
         ),
         _ if !value.is_wholly_known() => (
-            "The identity depends on values that are known only after apply, but the object is read during planning. \
-             Apply its dependencies first, with -target.",
+            "The identity depends on values that are known only after apply, but the object is \
+             read during planning. Apply its dependencies first, with -target.",
             Some(Cause::Unknown),
         ),
         _ if value.as_map().is_none() => {

@@ -38,8 +38,8 @@ pub(super) fn objection(configuration: &Configuration, import: &Import) -> Optio
     let key = last_key(&import.to);
     let is_repeated = import.for_each.is_some();
     if is_computed && !is_repeated {
-        let detail = "Without for_each, an import address can have only constant keys. Use a literal key, or add \
-            for_each and use \"each\".";
+        let detail = "Without for_each, an import address can have only constant keys. Use a \
+            literal key, or add for_each and use \"each\".";
         return Some(Diagnostic::error("Invalid expression", detail).at(import.to.span));
     }
     let target = &import.target;

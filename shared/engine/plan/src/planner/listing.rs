@@ -105,8 +105,9 @@ impl List {
         let object = schemas.resources.get(ty);
         let Some((object, identity)) = object.zip(object.and_then(TypedSchema::identity)) else {
             let detail = format!(
-                "The provider {} lists {:?}, which is not one of its managed resource types with an identity. This \
-                 is a bug in the provider, which should be reported in the provider's own issue tracker.",
+                "The provider {} lists {:?}, which is not one of its managed resource types with \
+                 an identity. This is a bug in the provider, which should be reported in the \
+                 provider's own issue tracker.",
                 provider.for_display(),
                 &**ty
             );
@@ -254,8 +255,8 @@ impl Instance {
         let without = results.iter().filter(|result| result.object.is_none()).count();
         if generate && without > 0 {
             let detail = format!(
-                "The provider returned no attributes for {without} of the objects that {} found, so no configuration \
-                 can be generated for them.",
+                "The provider returned no attributes for {without} of the objects that {} found, \
+                 so no configuration can be generated for them.",
                 self.address
             );
             self.fail(Diagnostic::warning("Configuration cannot be generated", detail));
@@ -315,9 +316,9 @@ impl Instance {
         }
         if nameless {
             let detail = format!(
-                "Provider {:?} found an object for {} but returned no identity: missing identity data in \
-                 ListResource event for {ty}.\n\nThis is a bug in the provider, which should be reported in the \
-                 provider's own issue tracker.",
+                "Provider {:?} found an object for {} but returned no identity: missing identity \
+                 data in ListResource event for {ty}.\n\nThis is a bug in the provider, which \
+                 should be reported in the provider's own issue tracker.",
                 self.list.declared.provider_address.provider.to_string(),
                 self.address
             );

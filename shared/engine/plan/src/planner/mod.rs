@@ -159,8 +159,8 @@ impl PlanOptions {
             return Some(Diagnostic::error("Invalid combination of arguments", detail));
         }
         if self.invoke.is_some() && self.deferral == Deferral::Allowed {
-            let detail = "The -allow-deferral option cannot be used with -invoke, because an invoked action cannot \
-                be deferred.";
+            let detail = "The -allow-deferral option cannot be used with -invoke, because an \
+                invoked action cannot be deferred.";
             return Some(Diagnostic::error("Invalid arguments", detail));
         }
         // Only no-ops and updates can become replacements, and other modes plan neither.

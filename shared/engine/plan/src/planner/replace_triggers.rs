@@ -168,8 +168,9 @@ fn triggered_by(
         address.module.to_string()
     };
     let summary = format!("no change found for {resource}{key} in {module}");
-    let detail = "replace_triggered_by accepts only managed resources that have instances in this plan. To use \
-        another value, make it the input of a terraform_data resource and refer to that resource.";
+    let detail = "replace_triggered_by accepts only managed resources that have instances in this \
+        plan. To use another value, make it the input of a terraform_data resource and refer to \
+        that resource.";
     walk.fail(address, Diagnostic::error(summary, detail).at(expression.span));
     None
 }

@@ -109,8 +109,8 @@ impl ChangeDifference {
                     }
                     (None, None) => {
                         format!(
-                            "a new plan would import a different object as {key}, or replace it for a different \
-                             reason"
+                            "a new plan would import a different object as {key}, or replace it \
+                             for a different reason"
                         )
                     }
                 }

@@ -36,8 +36,8 @@ pub enum EditError {
     OtherType(Box<AbsoluteResource>, Box<AbsoluteResource>),
     /// The target module already has records.
     #[error(
-        "{0} already has records, and moving another object there would leave the existing one unmanaged. Nothing \
-         was changed"
+        "{0} already has records, and moving another object there would leave the existing one \
+         unmanaged. Nothing was changed"
     )]
     ModuleExists(ModuleInstance),
     /// The target resource already has records.
@@ -76,8 +76,8 @@ pub enum EditError {
     NotTainted(Box<ResourceInstance>),
     /// The object is incomplete: only its identity could be recorded.
     #[error(
-        "only the identity of {0} could be recorded, not its attributes, so it must be replaced and cannot be \
-         untainted"
+        "only the identity of {0} could be recorded, not its attributes, so it must be replaced \
+         and cannot be untainted"
     )]
     Incomplete(Box<ResourceInstance>),
     /// The target of an import already has a recorded object.

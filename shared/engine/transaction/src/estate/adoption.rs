@@ -24,8 +24,8 @@ use values::remedy::{PLUMB, Remedy};
 pub enum AdoptionError {
     /// The instance has neither a result from a write conflict nor a create in doubt.
     #[error(
-        "there is nothing to resolve for {address}: it has no conflicting result and no create in doubt. To manage \
-         an existing object, use an import block"
+        "there is nothing to resolve for {address}: it has no conflicting result and no create in \
+         doubt. To manage an existing object, use an import block"
     )]
     NothingOpen { address: Box<ResourceInstance> },
     /// Several runs have stored a result for the instance after a write conflict.
@@ -38,39 +38,40 @@ pub enum AdoptionError {
     NoSuchStray { address: Box<ResourceInstance>, run: RunId },
     /// A create is in doubt, and the ID of its object is unknown.
     #[error(
-        "a create of {address} is in doubt, and the ID of its object is unknown. Check whether the object exists. If \
-         it does, run `{adopt}`; if not, run `{dismiss}`",
+        "a create of {address} is in doubt, and the ID of its object is unknown. Check whether the \
+         object exists. If it does, run `{adopt}`; if not, run `{dismiss}`",
         adopt = Remedy::Adopt(.address, Some("ID")),
         dismiss = Remedy::Dismiss(.address)
     )]
     IdentityNeeded { address: Box<ResourceInstance> },
     /// The instance already has a current object.
     #[error(
-        "{address} already has a recorded object, which would become unmanaged if you adopted another. If the object \
-         in doubt does not exist or is the recorded one, run `{dismiss}`. If the recorded object is \
-         gone, run `{PLUMB} refresh` first",
+        "{address} already has a recorded object, which would become unmanaged if you adopted \
+         another. If the object in doubt does not exist or is the recorded one, run `{dismiss}`. \
+         If the recorded object is gone, run `{PLUMB} refresh` first",
         dismiss = Remedy::Dismiss(.address)
     )]
     Occupied { address: Box<ResourceInstance> },
     /// The object to adopt is already recorded as a deposed object of the instance.
     #[error(
-        "that is the old object that {address} was replacing, and the next apply would delete it. If no new object \
-         exists, run `{dismiss}` to make the old one current again",
+        "that is the old object that {address} was replacing, and the next apply would delete it. \
+         If no new object exists, run `{dismiss}` to make the old one current again",
         dismiss = Remedy::Dismiss(.address)
     )]
     Deposed { address: Box<ResourceInstance> },
     /// Another instance records the object to adopt.
     #[error(
-        "{holder} already records that object, and deleting either instance would delete it for both. Nothing was \
-         changed. Adopt the object that belongs to {address}, or run `{dismiss}` if there is none. If two \
-         objects do share this ID, dismiss and then use `{PLUMB} import`",
+        "{holder} already records that object, and deleting either instance would delete it for \
+         both. Nothing was changed. Adopt the object that belongs to {address}, or run `{dismiss}` \
+         if there is none. If two objects do share this ID, dismiss and then use `{PLUMB} import`",
         dismiss = Remedy::Dismiss(.address)
     )]
     RecordedElsewhere { address: Box<ResourceInstance>, holder: Box<ResourceInstance> },
     /// A transaction has claimed the instance.
     #[error(
-        "run {run} by {principal} has claimed {address} and is {phase}. Nothing was changed. Wait for it to finish; \
-         if it crashed, apply its plan again or run `{PLUMB} force-release {plan}`"
+        "run {run} by {principal} has claimed {address} and is {phase}. Nothing was changed. Wait \
+         for it to finish; if it crashed, apply its plan again or run `{PLUMB} force-release \
+         {plan}`"
     )]
     Claimed {
         address: Box<ResourceInstance>,
@@ -84,8 +85,9 @@ pub enum AdoptionError {
     },
     /// The create in doubt may still complete.
     #[error(
-        "the in-doubt create of {address} may still complete until {}, which would leave an untracked object. \
-         Nothing was dismissed. Check for the object after that time and, if it does not exist, run `{dismiss}` again",
+        "the in-doubt create of {address} may still complete until {}, which would leave an \
+         untracked object. Nothing was dismissed. Check for the object after that time and, if it \
+         does not exist, run `{dismiss}` again",
         moment(*until),
         dismiss = Remedy::Dismiss(.address)
     )]
@@ -96,8 +98,9 @@ pub enum AdoptionError {
     },
     /// A takeover may be updating the object in order to adopt it.
     #[error(
-        "another run began to adopt the object of {address}, and its update may take effect until {}. Nothing was \
-         changed. If the create is still in doubt after that time, run this command again",
+        "another run began to adopt the object of {address}, and its update may take effect until \
+         {}. Nothing was changed. If the create is still in doubt after that time, run this \
+         command again",
         moment(*until)
     )]
     BeingAdopted {

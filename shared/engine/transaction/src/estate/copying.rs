@@ -29,21 +29,23 @@ pub enum CopyError {
     },
     /// A transaction is under way.
     #[error(
-        "plan {plan} is being applied to the estate in {place}, and the copy would miss its results. Wait for it to \
-         finish; if it crashed, apply it again there or run `{PLUMB} force-release {plan}`"
+        "plan {plan} is being applied to the estate in {place}, and the copy would miss its \
+         results. Wait for it to finish; if it crashed, apply it again there or run `{PLUMB} \
+         force-release {plan}`"
     )]
     UnderWay { plan: PlanId, place: String },
     /// The target is in use.
     #[error(
-        "{place} already holds a different estate named {estate}; choose another name or location. Nothing was \
-         changed there"
+        "{place} already holds a different estate named {estate}; choose another name or location. \
+         Nothing was changed there"
     )]
     Occupied { estate: String, place: String },
     /// The estate is unsealed in both stores, so neither is a copy that Plumbline made.
     #[error(
-        "the same estate is active in both {source_place} and {place}. Either they are the same store, or one was \
-         copied by another tool and changes made to only one would be lost. Nothing was changed. Set the new store \
-         in plumb.toml and pass the old one with -from; if there are two copies, remove the outdated one"
+        "the same estate is active in both {source_place} and {place}. Either they are the same \
+         store, or one was copied by another tool and changes made to only one would be lost. \
+         Nothing was changed. Set the new store in plumb.toml and pass the old one with -from; if \
+         there are two copies, remove the outdated one"
     )]
     BothOpen {
         /// The target.
@@ -53,9 +55,9 @@ pub enum CopyError {
     },
     /// A copied record differs from the original.
     #[error(
-        "the copy of {key} in {place} does not match the original: {problem}. The copy stays sealed and the records \
-         in {source_place} are intact. Find out what else writes to {place}, empty it, and run the same command \
-         again"
+        "the copy of {key} in {place} does not match the original: {problem}. The copy stays \
+         sealed and the records in {source_place} are intact. Find out what else writes to \
+         {place}, empty it, and run the same command again"
     )]
     Different {
         /// The record, at the target.
@@ -69,8 +71,9 @@ pub enum CopyError {
     },
     /// The copy is complete, and can no longer be abandoned.
     #[error(
-        "the copy in {place} is complete and may have changed since, so it cannot be abandoned. To move the records \
-         back, set {source_place} as the store in plumb.toml and copy them from {place}"
+        "the copy in {place} is complete and may have changed since, so it cannot be abandoned. To \
+         move the records back, set {source_place} as the store in plumb.toml and copy them from \
+         {place}"
     )]
     Finished {
         /// The target.

@@ -68,8 +68,8 @@ pub enum EstateError {
     Body(#[from] BodyError),
     /// Every attempt to write a record conflicted with another writer.
     #[error(
-        "the record {key} was not written because other writers changed it during all {attempts} attempts; run the \
-         same command again"
+        "the record {key} was not written because other writers changed it during all {attempts} \
+         attempts; run the same command again"
     )]
     Contended { key: Key, attempts: u32 },
     /// The estate is sealed: it has moved to another store, or is being copied, migrated, replaced
@@ -81,11 +81,11 @@ pub enum EstateError {
     Sealed { estate: EstateName, place: String, seal: Seal },
     /// The configured backend names a different state than the one that the records belong to.
     #[error(
-        "the records of estate {estate} belong to the state in {recorded}, but this working directory uses \
-         {configured}. Planning one state against another's records could replace or destroy all of their \
-         resources.\n\nIf both refer to the same resources, run `{PLUMB} init -keep-records`. Otherwise, define one \
-         estate per state in plumb.toml and select it with `plumb -estate=NAME`; the existing records belong to \
-         `[estates.{estate}]`"
+        "the records of estate {estate} belong to the state in {recorded}, but this working \
+         directory uses {configured}. Planning one state against another's records could replace \
+         or destroy all of their resources.\n\nIf both refer to the same resources, run `{PLUMB} \
+         init -keep-records`. Otherwise, define one estate per state in plumb.toml and select it \
+         with `plumb -estate=NAME`; the existing records belong to `[estates.{estate}]`"
     )]
     OtherBackend {
         estate: EstateName,
@@ -112,23 +112,29 @@ fn vanished(addresses: &[ResourceInstance]) -> String {
     let quoted = shown().map(shell_quoted).collect::<Vec<_>>();
     let quoted = quoted.join(" ");
     format!(
-        "the store has no record of {names}, although no run removed it. A plan would create the object again, so \
-         nothing was planned or changed.\n\nTo get the record back from the history, run `{PLUMB} state restore \
-         -to=latest {quoted}`. If it was removed on purpose, run `{PLUMB} state rm {quoted}`"
+        "the store has no record of {names}, although no run removed it. A plan would create the \
+         object again, so nothing was planned or changed.\n\nTo get the record back from the \
+         history, run `{PLUMB} state restore -to=latest {quoted}`. If it was removed on purpose, \
+         run `{PLUMB} state rm {quoted}`"
     )
 }
 
 fn remedy(seal: &Seal) -> String {
     match seal {
         Seal::MovedTo(_) => {
-            "Set that store in plumb.toml. If the copy did not finish, repeat the migrate-store command to resume it, or add \
-             -abandon to that command to reopen this store".to_owned()
+            "Set that store in plumb.toml. If the copy did not finish, repeat the migrate-store \
+             command to resume it, or add -abandon to that command to reopen this store"
+                .to_owned()
         }
         Seal::ArrivingFrom(_) => "Repeat the migrate-store command to resume".to_owned(),
         Seal::TakingOver(_) => format!("Run `{PLUMB} migrate` again to restart the migration"),
-        Seal::Removing => format!("Run `{PLUMB} workspace delete` or `{PLUMB} migrate -back` again to resume"),
+        Seal::Removing => {
+            format!("Run `{PLUMB} workspace delete` or `{PLUMB} migrate -back` again to resume")
+        }
         Seal::Pushing(_) => {
-            format!("Run `{PLUMB} state push` with the same file again to resume, or push another file with -force")
+            format!(
+                "Run `{PLUMB} state push` with the same file again to resume, or push another file with -force"
+            )
         }
     }
 }

@@ -57,8 +57,9 @@ pub enum PushError {
     },
     /// A transaction is under way.
     #[error(
-        "plan {plan} is being applied to this estate, and its results would be lost. Nothing was changed. Wait for \
-         it to finish; if it crashed, apply it again or run `{PLUMB} force-release {plan}`"
+        "plan {plan} is being applied to this estate, and its results would be lost. Nothing was \
+         changed. Wait for it to finish; if it crashed, apply it again or run `{PLUMB} \
+         force-release {plan}`"
     )]
     UnderWay { plan: PlanId },
     /// The records cannot be read, written or verified.

@@ -12,8 +12,8 @@ use values::remedy::PLUMB;
 pub enum RemovalError {
     /// A transaction is under way.
     #[error(
-        "plan {plan} is being applied to it. Nothing was removed. Wait for it to finish; if it crashed, run `{PLUMB} \
-         force-release {plan}`"
+        "plan {plan} is being applied to it. Nothing was removed. Wait for it to finish; if it \
+         crashed, run `{PLUMB} force-release {plan}`"
     )]
     UnderWay { plan: PlanId },
     /// The records cannot be read or removed.

@@ -22,15 +22,16 @@ const PARALLELISM: usize = 16;
 pub enum TakeOverError {
     /// The estate has records of its own.
     #[error(
-        "estate {estate} in {place} already has records that did not come from this state. Nothing was changed. \
-         Migrate to another estate name or store"
+        "estate {estate} in {place} already has records that did not come from this state. Nothing \
+         was changed. Migrate to another estate name or store"
     )]
     Occupied { estate: String, place: String },
     /// The state has changed since it was migrated.
     #[error(
-        "this state was migrated at serial {then} but now has serial {now}, so the records may lack objects that a \
-         plan would create again. Nothing was changed. If only Terraform has applied since, run `terraform state \
-         pull > FILE` and `{PLUMB} state push -force FILE`; if both tools have, import the missing objects"
+        "this state was migrated at serial {then} but now has serial {now}, so the records may \
+         lack objects that a plan would create again. Nothing was changed. If only Terraform has \
+         applied since, run `terraform state pull > FILE` and `{PLUMB} state push -force FILE`; if \
+         both tools have, import the missing objects"
     )]
     Newer {
         /// Its serial when it was migrated.
@@ -40,8 +41,9 @@ pub enum TakeOverError {
     },
     /// Another writer has changed a record.
     #[error(
-        "the record {key} in {place} was changed by another writer during the migration. The estate stays sealed and \
-         the Terraform state is unchanged. Stop the other writer, then run the same command again"
+        "the record {key} in {place} was changed by another writer during the migration. The \
+         estate stays sealed and the Terraform state is unchanged. Stop the other writer, then run \
+         the same command again"
     )]
     Different { key: Key, place: String },
     /// The records cannot be read or written.

@@ -45,8 +45,8 @@ pub fn if_lookups_keep_failing(id: impl fmt::Display) -> String {
 pub enum TransactionError {
     /// The plan was already applied, rejected or abandoned.
     #[error(
-        "plan {plan} was already used by run {run} ({principal}); its status is {phase}. A plan can be applied only \
-         once, so nothing was changed. Create a new one with `{PLUMB} plan`"
+        "plan {plan} was already used by run {run} ({principal}); its status is {phase}. A plan \
+         can be applied only once, so nothing was changed. Create a new one with `{PLUMB} plan`"
     )]
     Used {
         plan: PlanId,
@@ -59,8 +59,8 @@ pub enum TransactionError {
     },
     /// Another invocation is applying this plan.
     #[error(
-        "plan {plan} is being applied by {holder}, whose lease expires at {}. Nothing was changed here. Wait for it \
-         to finish, or retry the same plan after that time",
+        "plan {plan} is being applied by {holder}, whose lease expires at {}. Nothing was changed \
+         here. Wait for it to finish, or retry the same plan after that time",
         moment(*until)
     )]
     Busy {
@@ -76,8 +76,9 @@ pub enum TransactionError {
     TakenOver { plan: PlanId },
     /// The outcome of a dead transaction's provider call cannot be determined now.
     #[error(
-        "run {run} by {principal} was interrupted while changing {address}, and the result cannot be determined yet: \
-         {reason}. This plan changed nothing; run the same command again later. {}",
+        "run {run} by {principal} was interrupted while changing {address}, and the result cannot \
+         be determined yet: {reason}. This plan changed nothing; run the same command again later. \
+         {}",
         if_lookups_keep_failing(run)
     )]
     Unsettled {
@@ -101,14 +102,15 @@ pub enum TransactionError {
     },
     /// The transaction's process is still running on this machine.
     #[error(
-        "{holder} is applying plan {plan} in a process that is still running on this machine. Nothing was changed. \
-         Stop that process to release its claims immediately"
+        "{holder} is applying plan {plan} in a process that is still running on this machine. \
+         Nothing was changed. Stop that process to release its claims immediately"
     )]
     AliveHere { plan: PlanId, holder: Holder },
     /// This machine's clock differs too much from the store's.
     #[error(
-        "this machine's clock is {} seconds {} the store's, but leases require a difference of at most {skew} \
-         seconds. Nothing was changed; correct the clock, then run the same command again",
+        "this machine's clock is {} seconds {} the store's, but leases require a difference of at \
+         most {skew} seconds. Nothing was changed; correct the clock, then run the same command \
+         again",
         ahead.abs(), if *ahead > 0 { "behind" } else { "ahead of" }
     )]
     Clocks {

@@ -24,9 +24,9 @@ impl TestFile {
                 let meant = meanings.entry(in_file).or_insert_with(|| wanted.clone());
                 if *meant != wanted && run.module.is_none() {
                     let detail = format!(
-                        "The provider {in_file:?} in {} represents \"{meant}\" in an earlier run, but {in_module:?} \
-                         in the root module represents \"{wanted}\". Give each provider its own name in the test \
-                         file, and pass it with \"providers\".",
+                        "The provider {in_file:?} in {} represents \"{meant}\" in an earlier run, \
+                         but {in_module:?} in the root module represents \"{wanted}\". Give each \
+                         provider its own name in the test file, and pass it with \"providers\".",
                         self.name
                     );
                     diagnostics.push(Diagnostic::error("Provider type mismatch", detail).at(span));

@@ -105,8 +105,8 @@ impl Parser<'_> {
             return self.refuse(
                 "Configuration nested too deeply",
                 format!(
-                    "Objects and arrays can be nested at most {MAX_NESTING} levels deep. Move the inner parts into \
-                     local values."
+                    "Objects and arrays can be nested at most {MAX_NESTING} levels deep. Move the \
+                     inner parts into local values."
                 ),
                 at,
             );

@@ -70,8 +70,9 @@ impl EstateIdentity {
         let Some(name) = refused else { return sdk };
         let refusal = provide_credentials_fn(move || async move {
             Err(CredentialsError::invalid_configuration(format!(
-                "{name} is set in the estate's environment, but backends do not support it in a run. Set plan.role and apply.role in \
-                 deployment.toml instead, or give plumb serve itself the same value"
+                "{name} is set in the estate's environment, but backends do not support it in a \
+                 run. Set plan.role and apply.role in deployment.toml instead, or give plumb serve \
+                 itself the same value"
             )))
         });
         let sdk = sdk.into_builder().credentials_provider(SharedCredentialsProvider::new(refusal));

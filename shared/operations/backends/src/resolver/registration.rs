@@ -61,8 +61,8 @@ impl MissingPointer {
             "Commit a plumb.toml that sets a shared store".to_owned()
         };
         let detail = format!(
-            "{}\n\nThe records are complete, but nothing in the backend says so. A checkout that uses another store could create \
-             their objects a second time. {advice}.",
+            "{}\n\nThe records are complete, but nothing in the backend says so. A checkout that \
+             uses another store could create their objects a second time. {advice}.",
             sentence(&self.problem)
         );
         Diagnostic::warning("The state does not point to the records", detail)

@@ -20,8 +20,8 @@ pub fn estate_backend(
     let wrong = |problem: String| ProjectError::Estate { estate: estate.name.clone(), problem };
     if kind.is_none() && estate.configures_backend() {
         return Err(wrong(
-            "it has backend settings, but its root module has no backend block; add the block, or remove backend_files and \
-             backend_config"
+            "it has backend settings, but its root module has no backend block; add the block, or \
+             remove backend_files and backend_config"
                 .to_owned(),
         ));
     }

@@ -15,8 +15,8 @@ pub enum UnpackError {
     Outside(String),
     /// An entry is a link, a device or another special file.
     #[error(
-        "the archive entry {0:?} is not a file or directory and could point outside the package; the package was \
-         discarded"
+        "the archive entry {0:?} is not a file or directory and could point outside the package; \
+         the package was discarded"
     )]
     Special(String),
     /// Two entries with different names are the same file.

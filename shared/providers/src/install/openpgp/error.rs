@@ -24,8 +24,9 @@ pub enum SignatureError {
     Malformed(String),
     /// The signature uses a weak or unknown algorithm or feature.
     #[error(
-        "error checking signature: {0} is not supported; the provider's author must sign with OpenPGP version 4, SHA-2, and an \
-         Ed25519 or ECDSA key, or an RSA or DSA key of at least 2048 bits"
+        "error checking signature: {0} is not supported; the provider's author must sign with \
+         OpenPGP version 4, SHA-2, and an Ed25519 or ECDSA key, or an RSA or DSA key of at least \
+         2048 bits"
     )]
     Unsupported(String),
 }

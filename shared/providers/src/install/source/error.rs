@@ -12,8 +12,8 @@ use values::remedy::PLUMB;
 pub enum SourceError {
     /// The source needs network access, which is not available.
     #[error(
-        "it would have to be installed {way}, but only installation from a local directory is available here: put \
-         the package in that directory"
+        "it would have to be installed {way}, but only installation from a local directory is \
+         available here: put the package in that directory"
     )]
     NoNetwork {
         /// The installation method, as text for the message.

@@ -12,8 +12,8 @@ const FALLBACK: &str = "/tmp";
 const MAX_PATH_LENGTH: usize = 86;
 
 /// The likely reason why an older plugin exits at once if [`fallback`] applies.
-pub(super) const HINT: &str = "The provider may have failed to create its socket in TMPDIR. Set TMPDIR to an existing \
-     directory with a short absolute path, such as /tmp";
+pub(super) const HINT: &str = "The provider may have failed to create its socket in TMPDIR. Set \
+     TMPDIR to an existing directory with a short absolute path, such as /tmp";
 
 /// The variable to add to a plugin's environment if its `TMPDIR` cannot hold a socket.
 pub(super) fn fallback(

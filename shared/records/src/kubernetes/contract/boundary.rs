@@ -82,8 +82,8 @@ pub(super) async fn finding(store: &KubernetesStore, access: Access) -> Finding 
     }
     if !bound.iter().any(|binding| denies(binding, labels.as_ref())) {
         return failed(format!(
-            "No binding enforces the admission policy {POLICY_NAME} in {}: each one only warns or audits, needs a \
-             parameter, or matches other resources.",
+            "No binding enforces the admission policy {POLICY_NAME} in {}: each one only warns or \
+             audits, needs a parameter, or matches other resources.",
             store.requests.place
         ));
     }
@@ -98,8 +98,8 @@ pub(super) async fn finding(store: &KubernetesStore, access: Access) -> Finding 
     let seen = policy.status.as_ref().and_then(|status| status.observed_generation);
     if seen != policy.metadata.generation || seen.is_none() {
         let found = format!(
-            "The API server has not type-checked the current version of the admission policy {POLICY_NAME} yet, so \
-             its expressions may be invalid."
+            "The API server has not type-checked the current version of the admission policy \
+             {POLICY_NAME} yet, so its expressions may be invalid."
         );
         return Finding::not_checked(setting, found);
     }
@@ -275,8 +275,8 @@ async fn check_own_writes(store: &KubernetesStore) -> Option<Finding> {
         Ok(review) if review.allowed => None,
         Ok(_) => {
             let found = format!(
-                "This identity is not allowed to use estate {estate} in {place}, so the admission policy would deny \
-                 all of its writes."
+                "This identity is not allowed to use estate {estate} in {place}, so the admission \
+                 policy would deny all of its writes."
             );
             Some(Finding::failed(setting, found, remedy().await).never_waived())
         }

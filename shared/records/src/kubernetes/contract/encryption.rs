@@ -70,8 +70,8 @@ fn of_pods(store: &KubernetesStore, pods: &[Pod]) -> Finding {
     );
     let kubectl = store.requests.place.kubectl_of_cluster();
     let remedy = Remedy::command(
-        "Write an EncryptionConfiguration for secrets with a kms or aescbc provider first, start each API server \
-         with it, and rewrite every Secret.",
+        "Write an EncryptionConfiguration for secrets with a kms or aescbc provider first, start \
+         each API server with it, and rewrite every Secret.",
         format!("{kubectl} get secrets -A -o json | {kubectl} replace -f -"),
     );
     Finding::failed(setting, found, remedy)

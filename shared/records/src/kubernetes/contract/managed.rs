@@ -181,12 +181,12 @@ impl ManagedCluster {
                 "aws eks describe-cluster --region {region} --name {cluster} --query cluster.encryptionConfig"
             ),
             Self::Gke { project, location, cluster } => format!(
-                "gcloud container clusters describe {cluster} --project {project} --location {location} \
-                 --format='value(databaseEncryption)'"
+                "gcloud container clusters describe {cluster} --project {project} --location \
+                 {location} --format='value(databaseEncryption)'"
             ),
             Self::Aks { subscription, resource_group, cluster } => format!(
-                "az aks show --subscription {subscription} --resource-group {resource_group} --name {cluster} \
-                 --query securityProfile.azureKeyVaultKms"
+                "az aks show --subscription {subscription} --resource-group {resource_group} \
+                 --name {cluster} --query securityProfile.azureKeyVaultKms"
             ),
         }
     }
@@ -199,12 +199,12 @@ impl ManagedCluster {
                  --encryption-config '[{{\"resources\":[\"secrets\"],\"provider\":{{\"keyArn\":\"KEY_ARN\"}}}}]'"
             ),
             Self::Gke { project, location, cluster } => format!(
-                "gcloud container clusters update {cluster} --project {project} --location {location} \
-                 --database-encryption-key KEY"
+                "gcloud container clusters update {cluster} --project {project} --location \
+                 {location} --database-encryption-key KEY"
             ),
             Self::Aks { subscription, resource_group, cluster } => format!(
-                "az aks update --subscription {subscription} --resource-group {resource_group} --name {cluster} \
-                 --enable-azure-keyvault-kms --azure-keyvault-kms-key-id KEY_ID"
+                "az aks update --subscription {subscription} --resource-group {resource_group} \
+                 --name {cluster} --enable-azure-keyvault-kms --azure-keyvault-kms-key-id KEY_ID"
             ),
         }
     }
@@ -255,8 +255,8 @@ pub(super) async fn finding(
     let place = &store.requests.place;
     let Some(provider) = provider else {
         let found = format!(
-            "Did not check whether {cluster} encrypts Secrets: there are no credentials for its cloud provider. To \
-             check, run: {}",
+            "Did not check whether {cluster} encrypts Secrets: there are no credentials for its \
+             cloud provider. To check, run: {}",
             cluster.describe_command()
         );
         return Finding::not_checked(setting, found);

@@ -81,8 +81,8 @@ impl ClusterContract {
             );
         }
         let remedy = Remedy::command(
-            "Remove insecure-skip-tls-verify from the kubeconfig's cluster, and set its certificate authority \
-             instead.",
+            "Remove insecure-skip-tls-verify from the kubeconfig's cluster, and set its \
+             certificate authority instead.",
             format!("{kubectl} config view --minify"),
         );
         Finding::failed(setting, format!("The certificate of {server} is not verified."), remedy)

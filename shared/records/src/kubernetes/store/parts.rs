@@ -50,8 +50,8 @@ pub(super) fn corrupt(place: &Place, secret: &Secret, problem: &str) -> StoreErr
     StoreError::Corrupt {
         location: format!("the Secret {name} in {place}"),
         problem: format!(
-            "{problem}. It was edited, or a part was deleted; restore it from a backup. To inspect it, run: {} get \
-             secret {name} -o yaml",
+            "{problem}. It was edited, or a part was deleted; restore it from a backup. To inspect \
+             it, run: {} get secret {name} -o yaml",
             place.kubectl()
         ),
     }

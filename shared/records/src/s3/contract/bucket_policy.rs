@@ -177,8 +177,8 @@ pub fn judge_conditional_writes(
     }
     let remedy = if prefixes.artifacts_among_records() {
         Remedy::advice(
-            "Store records under their own prefix, so that a statement can deny unconditional writes of records \
-             without affecting artifacts.",
+            "Store records under their own prefix, so that a statement can deny unconditional \
+             writes of records without affecting artifacts.",
         )
     } else {
         Remedy::command(

@@ -141,8 +141,8 @@ impl BucketContract {
             Ok(KeyReading::Elsewhere { key }) => Finding::not_checked(
                 Setting::EncryptionKey,
                 format!(
-                    "The bucket {bucket} uses the key {key}; its state was not checked because no KMS endpoint is \
-                     configured for this server."
+                    "The bucket {bucket} uses the key {key}; its state was not checked because no \
+                     KMS endpoint is configured for this server."
                 ),
             ),
             Ok(KeyReading::Read { key, metadata, rotation }) => {

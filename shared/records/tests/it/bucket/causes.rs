@@ -134,8 +134,8 @@ async fn a_blamed_policy_may_have_a_name() {
     let policy =
         "arn:aws:organizations::987654321098:policy/o-qv5af4abcd/service_control_policy/p-2kgnabcd";
     let words = format!(
-        "User: {ROLE} is not authorized to perform: kms:Decrypt on resource: {KEY} with an explicit deny in a \
-         service control policy: {policy}"
+        "User: {ROLE} is not authorized to perform: kms:Decrypt on resource: {KEY} with an \
+         explicit deny in a service control policy: {policy}"
     );
     let refusal = key_denied(&words).await;
     assert_eq!(denial(&refusal).blame.as_ref().unwrap().arn.as_deref(), Some(policy));
@@ -145,17 +145,17 @@ async fn a_blamed_policy_may_have_a_name() {
 #[tokio::test]
 async fn a_cross_account_key_denial_names_no_single_cause() {
     let words = format!(
-        "User: {ROLE} is not authorized to perform: kms:GenerateDataKey on this resource because the resource \
-         does not exist in this Region, no resource-based policies allow access, or a resource-based policy \
-         explicitly denies access"
+        "User: {ROLE} is not authorized to perform: kms:GenerateDataKey on this resource because \
+         the resource does not exist in this Region, no resource-based policies allow access, or a \
+         resource-based policy explicitly denies access"
     );
     let refusal = key_denied(&words).await;
     assert_eq!(denial(&refusal).principal.as_deref(), Some(ROLE));
     assert_eq!(denial(&refusal).blame, blame(PolicyKind::Resource, BlameKind::Undisclosed));
 
     let refusal = key_denied(
-        "The ciphertext refers to a customer master key that does not exist, does not exist in this region, or \
-         you are not allowed to access.",
+        "The ciphertext refers to a customer master key that does not exist, does not exist in \
+         this region, or you are not allowed to access.",
     )
     .await;
     assert_eq!(denial(&refusal).blame, blame(PolicyKind::Resource, BlameKind::Undisclosed));
@@ -166,8 +166,8 @@ async fn a_cross_account_key_denial_names_no_single_cause() {
 #[tokio::test]
 async fn a_denial_of_the_key_is_none_of_the_owner_although_one_is_pinned() {
     let words = format!(
-        "User: {ROLE} is not authorized to perform: kms:Decrypt on resource: {KEY} because no identity-based \
-         policy allows the kms:Decrypt action"
+        "User: {ROLE} is not authorized to perform: kms:Decrypt on resource: {KEY} because no \
+         identity-based policy allows the kms:Decrypt action"
     );
     let url = serve(move |_| Answer::s3(403, "AccessDenied", &words)).await;
     let mut settings = settings(&url);
@@ -225,9 +225,9 @@ async fn a_key_that_nobody_can_use_is_mended_at_the_key_and_never_by_a_policy() 
 
 #[tokio::test]
 async fn a_denial_of_the_bucket_names_what_aws_names() {
-    let words = "User: arn:aws:iam::111122223333:user/mary is not authorized to perform: s3:ListBucket on \
-                 resource: \"arn:aws:s3:::records\" because no identity-based policy allows the s3:ListBucket \
-                 action";
+    let words = "User: arn:aws:iam::111122223333:user/mary is not authorized to perform: \
+                 s3:ListBucket on resource: \"arn:aws:s3:::records\" because no identity-based \
+                 policy allows the s3:ListBucket action";
     let refusal = read(Answer::s3(403, "AccessDenied", words)).await;
     let expected = Denial {
         action: Some("s3:ListBucket".to_owned()),

@@ -184,9 +184,9 @@ async fn refusals() -> Vec<ServiceRefusal> {
     all.push(denied("Access Denied").await);
     all.push(
         denied(&format!(
-            "User: {ROLE} is not authorized to perform: kms:GenerateDataKey on this resource because the \
-             resource does not exist in this Region, no resource-based policies allow access, or a \
-             resource-based policy explicitly denies access"
+            "User: {ROLE} is not authorized to perform: kms:GenerateDataKey on this resource \
+             because the resource does not exist in this Region, no resource-based policies allow \
+             access, or a resource-based policy explicitly denies access"
         ))
         .await,
     );

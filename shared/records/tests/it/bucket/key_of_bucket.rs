@@ -103,9 +103,9 @@ async fn a_key_that_is_not_found_fails_and_a_denied_one_is_unreadable() {
     let denied = Answer::kms(
         "AccessDeniedException",
         &format!(
-            "User: arn:aws:sts::111122223333:assumed-role/plumb-plan/session is not authorized to perform: \
-             kms:DescribeKey on resource: {KEY} because no identity-based policy allows the kms:DescribeKey \
-             action"
+            "User: arn:aws:sts::111122223333:assumed-role/plumb-plan/session is not authorized to \
+             perform: kms:DescribeKey on resource: {KEY} because no identity-based policy allows \
+             the kms:DescribeKey action"
         ),
     );
     let denied = finding(denied, rotation(true)).await;

@@ -195,9 +195,9 @@ async fn what_may_not_be_read_is_unreadable_and_names_the_action() {
         (Setting::ConditionalWrites, "policy", "s3:GetBucketPolicy"),
     ] {
         let words = format!(
-            "User: arn:aws:sts::111122223333:assumed-role/plumb-plan/session is not authorized to perform: \
-             {action} on resource: \"arn:aws:s3:::records\" because no identity-based policy allows the \
-             {action} action"
+            "User: arn:aws:sts::111122223333:assumed-role/plumb-plan/session is not authorized to \
+             perform: {action} on resource: \"arn:aws:s3:::records\" because no identity-based \
+             policy allows the {action} action"
         );
         let finding = finding(setting, part, Answer::s3(403, "AccessDenied", &words)).await;
         assert_eq!((finding.outcome, finding.waivable), (Outcome::Unreadable, true), "{action}");

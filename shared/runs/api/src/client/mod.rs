@@ -26,8 +26,8 @@ const SERVICE: &str = "execute-api";
 const MAX_RESPONSE_BYTES: u64 = 64 << 20;
 /// The API's error while it cannot use its settings. It has no details, because no caller can be
 /// authorized without them.
-pub(crate) const INVALID_SETTINGS: &str = "the deployment's settings (deployment.toml) are invalid or missing; \
-    run `plumb doctor` to see what is wrong";
+pub(crate) const INVALID_SETTINGS: &str = "the deployment's settings (deployment.toml) are invalid \
+    or missing; run `plumb doctor` to see what is wrong";
 
 /// How requests are authenticated.
 pub enum Authorization {

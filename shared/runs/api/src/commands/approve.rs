@@ -30,10 +30,11 @@ const NOT_PERMITTED: &str = "not approved. You need the `approve` permission for
                              `deployment.toml`.";
 const NOT_SEEN: &str = "not approved. Its comment did not show the current plan yet when you \
                         wrote this. Review the plan, then comment `plumb approve` again.";
-const LEFT_OUT: &str = "not approved. The comment has no room for its whole plan. Approve it on the page of its run, or \
-                        with `plumb approve RUN` in a terminal.";
+const LEFT_OUT: &str = "not approved. The comment has no room for its whole plan. Approve it on \
+                        the page of its run, or with `plumb approve RUN` in a terminal.";
 const NOT_OF_MERGE: &str = "not approved. The merge of this pull request did not start its run. \
-                            Approve that run on its page, or with `plumb approve RUN` in a terminal.";
+                            Approve that run on its page, or with `plumb approve RUN` in a \
+                            terminal.";
 const UNAVAILABLE: &str = "the approval may not have been recorded, because the deployment is \
                            temporarily unavailable. Comment `plumb approve` again.";
 const OUT_OF_TIME: &str = "not approved. There was no time left for this plan.";

@@ -51,8 +51,8 @@ impl<'a> SignedCookies<'a> {
     ) -> Result<SignedCookies<'a>, LoginError> {
         if secret.expose().len() < MIN_SECRET_LENGTH {
             return Err(LoginError::Settings(format!(
-                "the secret in login.session_secret is shorter than {MIN_SECRET_LENGTH} characters; \
-                 replace it with the output of `openssl rand -hex 32`"
+                "the secret in login.session_secret is shorter than {MIN_SECRET_LENGTH} \
+                 characters; replace it with the output of `openssl rand -hex 32`"
             )));
         }
         Ok(SignedCookies { settings, secret, is_https: !address.starts_with("http://"), now })

@@ -112,8 +112,8 @@ impl Forms<'_> {
         if !lacking.is_empty() {
             let names: Vec<String> = lacking.iter().map(Action::to_string).collect();
             notes.push(format!(
-                "Buttons are missing because [principals] in deployment.toml does not give you these \
-                 actions on this estate: {}.",
+                "Buttons are missing because [principals] in deployment.toml does not give you \
+                 these actions on this estate: {}.",
                 names.join(", ")
             ));
         }
@@ -244,8 +244,8 @@ impl Forms<'_> {
     }
 
     fn destroy(&self) -> OperationForm {
-        let description = "Plans the destruction of every resource of this estate, or of the targets. \
-                           Nothing is destroyed until the plan is approved.";
+        let description = "Plans the destruction of every resource of this estate, or of the \
+                           targets. Nothing is destroyed until the plan is approved.";
         let fields = self.to_apply(self.targets());
         let form = self.run_form("destroy", "Destroy", description, "Plan the destruction", fields);
         OperationForm { is_dangerous: true, ..form }

@@ -179,8 +179,8 @@ async fn filled(
 
 fn how_to_allow(submodule: &str, commit: &Commit) -> String {
     format!(
-        "To fetch the submodule from {submodule}, add [repositories.{submodule:?}] to deployment.toml, and list it in \
-         `submodules` under [repositories.{:?}].",
+        "To fetch the submodule from {submodule}, add [repositories.{submodule:?}] to \
+         deployment.toml, and list it in `submodules` under [repositories.{:?}].",
         commit.repository
     )
 }
@@ -197,8 +197,9 @@ fn describe(files: &BundleFiles) -> Option<String> {
     }
     (!all.is_empty()).then(|| {
         format!(
-            "This is a partial checkout, without {}. A provider or program that opens one of these fails with \"too many \
-             links\" or \"too many levels of symbolic links\". To include it, add it to the estate's `paths` in deployment.toml.",
+            "This is a partial checkout, without {}. A provider or program that opens one of these \
+             fails with \"too many links\" or \"too many levels of symbolic links\". To include \
+             it, add it to the estate's `paths` in deployment.toml.",
             named.join(", ")
         )
     })

@@ -188,7 +188,8 @@ fn refusal(gap: &Gap) -> Diagnostic {
         GapKind::ExportIgnored => "Remove export-ignore for it from .gitattributes.",
         GapKind::BrokenLink => {
             "Commit its target, or remove the link. If it leads into a submodule, add that \
-             submodule's repository to `submodules` in deployment.toml. A link cannot lead out of a submodule."
+             submodule's repository to `submodules` in deployment.toml. A link cannot lead out of \
+             a submodule."
         }
     };
     let detail = format!(

@@ -99,8 +99,8 @@ fn content_size(files: &BundleFiles) -> u64 {
 
 fn too_many(commit: &Commit) -> StepError {
     let problem = format!(
-        "has more than {MAX_SUBMODULES} submodules; remove repositories that no estate needs from its `submodules` in \
-         deployment.toml"
+        "has more than {MAX_SUBMODULES} submodules; remove repositories that no estate needs from \
+         its `submodules` in deployment.toml"
     );
     let host = commit.repository.clone();
     let kind = HostErrorKind::Permanent;

@@ -175,8 +175,8 @@ impl<'a> CommentInput<'a> {
             ));
             text.extend((unlisted > 0).then(|| format!(", and the table leaves out {unlisted}")));
             text.push_str(
-                ".** Read those plans and their warnings on the pages of their runs. Neither a review nor `plumb approve` in a \
-                 comment approves them.\n\n",
+                ".** Read those plans and their warnings on the pages of their runs. Neither a \
+                 review nor `plumb approve` in a comment approves them.\n\n",
             );
         }
         if self.sections.iter().any(|section| section.waiting_plan.is_some() && !section.needs_api)

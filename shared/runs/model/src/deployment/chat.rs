@@ -66,8 +66,8 @@ impl Deployment {
         for chat in &self.notifications.chat {
             if chat.url_secret.contains("://") {
                 return Err(wrong(
-                    "`url_secret` must be the name of a secret, not the URL; store the webhook's URL \
-                     in a secret, because anyone who has it can post"
+                    "`url_secret` must be the name of a secret, not the URL; store the webhook's \
+                     URL in a secret, because anyone who has it can post"
                         .to_owned(),
                 ));
             }

@@ -52,8 +52,8 @@ impl Deployment {
             let is_unknown = |other: &&String| !self.repositories.contains_key(*other);
             if let Some(unknown) = repository.submodules.iter().find(is_unknown) {
                 return Err(wrong(&format!(
-                    "`submodules` names {unknown:?}, which is not defined; add [repositories.{unknown:?}], with a `token` \
-                     unless it is public"
+                    "`submodules` names {unknown:?}, which is not defined; add \
+                     [repositories.{unknown:?}], with a `token` unless it is public"
                 )));
             }
             if repository.app.is_some() && repository.token.is_some() {
@@ -86,8 +86,8 @@ impl Deployment {
             }
             let uploads = |table: &PrincipalTable| table.may(Action::Upload, &estate_name);
             if estate.repository.is_none() && !self.principals.values().any(uploads) {
-                let problem = "the estate has no source; set `repository`, or give a principal the \"upload\" \
-                 action";
+                let problem = "the estate has no source; set `repository`, or give a principal the \
+                 \"upload\" action";
                 return Err(wrong(problem.to_owned()));
             }
             if let Some(repository) = &estate.repository

@@ -75,8 +75,8 @@ impl DeployedEstate {
 
     pub(super) fn check_inputs(&self) -> Result<(), String> {
         if self.plan.role.is_some() != self.apply.role.is_some() {
-            let problem = "only one of plan.role and apply.role is set, so the estate could be planned in one \
-             account and applied in another; set both";
+            let problem = "only one of plan.role and apply.role is set, so the estate could be \
+             planned in one account and applied in another; set both";
             return Err(problem.to_owned());
         }
         let environments = [&self.environment, &self.plan.environment, &self.apply.environment];

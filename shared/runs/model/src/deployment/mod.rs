@@ -295,8 +295,9 @@ impl Deployment {
     pub fn estate(&self, estate: &EstateName) -> Result<&DeployedEstate, DeploymentError> {
         self.entry(estate).ok_or_else(|| DeploymentError::Entry {
             table: format!("estates.{estate}"),
-            problem: "the estate was removed, so its credentials are unknown; restore the entry and start \
-             a new run".to_owned(),
+            problem: "the estate was removed, so its credentials are unknown; restore the entry \
+             and start a new run"
+                .to_owned(),
         })
     }
 

@@ -88,8 +88,9 @@ impl Deployment {
                 let branch = *branches.entry(repository).or_insert(&settings.branch);
                 if *branch != settings.branch {
                     return Err(wrong(&format!(
-                        "follows the branch {:?}, and another estate of its repository follows {branch:?}; \
-                         stages promote the commits of one branch, so give both the same one",
+                        "follows the branch {:?}, and another estate of its repository follows \
+                         {branch:?}; stages promote the commits of one branch, so give both the \
+                         same one",
                         settings.branch
                     )));
                 }

@@ -96,9 +96,9 @@ pub enum FunctionEnvironmentError {
     Project(#[source] ProjectError),
     /// The source archive has no `plumb.toml`, or that does not define the estate.
     #[error(
-        "{file} in the source archive does not define estate {estate:?}; add [estates.{key}] \
-         to the repository's {file} and commit it. If it is an environment whose files were renamed or \
-         deleted, restore them: its records are kept under this name",
+        "{file} in the source archive does not define estate {estate:?}; add [estates.{key}] to \
+         the repository's {file} and commit it. If it is an environment whose files were renamed \
+         or deleted, restore them: its records are kept under this name",
         file = project_settings::FILE,
         key = run_model::toml_text::key(.estate)
     )]

@@ -49,9 +49,9 @@ pub enum MirrorError {
     Install(#[from] Box<InstallError>),
     /// The parts of a package, or their list, are not what `fetch` has stored.
     #[error(
-        "{key} in the mirror {location}, or its list of parts, has changed since it was verified, so \
-         the provider was not started. Find out who changed it. Then delete that object and retry \
-         the run: it is only a copy of the package's archive, and is made again"
+        "{key} in the mirror {location}, or its list of parts, has changed since it was verified, \
+         so the provider was not started. Find out who changed it. Then delete that object and \
+         retry the run: it is only a copy of the package's archive, and is made again"
     )]
     ChangedParts { location: String, key: String },
     /// Files cannot be written.

@@ -84,8 +84,8 @@ impl DriftSincePlan {
         let mut names: Vec<String> = self.0.iter().take(NAMED).cloned().collect();
         names.extend((self.0.len() > NAMED).then(|| format!("and {} more", self.0.len() - NAMED)));
         format!(
-            "Drift since this plan was made: {}. Validation rejects the plan if it changes one of these, or uses a value that \
-             has changed. Reject this run and plan again.",
+            "Drift since this plan was made: {}. Validation rejects the plan if it changes one of \
+             these, or uses a value that has changed. Reject this run and plan again.",
             names.join(", ")
         )
     }

@@ -90,12 +90,14 @@ const SECRET_LISTS: [(&str, &str); 4] = [
     ("ApplySecretArns", "apply"),
 ];
 /// Every action of Secrets Manager on a secret, except the three that describe it.
-const SECRET_ACTIONS: &str = "CancelRotateSecret CreateSecret DeleteResourcePolicy DeleteSecret GetSecretValue \
-    PutResourcePolicy PutSecretValue RemoveRegionsFromReplication ReplicateSecretToRegions RestoreSecret RotateSecret \
-    StopReplicationToReplica TagResource UntagResource UpdateSecret UpdateSecretVersionStage ValidateResourcePolicy";
-const PARAMETER_ACTIONS: &str = "AddTagsToResource DeleteParameter DeleteParameters DeleteResourcePolicy GetParameter \
-    GetParameterHistory GetParameters GetParametersByPath LabelParameterVersion PutParameter PutResourcePolicy \
-    RemoveTagsFromResource UnlabelParameterVersion";
+const SECRET_ACTIONS: &str = "CancelRotateSecret CreateSecret DeleteResourcePolicy DeleteSecret \
+    GetSecretValue PutResourcePolicy PutSecretValue RemoveRegionsFromReplication \
+    ReplicateSecretToRegions RestoreSecret RotateSecret StopReplicationToReplica TagResource \
+    UntagResource UpdateSecret UpdateSecretVersionStage ValidateResourcePolicy";
+const PARAMETER_ACTIONS: &str = "AddTagsToResource DeleteParameter DeleteParameters \
+    DeleteResourcePolicy GetParameter GetParameterHistory GetParameters GetParametersByPath \
+    LabelParameterVersion PutParameter PutResourcePolicy RemoveTagsFromResource \
+    UnlabelParameterVersion";
 
 /// The roles that run providers and are allowed a request if their policies allow everything.
 fn administrators(stack: &Stack, action: &str, resource: &str) -> String {

@@ -32,8 +32,8 @@ pub(super) fn conflict(name: &str, why: &str) -> Answer {
 }
 
 pub(super) fn quota_conflict() -> Answer {
-    let message = "Operation cannot be fulfilled on resourcequotas \"quota\": the object has been modified; please apply \
-                   your changes to the latest version and try again";
+    let message = "Operation cannot be fulfilled on resourcequotas \"quota\": the object has been \
+                   modified; please apply your changes to the latest version and try again";
     failure(409, "Conflict", message, json!({ "name": "quota", "kind": "resourcequotas" }))
 }
 
@@ -49,8 +49,8 @@ pub(super) fn invalid(name: &str, field: &str, message: &str) -> Answer {
 
 pub(super) fn forbidden(verb: &str, resource: &str, namespace: &str) -> Answer {
     let message = format!(
-        "{resource} is forbidden: User \"tester\" cannot {verb} resource \"{resource}\" in API group \"\" in the \
-         namespace \"{namespace}\""
+        "{resource} is forbidden: User \"tester\" cannot {verb} resource \"{resource}\" in API \
+         group \"\" in the namespace \"{namespace}\""
     );
     failure(403, "Forbidden", &message, json!({ "kind": resource }))
 }
@@ -62,8 +62,8 @@ pub(super) fn admission_denied(name: &str, message: &str) -> Answer {
 
 pub(super) fn terminating(name: &str, namespace: &str) -> Answer {
     let message = format!(
-        "secrets \"{name}\" is forbidden: unable to create new content in namespace {namespace} because it is \
-         being terminated"
+        "secrets \"{name}\" is forbidden: unable to create new content in namespace {namespace} \
+         because it is being terminated"
     );
     let causes = json!([{
         "reason": "NamespaceTerminating", "message": format!("namespace {namespace} is being terminated"),

@@ -70,8 +70,8 @@ pub struct WrittenBy {
 pub enum BodyError {
     /// A newer version wrote it.
     #[error(
-        "the record {key} has format {found}, but this version of Plumbline supports {FORMAT}. The record was not \
-         changed; use the version that wrote it, or a newer one"
+        "the record {key} has format {found}, but this version of Plumbline supports {FORMAT}. The \
+         record was not changed; use the version that wrote it, or a newer one"
     )]
     UnknownFormat {
         key: Key,
@@ -80,9 +80,9 @@ pub enum BodyError {
     },
     /// It is truncated, is not JSON, or does not match its format.
     #[error(
-        "the record {key} is damaged: {problem}. Nothing was planned or changed based on it. Repair a resource or \
-         output with `{PLUMB} state restore -to=latest ADDRESS` or `{PLUMB} state push -force BACKUP`; otherwise, restore an earlier \
-         version of this key in the store"
+        "the record {key} is damaged: {problem}. Nothing was planned or changed based on it. \
+         Repair a resource or output with `{PLUMB} state restore -to=latest ADDRESS` or `{PLUMB} \
+         state push -force BACKUP`; otherwise, restore an earlier version of this key in the store"
     )]
     Damaged {
         key: Key,
@@ -91,9 +91,10 @@ pub enum BodyError {
     },
     /// A field that safety depends on has the wrong type.
     #[error(
-        "the record {key} is damaged: its field \"{field}\" has the wrong type. Nothing was planned or changed based on \
-         it. To repair it, restore an earlier version of this key in the store. If there is none, remove the field from \
-         the record's JSON. Without it, {if_lost}"
+        "the record {key} is damaged: its field \"{field}\" has the wrong type. Nothing was \
+         planned or changed based on it. To repair it, restore an earlier version of this key in \
+         the store. If there is none, remove the field from the record's JSON. Without it, \
+         {if_lost}"
     )]
     UnreadableField {
         key: Key,

@@ -119,8 +119,9 @@ pub(super) fn warns_of_replacement(walk: &PlanWalk, change: &ResourceInstanceCha
         return false;
     }
     let detail = format!(
-        "{address} has lifecycle.prevent_destroy set, and uses an upstream output that is not known yet. If that output \
-         changes, this estate's plan will fail after the upstream estate is applied."
+        "{address} has lifecycle.prevent_destroy set, and uses an upstream output that is not \
+         known yet. If that output changes, this estate's plan will fail after the upstream estate \
+         is applied."
     );
     let warning = Diagnostic::warning("Instance may have to be replaced", detail);
     walk.context.report([warning.for_address(address.to_string())]);

@@ -13,9 +13,9 @@ use values::remedy::PLUMB;
 pub enum HistoryError {
     /// No entry has this name.
     #[error(
-        "the history has no state for {0:?}. A run has none if it did not finish, if it ran before the history began or \
-         with an earlier release, or if its state has expired or was purged. Run `{PLUMB} state history` to list the states \
-         that are kept"
+        "the history has no state for {0:?}. A run has none if it did not finish, if it ran before \
+         the history began or with an earlier release, or if its state has expired or was purged. \
+         Run `{PLUMB} state history` to list the states that are kept"
     )]
     NoSuchPoint(String),
     /// Several runs start with this text.
@@ -27,14 +27,15 @@ pub enum HistoryError {
     },
     /// The entries do not add up to the checksum.
     #[error(
-        "the state at {0} cannot be rebuilt exactly, because history entries are damaged or missing. Run `{PLUMB} state \
-         history` to see which states are intact"
+        "the state at {0} cannot be rebuilt exactly, because history entries are damaged or \
+         missing. Run `{PLUMB} state history` to see which states are intact"
     )]
     Incomplete(String),
     /// Needed content was purged.
     #[error(
-        "the state at {point} is incomplete, because the values of {subject} were purged from the history. Choose a later \
-         run, or restore other addresses with `{PLUMB} state restore -to={point} ADDRESS`"
+        "the state at {point} is incomplete, because the values of {subject} were purged from the \
+         history. Choose a later run, or restore other addresses with `{PLUMB} state restore \
+         -to={point} ADDRESS`"
     )]
     Purged {
         /// The name of the state.
@@ -44,8 +45,8 @@ pub enum HistoryError {
     },
     /// A transaction could copy what is being purged.
     #[error(
-        "plan {0} is being applied to this estate. Nothing was purged. Wait for it to finish; if it crashed, apply it again \
-         or run `{PLUMB} force-release {0}`"
+        "plan {0} is being applied to this estate. Nothing was purged. Wait for it to finish; if \
+         it crashed, apply it again or run `{PLUMB} force-release {0}`"
     )]
     UnderWay(PlanId),
     /// The store failed.

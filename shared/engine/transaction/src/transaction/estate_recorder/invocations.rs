@@ -65,8 +65,8 @@ impl EstateRecorder {
         written.map(|_| ()).map_err(|error| RecordError {
             summary: "The result of an action could not be recorded".into(),
             detail: format!(
-                "{shown} finished, but that could not be recorded: {error}. If this apply is resumed, the action is \
-                 treated as in doubt."
+                "{shown} finished, but that could not be recorded: {error}. If this apply is \
+                 resumed, the action is treated as in doubt."
             ),
         })
     }
@@ -78,8 +78,8 @@ fn refused(shown: &str, error: &TransactionError) -> CallRefused {
         error => RecordError {
             summary: "An action was not started".into(),
             detail: format!(
-                "{shown} was not invoked because its start could not be recorded ({error}). Without that record, a \
-                 crash would leave no trace of it."
+                "{shown} was not invoked because its start could not be recorded ({error}). \
+                 Without that record, a crash would leave no trace of it."
             ),
         }
         .into(),

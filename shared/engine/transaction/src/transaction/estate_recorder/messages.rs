@@ -12,8 +12,9 @@ pub(super) fn not_begun(address: &ResourceInstance, why: impl std::fmt::Display)
     RecordError {
         summary: format!("The change to {address} was not started"),
         detail: format!(
-            "Plumbline records each change before calling the provider, so that a crash cannot lose or duplicate an \
-             object. That write failed: {why}. Nothing was done to {address}; run `{PLUMB} plan` to see what is left."
+            "Plumbline records each change before calling the provider, so that a crash cannot \
+             lose or duplicate an object. That write failed: {why}. Nothing was done to {address}; \
+             run `{PLUMB} plan` to see what is left."
         ),
     }
 }
@@ -29,9 +30,9 @@ pub(super) fn recorded_in_part(address: &ResourceInstance, error: &StoreError) -
     RecordError {
         summary: format!("The result for {address} was only partly recorded"),
         detail: format!(
-            "{error}. Its identity and the provider's private data were recorded, so the object is still tracked, \
-             but its attributes were not. Move large content out of the resource, then run `{PLUMB} apply` to \
-             replace the instance."
+            "{error}. Its identity and the provider's private data were recorded, so the object is \
+             still tracked, but its attributes were not. Move large content out of the resource, \
+             then run `{PLUMB} apply` to replace the instance."
         ),
     }
 }
@@ -48,9 +49,9 @@ pub(super) fn conflict(
     RecordError {
         summary: format!("The record of {address} was changed by another run"),
         detail: format!(
-            "While this run was changing {address}, {by} wrote its record. That record was not overwritten, and this \
-             run's result was stored in {stray}. Plans that affect {address} are rejected until you keep the \
-             result with `{adopt}` or discard it with `{dismiss}`.",
+            "While this run was changing {address}, {by} wrote its record. That record was not \
+             overwritten, and this run's result was stored in {stray}. Plans that affect {address} \
+             are rejected until you keep the result with `{adopt}` or discard it with `{dismiss}`.",
             adopt = Remedy::Adopt(&address, None),
             dismiss = Remedy::Dismiss(&address)
         ),
@@ -61,9 +62,9 @@ pub(super) fn taken_over_while_provisioning(address: &ResourceInstance) -> Recor
     RecordError {
         summary: format!("The record of {address} was changed by another run"),
         detail: format!(
-            "While the provisioners of {address} ran, this run's lease expired and another run claimed the resource. \
-             The object stays recorded as tainted, or as the other run left it; run `{PLUMB} plan` to see what is \
-             left."
+            "While the provisioners of {address} ran, this run's lease expired and another run \
+             claimed the resource. The object stays recorded as tainted, or as the other run left \
+             it; run `{PLUMB} plan` to see what is left."
         ),
     }
 }

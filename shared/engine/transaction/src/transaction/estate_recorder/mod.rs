@@ -308,8 +308,8 @@ impl Recorder for EstateRecorder {
         read.await.map_err(|error| RecordError {
             summary: "The outputs could not be evaluated".into(),
             detail: format!(
-                "Other runs were active, and the records could not be read again: {error}. The resources are \
-                 recorded; run `{PLUMB} apply` again."
+                "Other runs were active, and the records could not be read again: {error}. The \
+                 resources are recorded; run `{PLUMB} apply` again."
             ),
         })
     }

@@ -262,19 +262,20 @@ impl EstateRecorder {
         let kept = self.spill.as_ref().map(|spill| spill.keep(key, body));
         let whereabouts = match kept {
             Some(Ok(place)) => format!(
-                "The result was saved to {place}. Once the store is writable, run `{PLUMB} adopt {quoted} -from={}`; \
-                 until then do not apply this estate.",
+                "The result was saved to {place}. Once the store is writable, run `{PLUMB} adopt \
+                 {quoted} -from={}`; until then do not apply this estate.",
                 shell_quoted(&place),
                 quoted = shell_quoted(&address)
             ),
             Some(Err(io)) => format!(
-                "It could not be saved to a file either ({io}). The object exists but is not recorded: note its ID, \
-                 and run `{PLUMB} import {quoted} ID` once the store is writable.",
+                "It could not be saved to a file either ({io}). The object exists but is not \
+                 recorded: note its ID, and run `{PLUMB} import {quoted} ID` once the store is \
+                 writable.",
                 quoted = shell_quoted(&address)
             ),
             None => format!(
-                "The object exists but is not recorded: note its ID, and run `{PLUMB} import {quoted} ID` once the \
-                 store is writable.",
+                "The object exists but is not recorded: note its ID, and run `{PLUMB} import \
+                 {quoted} ID` once the store is writable.",
                 quoted = shell_quoted(&address)
             ),
         };

@@ -182,8 +182,9 @@ impl Organization {
     async fn workspace(self, selected: &str) -> Result<Workspace, BackendError> {
         let name = self.mapping.name(selected)?;
         if self.mapping.has_tags() && !self.workspaces(Some(&name)).await?.contains(&name) {
-            let problem = "the cloud block does not select this workspace: it does not exist, lacks the block's tags, is in another \
-                project, or the token may not see it. Select another workspace, or add the tags to this one";
+            let problem = "the cloud block does not select this workspace: it does not exist, \
+                lacks the block's tags, is in another project, or the token may not see it. Select \
+                another workspace, or add the tags to this one";
             return Err(BackendError::Refused {
                 place: self.place(&name),
                 problem: problem.to_owned(),
