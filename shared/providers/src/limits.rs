@@ -49,7 +49,7 @@ impl CallLimit {
     pub fn applies_to(&self, provider: &ProviderAddress, ty: &str) -> bool {
         let parts = [&provider.ty, &provider.namespace, &provider.host];
         let is_named = |name: &String| {
-            name.rsplit('/').zip(parts).all(|(named, part)| named.eq_ignore_ascii_case(part))
+            name.rsplit('/').zip(parts).all(|(segment, part)| segment.eq_ignore_ascii_case(part))
         };
         self.provider.as_ref().is_none_or(is_named)
             && (self.types.is_empty()

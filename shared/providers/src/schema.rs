@@ -151,7 +151,9 @@ impl Default for TypedSchema {
 impl IdentitySchema {
     /// Creates an identity schema from its attributes.
     pub fn new(version: u64, attributes: BTreeMap<Arc<str>, IdentityAttribute>) -> IdentitySchema {
-        let ty = Type::object(attributes.iter().map(|(k, a)| (k.clone(), a.ty.clone())));
+        let ty = Type::object(
+            attributes.iter().map(|(name, attribute)| (name.clone(), attribute.ty.clone())),
+        );
         IdentitySchema { version, attributes, ty }
     }
 }

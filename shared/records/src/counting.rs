@@ -28,7 +28,7 @@ impl Counts {
         self.calls.get(method as usize).copied().unwrap_or_default()
     }
 
-    fn of_calls(calls: &[Call]) -> Self {
+    fn from_calls(calls: &[Call]) -> Self {
         let mut counts = Self::default();
         for call in calls {
             if let Some(count) = counts.calls.get_mut(call.method as usize) {
@@ -114,7 +114,7 @@ impl<S> CountingStore<S> {
     /// Counts the calls since creation or the last [`reset`](Self::reset).
     #[must_use]
     pub fn counts(&self) -> Counts {
-        Counts::of_calls(&self.locked())
+        Counts::from_calls(&self.locked())
     }
 
     /// Returns the calls since creation or the last [`reset`](Self::reset), in the order in which
@@ -126,7 +126,7 @@ impl<S> CountingStore<S> {
 
     /// Clears the log and returns the counts that it held.
     pub fn reset(&self) -> Counts {
-        Counts::of_calls(&std::mem::take(&mut *self.locked()))
+        Counts::from_calls(&std::mem::take(&mut *self.locked()))
     }
 
     fn locked(&self) -> MutexGuard<'_, Vec<Call>> {

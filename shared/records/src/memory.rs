@@ -112,8 +112,8 @@ impl RecordStore for MemoryStore {
 
     async fn get_all(&self, prefix: &str) -> Result<Vec<(Key, Record)>, StoreError> {
         let records = locked(&self.content);
-        let all = starting_with(&records.by_key, prefix);
-        Ok(all.map(|(key, record)| (key.clone(), record.clone())).collect())
+        let matching = starting_with(&records.by_key, prefix);
+        Ok(matching.map(|(key, record)| (key.clone(), record.clone())).collect())
     }
 
     fn clock_ahead(&self) -> Option<i64> {

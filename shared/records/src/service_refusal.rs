@@ -285,9 +285,9 @@ impl ServiceRefusal {
     }
 }
 
-fn denied(what: &str, denial: &Denial) -> String {
+fn denied(subject: &str, denial: &Denial) -> String {
     let Some(blame) = &denial.blame else {
-        return format!("{what} is denied, and AWS does not say by which policy.");
+        return format!("{subject} is denied, and AWS does not say by which policy.");
     };
     let policy = match &blame.arn {
         Some(arn) => format!("{} ({arn})", blame.policy),
@@ -295,11 +295,11 @@ fn denied(what: &str, denial: &Denial) -> String {
     };
     match blame.how {
         BlameKind::ExplicitDeny => format!(
-            "{what} is explicitly denied by {policy}; no other policy can override an explicit deny."
+            "{subject} is explicitly denied by {policy}; no other policy can override an explicit deny."
         ),
-        BlameKind::NoAllow => format!("{what} is not allowed by any statement of {policy}."),
+        BlameKind::NoAllow => format!("{subject} is not allowed by any statement of {policy}."),
         BlameKind::Undisclosed => format!(
-            "{what} is denied or not allowed by {policy}, or the resource does not exist: AWS does \
+            "{subject} is denied or not allowed by {policy}, or the resource does not exist: AWS does \
              not say which for cross-account requests."
         ),
     }
@@ -332,7 +332,7 @@ impl fmt::Display for ServiceRefusal {
             write!(f, "\n  {command}")?;
         }
         match &self.said {
-            Some(said) => write!(f, "\nService response: {said}"),
+            Some(message) => write!(f, "\nService response: {message}"),
             None => Ok(()),
         }
     }

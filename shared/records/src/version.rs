@@ -43,7 +43,7 @@ impl Version {
 
     /// Derives a version from the body, for stores without tokens of their own: 128 bits of its
     /// SHA-256, in hex.
-    pub(crate) fn of_body(body: &[u8]) -> Self {
+    pub(crate) fn from_body(body: &[u8]) -> Self {
         let digest = Sha256::digest(body);
         Self::new(hex::encode(digest.get(..16).unwrap_or(&digest)))
     }

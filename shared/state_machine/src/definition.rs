@@ -86,11 +86,12 @@ impl Task {
     /// Unlike on AWS, a stored execution continues with the newest definition. One that an earlier
     /// release left waiting has no timeout in its input, and keeps that release's day.
     pub(super) fn timeout(&self, input: &Value) -> u32 {
-        let of_input = || {
-            let found = self.timeout_seconds_path.as_ref()?.find(input, &Value::Null)?.as_u64()?;
-            u32::try_from(found).ok()
+        let from_input = || {
+            let seconds =
+                self.timeout_seconds_path.as_ref()?.find(input, &Value::Null)?.as_u64()?;
+            u32::try_from(seconds).ok()
         };
-        self.timeout_seconds.or_else(of_input).unwrap_or(24 * 60 * 60)
+        self.timeout_seconds.or_else(from_input).unwrap_or(24 * 60 * 60)
     }
 }
 
@@ -136,9 +137,9 @@ impl Map {
     /// How many items run at once.
     pub(super) fn concurrency(&self, input: &Value) -> usize {
         let path = self.max_concurrency_path.as_ref();
-        let given =
+        let from_input =
             path.and_then(|path| NonZeroU16::deserialize(path.find(input, &Value::Null)?).ok());
-        usize::from(self.max_concurrency.or(given).unwrap_or(Map::DEFAULT_CONCURRENCY).get())
+        usize::from(self.max_concurrency.or(from_input).unwrap_or(Map::DEFAULT_CONCURRENCY).get())
     }
 }
 
@@ -327,10 +328,10 @@ impl TryFrom<WrittenRule> for ChoiceRule {
 impl ChoiceRule {
     /// Whether the rule matches the state's input.
     pub(super) fn holds(&self, data: &Value) -> bool {
-        let found = self.variable.find(data, &Value::Null);
+        let value = self.variable.find(data, &Value::Null);
         match &self.comparison {
-            Comparison::StringEquals(text) => found.and_then(Value::as_str) == Some(text),
-            Comparison::IsPresent(present) => found.is_some() == *present,
+            Comparison::StringEquals(text) => value.and_then(Value::as_str) == Some(text),
+            Comparison::IsPresent(present) => value.is_some() == *present,
         }
     }
 }
@@ -441,7 +442,7 @@ impl Definition {
             states.insert(name, state);
         }
         let definition = Definition { start_at, states };
-        for name in definition.named() {
+        for name in definition.referenced_states() {
             if !definition.states.contains_key(name) {
                 return Err(DefinitionError(format!("state {name} is referenced but not defined")));
             }
@@ -470,28 +471,28 @@ impl Definition {
     }
 
     /// The names of all states that the definition refers to.
-    fn named(&self) -> Vec<&String> {
-        let mut named = vec![&self.start_at];
+    fn referenced_states(&self) -> Vec<&String> {
+        let mut names = vec![&self.start_at];
         for state in self.states.values() {
             match state {
                 State::Task(task) => {
-                    named.push(&task.next);
-                    named.extend(task.catch.iter().map(|catcher| &catcher.next));
+                    names.push(&task.next);
+                    names.extend(task.catch.iter().map(|catcher| &catcher.next));
                 }
                 State::Map(map) => {
-                    named.push(&map.next);
-                    named.extend(map.catch.iter().map(|catcher| &catcher.next));
+                    names.push(&map.next);
+                    names.extend(map.catch.iter().map(|catcher| &catcher.next));
                 }
                 State::Choice(choice) => {
-                    named.push(&choice.default);
-                    named.extend(choice.choices.iter().map(|rule| &rule.next));
+                    names.push(&choice.default);
+                    names.extend(choice.choices.iter().map(|rule| &rule.next));
                 }
-                State::Wait(wait) => named.push(&wait.next),
-                State::Pass(pass) => named.push(&pass.next),
+                State::Wait(wait) => names.push(&wait.next),
+                State::Pass(pass) => names.push(&pass.next),
                 State::Succeed | State::Fail(_) => {}
             }
         }
-        named
+        names
     }
 }
 

@@ -329,7 +329,7 @@ impl Execution {
     }
 
     /// Records a task's result.
-    pub(super) fn done(&mut self, step: &Step<'_>, result: Result<Value, &str>) {
+    pub(super) fn record_task_result(&mut self, step: &Step<'_>, result: Result<Value, &str>) {
         let Some(task) = self.task(step.definition) else { return };
         let Phase::Begun { returned: returned @ false, answer, .. } = &mut self.standing else {
             // The result is already recorded, by a write whose response was lost.
@@ -352,7 +352,7 @@ impl Execution {
     }
 
     /// Records a map's items, or the error from reading them.
-    pub(super) fn listed(&mut self, step: &Step<'_>, items: Result<Vec<Value>, &str>) {
+    pub(super) fn record_map_items(&mut self, step: &Step<'_>, items: Result<Vec<Value>, &str>) {
         let Some(map) = self.map(step.definition) else { return };
         if !matches!(self.standing, Phase::Begun { .. }) {
             return;
@@ -370,7 +370,7 @@ impl Execution {
     }
 
     /// Records the combined result of a map's child executions.
-    pub(super) fn mapped(&mut self, step: &Step<'_>, result: Result<(), &str>) {
+    pub(super) fn record_map_result(&mut self, step: &Step<'_>, result: Result<(), &str>) {
         if !matches!(self.standing, Phase::Mapping { .. }) {
             return;
         }
@@ -381,10 +381,12 @@ impl Execution {
     }
 
     /// Records a callback. Returns whether the execution was waiting for this token.
-    pub(super) fn answer(&mut self, named: &str, given: TokenAnswer) -> bool {
+    pub(super) fn answer(&mut self, answered_token: &str, token_answer: TokenAnswer) -> bool {
         match &mut self.standing {
-            Phase::Begun { token: Some(token), answer: answer @ None, .. } if token == named => {
-                *answer = Some(given);
+            Phase::Begun { token: Some(token), answer: answer @ None, .. }
+                if token == answered_token =>
+            {
+                *answer = Some(token_answer);
                 true
             }
             _ => false,
@@ -530,7 +532,7 @@ mod tests {
         execution.begin(&step);
         // A result is recorded twice if the store's response is lost.
         for _ in 0..2 {
-            execution.done(&step, Ok(json!({"answer": "success", "run": run})));
+            execution.record_task_result(&step, Ok(json!({"answer": "success", "run": run})));
             assert_eq!(execution.state, "Validate");
             assert_eq!(execution.standing, Phase::Due { at: 0 });
         }

@@ -161,7 +161,7 @@ impl LocalExecutions {
     /// If the records cannot be read or written.
     pub async fn resume(&self) -> Result<usize, StoreError> {
         let inner = &self.0;
-        let mut left = Vec::new();
+        let mut unfinished = Vec::new();
         // Read all records before starting any execution, so that an error interrupts none.
         for (key, record) in inner.store.get_all("").await? {
             let execution = inner.decoded(&key, &record.body)?;
@@ -171,17 +171,19 @@ impl LocalExecutions {
                 }
                 Phase::Ended { .. } => {}
                 Phase::Due { .. } | Phase::Begun { .. } | Phase::Mapping { .. } => {
-                    left.push((execution.name, execution.of));
+                    unfinished.push((execution.name, execution.of));
                 }
             }
         }
-        for (name, _) in &left {
+        for (name, _) in &unfinished {
             inner.change(name, |execution, step| execution.resume(step)).await?;
         }
         // A child execution is resumed by its parent.
-        left.retain(|(_, of)| of.is_none());
-        let resumed = left.len();
-        left.into_iter().for_each(|(name, _)| inner.spawn(name));
+        unfinished.retain(|(_, of)| of.is_none());
+        let resumed = unfinished.len();
+        for (name, _) in unfinished {
+            inner.spawn(name);
+        }
         Ok(resumed)
     }
 
@@ -208,8 +210,8 @@ impl Inner {
     fn take(self: &Arc<Inner>, name: String) -> Result<DriverGuard, Arc<Notify>> {
         match lock(&self.running).entry(name.clone()) {
             Entry::Occupied(other) => Err(other.get().clone()),
-            Entry::Vacant(place) => {
-                let wake = place.insert(Arc::default()).clone();
+            Entry::Vacant(vacant) => {
+                let wake = vacant.insert(Arc::default()).clone();
                 Ok(DriverGuard { inner: self.clone(), name, wake })
             }
         }
@@ -245,8 +247,8 @@ impl Inner {
             }
             _ if stopping => return Ok(Round::Over),
             Need::Moment(at) => {
-                let left = Duration::from_secs(at.abs_diff(step.now)).min(MAX_SLEEP);
-                self.pause(left, wake).await;
+                let remaining = Duration::from_secs(at.abs_diff(step.now)).min(MAX_SLEEP);
+                self.pause(remaining, wake).await;
             }
             Need::Begin => self.change(name, |execution, step| execution.begin(step)).await?,
             Need::EndOfWait => {
@@ -260,10 +262,13 @@ impl Inner {
                     Ok(Err(error)) if error == TaskError::not_begun() => return Ok(Round::Over),
                     _ => Err(NO_LIST),
                 };
-                self.change(name, |execution, step| execution.listed(step, items.clone())).await?;
+                self.change(name, |execution, step| {
+                    execution.record_map_items(step, items.clone())
+                })
+                .await?;
             }
             Need::Children { map, inputs, at_once, tolerated } => {
-                let all = u64::try_from(inputs.len()).unwrap_or(u64::MAX);
+                let input_count = u64::try_from(inputs.len()).unwrap_or(u64::MAX);
                 let children: Vec<_> = inputs
                     .into_iter()
                     .enumerate()
@@ -284,7 +289,7 @@ impl Inner {
                         Ok(ChildEnd::Stopping) => left = left.and(Ok(Round::Over)),
                         Err(error) => left = Err(error),
                     }
-                    if failed.saturating_mul(100) > tolerated.saturating_mul(all) {
+                    if failed.saturating_mul(100) > tolerated.saturating_mul(input_count) {
                         result = Err(TOO_MANY_FAILED);
                         break;
                     }
@@ -293,7 +298,8 @@ impl Inner {
                 if result.is_ok() && !matches!(left, Ok(Round::Further)) {
                     return left;
                 }
-                self.change(name, |execution, step| execution.mapped(step, result)).await?;
+                self.change(name, |execution, step| execution.record_map_result(step, result))
+                    .await?;
             }
             Need::Run { name: run, input } => {
                 let of = Parent { execution: name.to_owned(), map: None };
@@ -302,16 +308,19 @@ impl Inner {
                     ChildEnd::Badly => Err(TASK_FAILED),
                     ChildEnd::Stopping => return Ok(Round::Over),
                 };
-                self.change(name, |execution, step| execution.done(step, result.clone())).await?;
+                self.change(name, |execution, step| {
+                    execution.record_task_result(step, result.clone())
+                })
+                .await?;
             }
             Need::Task { resource, parameters, seconds } => {
                 let request = request(resource, parameters);
-                let left = self.resources.may_be_left(&request);
+                let may_be_left = self.resources.may_be_left(&request);
                 let time = Duration::from_secs(u64::from(seconds));
                 let done = AssertUnwindSafe(self.resources.perform(request, time)).catch_unwind();
                 let result = tokio::select! {
                     result = done => result,
-                    () = self.asked_to_stop(), if left => {
+                    () = self.stop_requested(), if may_be_left => {
                         self.change(name, |execution, step| execution.reschedule(step)).await?;
                         return Ok(Round::Over);
                     }
@@ -323,8 +332,8 @@ impl Inner {
                 }
                 // Retry until the result is stored, because otherwise the task would run again.
                 let note = |execution: &mut Execution, step: &Step<'_>| match &result {
-                    Ok(answer) => execution.done(step, Ok(answer.clone())),
-                    Err(TaskError(name)) => execution.done(step, Err(name)),
+                    Ok(answer) => execution.record_task_result(step, Ok(answer.clone())),
+                    Err(TaskError(name)) => execution.record_task_result(step, Err(name)),
                 };
                 while let Err(error) = self.change(name, note).await {
                     self.observer.troubled(name, &error);
@@ -382,7 +391,9 @@ impl Inner {
             Err(error) => return Err(error),
         }
         let entered = entered.into_inner().unwrap_or_else(PoisonError::into_inner);
-        entered.iter().for_each(|state| self.observer.entered(name, state));
+        for state in &entered {
+            self.observer.entered(name, state);
+        }
         Ok(())
     }
 
@@ -396,11 +407,11 @@ impl Inner {
         tokio::select! {
             () = self.clock.sleep(time) => Pause::Over,
             () = wake.notified() => Pause::Over,
-            () = self.asked_to_stop() => Pause::Stopping,
+            () = self.stop_requested() => Pause::Stopping,
         }
     }
 
-    async fn asked_to_stop(&self) {
+    async fn stop_requested(&self) {
         // This cannot fail, because `self` owns the sender.
         let _ = self.stopping.subscribe().wait_for(|stopping| *stopping).await;
     }
@@ -448,7 +459,9 @@ impl Inner {
             match self.store.put_if_version(&key, encoded(&execution), &version).await {
                 Ok(_) => {
                     let entered = entered.into_inner().unwrap_or_else(PoisonError::into_inner);
-                    entered.iter().for_each(|state| self.observer.entered(name, state));
+                    for state in &entered {
+                        self.observer.entered(name, state);
+                    }
                     return Ok(());
                 }
                 Err(error @ StoreError::Conflict { .. }) => last = Some(error),

@@ -125,15 +125,15 @@ fn values(text: &str, range: (i64, i64), names: &[&str]) -> Result<Vec<i64>, Str
         )
     };
     let number = |text: &str| {
-        let named = names
+        let by_name = names
             .iter()
             .position(|name| name.eq_ignore_ascii_case(text))
             .and_then(|index| i64::try_from(index).ok())
             .map(|index| index + least);
-        let number = named.or_else(|| text.parse().ok());
+        let number = by_name.or_else(|| text.parse().ok());
         number.filter(|number| (least..=most).contains(number)).ok_or_else(|| unknown(text))
     };
-    let mut found = Vec::new();
+    let mut values = Vec::new();
     for part in text.split(',') {
         let (part, step) = match part.split_once('/') {
             None => (part, None),
@@ -152,11 +152,11 @@ fn values(text: &str, range: (i64, i64), names: &[&str]) -> Result<Vec<i64>, Str
             return Err(unknown(text));
         }
         let step = usize::try_from(step.unwrap_or(1)).map_err(|_| unknown(text))?;
-        found.extend((first..=last).step_by(step));
+        values.extend((first..=last).step_by(step));
     }
-    found.sort_unstable();
-    found.dedup();
-    Ok(found)
+    values.sort_unstable();
+    values.dedup();
+    Ok(values)
 }
 
 impl Cron {
@@ -196,7 +196,7 @@ impl Cron {
         let (h, m) = self
             .hours
             .iter()
-            .flat_map(|h| self.minutes.iter().map(move |m| (*h, *m)))
+            .flat_map(|hour| self.minutes.iter().map(move |minute| (*hour, *minute)))
             .find(|time| *time >= (hour, minute))?;
         let seconds = SignedDuration::from_secs(h * 60 * 60 + m * 60);
         Time::midnight().checked_add(seconds).ok()

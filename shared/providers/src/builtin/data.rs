@@ -21,14 +21,15 @@ pub(super) fn schema() -> Schema {
         ("output", Attribute::plain(Type::Dynamic).computed()),
         ("triggers_replace", Attribute::plain(Type::Dynamic).optional()),
     ];
-    let attributes = attributes.into_iter().map(|(k, a)| (Arc::from(k), a)).collect();
+    let attributes =
+        attributes.into_iter().map(|(name, attribute)| (Arc::from(name), attribute)).collect();
     Schema { version: 0, block: Block { attributes, ..Block::default() } }
 }
 
 pub(super) fn validate(config: &Value) -> Vec<ProviderDiagnostic> {
     ["id", "output"]
         .into_iter()
-        .filter(|name| config.attribute(name).is_some_and(|v| !v.is_null()))
+        .filter(|name| config.attribute(name).is_some_and(|value| !value.is_null()))
         .map(|name| {
             ProviderDiagnostic::error(format!("{name:?} attribute is read-only"), "")
                 .at(Path::attribute(name))
@@ -41,7 +42,7 @@ fn attributes(object: &Value) -> BTreeMap<Arc<str>, Value> {
     let names = ["id", "input", "output", "triggers_replace"];
     names
         .into_iter()
-        .map(|n| (Arc::from(n), object.attribute(n).unwrap_or(Value::dynamic_null())))
+        .map(|name| (Arc::from(name), object.attribute(name).unwrap_or(Value::dynamic_null())))
         .collect()
 }
 
@@ -158,7 +159,7 @@ pub(super) fn move_from_null_resource(
         }
     };
     let triggers = match source.attribute("triggers").as_ref().and_then(Value::as_map) {
-        Some(map) => Value::object(map.iter().map(|(k, v)| (k.clone(), v.clone()))),
+        Some(map) => Value::object(map.iter().map(|(name, value)| (name.clone(), value.clone()))),
         None => Value::dynamic_null(),
     };
     let state = Value::object([

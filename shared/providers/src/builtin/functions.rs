@@ -45,12 +45,12 @@ pub(super) fn signatures() -> BTreeMap<Arc<str>, FunctionSignature> {
         "An expression for a value",
         "Encodes any value as a Terraform expression; exact types are lost.",
     );
-    let named = [
+    let functions = [
         ("encode_tfvars", encode_tfvars),
         ("decode_tfvars", decode_tfvars),
         ("encode_expr", encode_expr),
     ];
-    named.into_iter().map(|(name, signature)| (Arc::from(name), signature)).collect()
+    functions.into_iter().map(|(name, signature)| (Arc::from(name), signature)).collect()
 }
 
 /// Calls a function. Returns `None` if there is no function with this name.

@@ -53,7 +53,8 @@ pub(super) fn schema() -> Schema {
             ),
         ),
     ];
-    let attributes = attributes.into_iter().map(|(k, a)| (Arc::from(k), a)).collect();
+    let attributes =
+        attributes.into_iter().map(|(name, attribute)| (Arc::from(name), attribute)).collect();
     Schema { version: 0, block: Block { attributes, ..Block::default() } }
 }
 
@@ -72,37 +73,39 @@ pub(super) fn validate(config: &Value) -> Vec<ProviderDiagnostic> {
     let backend = get("backend");
     let settings = get("config");
     let defaults = get("defaults");
-    let mut found = Vec::new();
+    let mut diagnostics = Vec::new();
     match backend.as_str() {
         Some(kind) if settings.is_wholly_known() => {
             let kind = kind.to_owned();
             if !is_backend(&kind) {
-                found.push(refusal(&RemoteStateError::UnknownBackend { backend: kind }));
+                diagnostics.push(refusal(&RemoteStateError::UnknownBackend { backend: kind }));
             } else if !is_object(&settings) {
                 let detail = "an object is required".to_owned();
-                found.push(refusal(&RemoteStateError::Configuration { backend: kind, detail }));
+                diagnostics
+                    .push(refusal(&RemoteStateError::Configuration { backend: kind, detail }));
             } else if let Some(detail) = misnamed_setting(&kind, &settings) {
-                found.push(refusal(&RemoteStateError::Configuration { backend: kind, detail }));
+                diagnostics
+                    .push(refusal(&RemoteStateError::Configuration { backend: kind, detail }));
             }
         }
         _ if !is_object(&settings) => {
             let detail = "The configuration must be an object value.";
             let error = ProviderDiagnostic::error(CONFIGURATION, detail);
-            found.push(error.at(Path::attribute("config")));
+            diagnostics.push(error.at(Path::attribute("config")));
         }
         _ => {}
     }
     if !is_object(&defaults) {
         let detail = "Defaults must be given in an object value.";
         let error = ProviderDiagnostic::error("Invalid default values", detail);
-        found.push(error.at(Path::attribute("defaults")));
+        diagnostics.push(error.at(Path::attribute("defaults")));
     }
-    found
+    diagnostics
 }
 
 /// Finds an unexpected or missing setting. The state reader reports any other problem.
 fn misnamed_setting(kind: &str, settings: &Value) -> Option<String> {
-    let names = || settings.as_map().into_iter().flat_map(|all| all.keys()).map(|name| &**name);
+    let names = || settings.as_map().into_iter().flat_map(|map| map.keys()).map(|name| &**name);
     match kind {
         "local" => names()
             .find(|name| !["path", "workspace_dir"].contains(name))
@@ -141,8 +144,8 @@ pub(super) async fn read(
     let warning = match answer {
         // The marks tell the engine which outputs to hide. It removes them before the configuration
         // sees the values.
-        Ok((found, warning)) => {
-            outputs.extend(found);
+        Ok((state_outputs, warning)) => {
+            outputs.extend(state_outputs);
             warning
         }
         Err(error) => {

@@ -124,8 +124,8 @@ impl HttpsClient {
     }
 
     fn client(&self) -> Result<&Client, HttpsError> {
-        let made = || self.make().map_err(|error| error.to_string());
-        let client = self.client.get_or_init(made).as_ref();
+        let make_client = || self.make().map_err(|error| error.to_string());
+        let client = self.client.get_or_init(make_client).as_ref();
         client.map_err(|error| HttpsError::NoRoots(error.clone()))
     }
 
@@ -159,13 +159,13 @@ impl HttpsClient {
     }
 
     /// Sends one request without following redirects, and returns once the headers arrive.
-    async fn once(&self, request: Request<Bytes>) -> Result<Response<Body>, HttpsError> {
+    async fn send_once(&self, request: Request<Bytes>) -> Result<Response<Body>, HttpsError> {
         let host = host_of(&request);
         if !self.admits(&request) {
             return Err(HttpsError::Insecure(host));
         }
         let proxy = self.proxies.for_url(request.uri());
-        let proxy = proxy.map_err(|why| HttpsError::Proxy(why.to_owned()))?;
+        let proxy = proxy.map_err(|reason| HttpsError::Proxy(reason.to_owned()))?;
         let unreachable = |error: reqwest::Error| {
             let through = proxy.map(|proxy| format!(" through proxy {}", proxy.address));
             let target = format!("{host}{}", through.unwrap_or_default());
@@ -187,7 +187,7 @@ impl HttpsClient {
         let mut headers = request.headers().clone();
         let followed = *request.method() == Method::GET;
         let mut host = host_of(&request);
-        let mut answer = self.once(request).await?;
+        let mut answer = self.send_once(request).await?;
         for _ in 0..MAX_REDIRECTS {
             let is_redirect = followed && answer.status().is_redirection();
             let location = if is_redirect { answer.headers().get(LOCATION) } else { None };
@@ -198,13 +198,13 @@ impl HttpsClient {
             let next =
                 location.to_str().ok().and_then(|text| at.join(text).ok()).ok_or_else(lost)?;
             if next.origin() != at.origin() {
-                headers = harmless(&headers);
+                headers = harmless_headers(&headers);
             }
             let mut request = Request::get(next.as_str()).body(Bytes::new()).map_err(|_| lost())?;
             *request.headers_mut() = headers.clone();
             at = next;
             host = host_of(&request);
-            answer = self.once(request).await?;
+            answer = self.send_once(request).await?;
         }
         Err(lost())
     }
@@ -245,7 +245,7 @@ fn is_harmless(name: &HeaderName) -> bool {
     *name == ACCEPT || *name == USER_AGENT
 }
 
-fn harmless(headers: &HeaderMap) -> HeaderMap {
+fn harmless_headers(headers: &HeaderMap) -> HeaderMap {
     headers
         .iter()
         .filter(|(name, _)| is_harmless(name))

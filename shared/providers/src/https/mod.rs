@@ -87,8 +87,9 @@ pub fn basic(url: &Url) -> Option<HeaderValue> {
 
 /// Builds a Basic `Authorization` header.
 pub fn basic_of(user: impl AsRef<[u8]>, password: impl AsRef<[u8]>) -> Option<HeaderValue> {
-    let both = [user.as_ref(), b":", password.as_ref()].concat();
-    let mut value = HeaderValue::from_str(&format!("Basic {}", STANDARD.encode(both))).ok()?;
+    let credentials = [user.as_ref(), b":", password.as_ref()].concat();
+    let mut value =
+        HeaderValue::from_str(&format!("Basic {}", STANDARD.encode(credentials))).ok()?;
     value.set_sensitive(true);
     Some(value)
 }

@@ -67,7 +67,7 @@ impl Netrc {
 mod tests {
     use super::*;
 
-    fn found(text: &str, url: &str) -> Option<String> {
+    fn login_for(text: &str, url: &str) -> Option<String> {
         let (user, password) = Netrc::parse(text).credentials(&Url::parse(url).unwrap())?;
         Some(format!("{user}:{password}"))
     }
@@ -76,12 +76,12 @@ mod tests {
     fn a_host_gets_its_own_password_alone() {
         let text = "# machine c login no\nmachine a login ada password #1\nmacdef m\nmachine c\n\n\
                     machine b:8443\n  login\n  default account x password machine\n";
-        assert_eq!(found(text, "https://A/x").unwrap(), "ada:#1");
-        assert_eq!(found(text, "https://b:8443/x").unwrap(), "default:machine");
+        assert_eq!(login_for(text, "https://A/x").unwrap(), "ada:#1");
+        assert_eq!(login_for(text, "https://b:8443/x").unwrap(), "default:machine");
         for url in ["https://b/x", "https://c/x", "https://a.example.com/x", "http://a/x"] {
-            assert_eq!(found(text, url), None, "{url}");
+            assert_eq!(login_for(text, url), None, "{url}");
         }
         let text = format!("{text}default login any password one");
-        assert_eq!(found(&text, "https://c/x").unwrap(), "any:one");
+        assert_eq!(login_for(&text, "https://c/x").unwrap(), "any:one");
     }
 }

@@ -70,7 +70,7 @@ impl Proxies {
         };
         let no_proxy = setting("NO_PROXY").unwrap_or_default();
         let exceptions =
-            no_proxy.split(',').filter_map(|entry| exception(&entry.trim().to_lowercase()));
+            no_proxy.split(',').filter_map(|entry| parse_exception(&entry.trim().to_lowercase()));
         Proxies {
             https: setting("HTTPS_PROXY").map(|text| proxy("HTTPS_PROXY", text.trim())),
             http: setting("HTTP_PROXY").map(|text| proxy("HTTP_PROXY", text.trim())),
@@ -83,16 +83,16 @@ impl Proxies {
     /// # Errors
     /// If the variable that applies to the URL is invalid.
     pub(super) fn for_url(&self, address: &Uri) -> Result<Option<&Proxy>, &str> {
-        let (named, usual) = match address.scheme_str() {
+        let (configured, usual) = match address.scheme_str() {
             Some("https") => (&self.https, 443),
             _ => (&self.http, 80),
         };
-        let (Some(named), Some(host)) = (named, address.host()) else { return Ok(None) };
+        let (Some(configured), Some(host)) = (configured, address.host()) else { return Ok(None) };
         let port = address.port_u16().unwrap_or(usual);
         if self.excepts(&host.to_lowercase(), port) {
             return Ok(None);
         }
-        named.as_ref().map(Some).map_err(|why| &**why)
+        configured.as_ref().map(Some).map_err(|reason| &**reason)
     }
 
     /// The URL of the proxy for an address, for other HTTP clients. It includes the proxy's
@@ -108,15 +108,15 @@ impl Proxies {
     /// own rules for `NO_PROXY` differ from Terraform's.
     pub(super) fn configure(&self, builder: ClientBuilder) -> ClientBuilder {
         let mut builder = builder.no_proxy();
-        for (scheme, named) in [("https", &self.https), ("http", &self.http)] {
-            let Some(Ok(proxy)) = named else { continue };
-            let all = self.clone();
+        for (scheme, configured) in [("https", &self.https), ("http", &self.http)] {
+            let Some(Ok(proxy)) = configured else { continue };
+            let proxies = self.clone();
             let mut rule = reqwest::Proxy::custom(move |url| {
                 if url.scheme() != scheme {
                     return None;
                 }
                 let uri: Uri = url.as_str().parse().ok()?;
-                Some(all.for_url(&uri).ok()??.address.to_string())
+                Some(proxies.for_url(&uri).ok()??.address.to_string())
             });
             if let Some(authorization) = &proxy.authorization {
                 rule = rule.custom_http_auth(authorization.clone());
@@ -129,19 +129,20 @@ impl Proxies {
     fn excepts(&self, host: &str, port: u16) -> bool {
         let bare = host.strip_prefix('[').and_then(|host| host.strip_suffix(']')).unwrap_or(host);
         let address: Option<IpAddr> = bare.parse().ok();
-        let here = bare == "localhost" || address.is_some_and(|address| address.is_loopback());
-        let at = |wanted: Option<u16>| wanted.is_none_or(|wanted| wanted == port);
-        here || self.not.iter().any(|exception| match exception {
-            Exception::All => true,
-            Exception::Network { address: network, prefix } => {
-                address.is_some_and(|address| is_within(address, *network, *prefix))
-            }
-            Exception::Address { address: other, port } => address == Some(*other) && at(*port),
-            Exception::Domain { suffix, itself, port } => {
-                let below = bare.ends_with(suffix) || (*itself && bare == &suffix[1..]);
-                address.is_none() && below && at(*port)
-            }
-        })
+        let is_local = bare == "localhost" || address.is_some_and(|address| address.is_loopback());
+        let at = |listed: Option<u16>| listed.is_none_or(|listed| listed == port);
+        is_local
+            || self.not.iter().any(|exception| match exception {
+                Exception::All => true,
+                Exception::Network { address: network, prefix } => {
+                    address.is_some_and(|address| is_within(address, *network, *prefix))
+                }
+                Exception::Address { address: other, port } => address == Some(*other) && at(*port),
+                Exception::Domain { suffix, itself, port } => {
+                    let below = bare.ends_with(suffix) || (*itself && bare == &suffix[1..]);
+                    address.is_none() && below && at(*port)
+                }
+            })
     }
 }
 
@@ -160,7 +161,7 @@ fn is_within(address: IpAddr, network: IpAddr, prefix: u32) -> bool {
 }
 
 /// Parses a lower-case entry of `NO_PROXY`. Returns `None` if it is empty or invalid.
-fn exception(entry: &str) -> Option<Exception> {
+fn parse_exception(entry: &str) -> Option<Exception> {
     if entry == "*" {
         return Some(Exception::All);
     }
@@ -194,9 +195,9 @@ fn exception(entry: &str) -> Option<Exception> {
 
 /// Parses a proxy's URL. The default scheme is HTTP.
 fn proxy(variable: &str, text: &str) -> ParsedProxy {
-    let refused = |why: &str| {
+    let refused = |reason: &str| {
         Arc::from(format!(
-            "invalid proxy in the environment variable {variable}: {why}; set it to a URL such as http://proxy.example.com:3128, or unset it"
+            "invalid proxy in the environment variable {variable}: {reason}; set it to a URL such as http://proxy.example.com:3128, or unset it"
         ))
     };
     let with_scheme = if text.contains("://") { text.to_owned() } else { format!("http://{text}") };
@@ -209,8 +210,8 @@ fn proxy(variable: &str, text: &str) -> ParsedProxy {
     };
     let address = format!("{}://{host}:{port}/", url.scheme());
     let address: Uri = address.parse().map_err(|_| refused("it is not a valid URL"))?;
-    let whole = url.as_str().parse().map_err(|_| refused("it is not a valid URL"))?;
-    Ok(Proxy { address, authorization: super::basic(&url), url: whole })
+    let full_url = url.as_str().parse().map_err(|_| refused("it is not a valid URL"))?;
+    Ok(Proxy { address, authorization: super::basic(&url), url: full_url })
 }
 
 #[cfg(test)]
@@ -230,7 +231,7 @@ mod tests {
         match proxies.for_url(&address.parse().unwrap()) {
             Ok(Some(proxy)) => proxy.address.to_string(),
             Ok(None) => "nothing".to_owned(),
-            Err(why) => why.to_owned(),
+            Err(reason) => reason.to_owned(),
         }
     }
 
@@ -248,8 +249,12 @@ mod tests {
     #[test]
     fn this_machine_is_reached_without() {
         let proxies = proxies("proxy:1", "");
-        for here in ["localhost", "127.0.0.1", "127.9.9.9", "[::1]", "LOCALHOST:8443"] {
-            assert_eq!(leads(&proxies, &format!("https://{here}/")), "nothing", "{here}");
+        for local_host in ["localhost", "127.0.0.1", "127.9.9.9", "[::1]", "LOCALHOST:8443"] {
+            assert_eq!(
+                leads(&proxies, &format!("https://{local_host}/")),
+                "nothing",
+                "{local_host}"
+            );
         }
     }
 

@@ -111,8 +111,9 @@ impl ProviderPattern {
 impl InstallationMethod {
     /// Whether this method applies to a provider.
     pub fn handles(&self, address: &ProviderAddress) -> bool {
-        !self.exclude.iter().any(|p| p.matches(address))
-            && (self.include.is_empty() || self.include.iter().any(|p| p.matches(address)))
+        !self.exclude.iter().any(|pattern| pattern.matches(address))
+            && (self.include.is_empty()
+                || self.include.iter().any(|pattern| pattern.matches(address)))
     }
 }
 
@@ -212,7 +213,8 @@ impl CliConfig {
             return Err(MergeError::TwoInstallations);
         }
         if let Some(helper) = other.credentials_helper {
-            if self.credentials_helper.as_ref().is_some_and(|known| known.name != helper.name) {
+            if self.credentials_helper.as_ref().is_some_and(|existing| existing.name != helper.name)
+            {
                 return Err(MergeError::TwoHelpers);
             }
             self.credentials_helper = Some(helper);

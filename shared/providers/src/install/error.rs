@@ -54,7 +54,7 @@ pub enum InstallError {
         constraints: String,
     },
     /// A package source gave no usable response.
-    #[error("{}", of_source(.provider, .version.as_deref(), .reason))]
+    #[error("{}", describe_source_error(.provider, .version.as_deref(), .reason))]
     Source {
         provider: ProviderAddress,
         /// The version, if a specific package was requested.
@@ -98,7 +98,7 @@ pub enum InstallError {
         "Error while installing {} v{version}: {}. The package was discarded. It was altered in \
          transit or at its source; run `{PLUMB} init` again, and contact the registry or mirror \
          operator if this persists",
-        provider.for_display(), wrong(.got, .expected)
+        provider.for_display(), describe_wrong_hash(.got, .expected)
     )]
     WrongPackage {
         provider: ProviderAddress,
@@ -178,7 +178,7 @@ impl InstallError {
     }
 }
 
-fn of_source(
+fn describe_source_error(
     provider: &ProviderAddress,
     version: Option<&Version>,
     reason: &SourceError,
@@ -211,7 +211,7 @@ fn list(locations: &[String]) -> String {
     if lines.is_empty() { String::new() } else { format!("\n{lines}") }
 }
 
-fn wrong(got: &PackageHash, expected: &[PackageHash]) -> String {
+fn describe_wrong_hash(got: &PackageHash, expected: &[PackageHash]) -> String {
     match expected {
         [expected] => format!("archive has incorrect checksum {got} (expected {expected})"),
         _ => format!("provider package doesn't match any of the expected checksums (it is {got})"),

@@ -29,7 +29,7 @@ impl PackageHash {
             .into_iter()
             .map(|(name, path)| Ok((name, sha256(File::open(path)?)?)))
             .collect::<io::Result<_>>()
-            .map(PackageHash::of_digests)
+            .map(PackageHash::from_digests)
     }
 
     /// `h1:` of an archive. It equals that of the unpacked files, unless the archive has directory
@@ -43,7 +43,7 @@ impl PackageHash {
             let entry = zip.by_index(index).map_err(io::Error::other)?;
             Ok((entry.name().to_owned(), sha256(entry)?))
         });
-        digests.collect::<io::Result<_>>().map(PackageHash::of_digests)
+        digests.collect::<io::Result<_>>().map(PackageHash::from_digests)
     }
 
     /// The `h1:` checksum that an archive's files will have once they are unpacked. `init` writes
@@ -61,7 +61,7 @@ impl PackageHash {
                 files.push((enclosed_path(&name).unwrap_or(name), sha256(entry)?));
             }
         }
-        Ok(PackageHash::of_digests(files))
+        Ok(PackageHash::from_digests(files))
     }
 
     /// The `zh:` checksum of a zip archive.
@@ -78,7 +78,7 @@ impl PackageHash {
     }
 
     /// The `h1:` checksum of a set of files, given the name and SHA-256 of each.
-    pub(super) fn of_digests(mut files: Vec<(String, Vec<u8>)>) -> PackageHash {
+    pub(super) fn from_digests(mut files: Vec<(String, Vec<u8>)>) -> PackageHash {
         files.sort();
         let mut summary = Context::new(&SHA256);
         for (name, digest) in files {

@@ -35,8 +35,8 @@ impl Item {
         ParseError { line: self.line, detail: detail.to_string() }
     }
 
-    fn must_be(&self, what: &str) -> ParseError {
-        self.error_here(format!("{} must be {what}", self.name))
+    fn must_be(&self, expectation: &str) -> ParseError {
+        self.error_here(format!("{} must be {expectation}", self.name))
     }
 
     pub(super) fn string(&self) -> Result<&str, ParseError> {
@@ -106,8 +106,8 @@ struct Reader<'t> {
 }
 
 impl<'t> Reader<'t> {
-    fn expected(&self, what: &str) -> ParseError {
-        ParseError { line: self.line, detail: format!("expected {what}") }
+    fn expected(&self, expectation: &str) -> ParseError {
+        ParseError { line: self.line, detail: format!("expected {expectation}") }
     }
 
     fn advance(&mut self, bytes: usize) -> &'t str {
@@ -150,10 +150,14 @@ impl<'t> Reader<'t> {
     }
 
     /// Parses a quoted string or a bare word.
-    fn text(&mut self, what: &str) -> Result<String, ParseError> {
+    fn text(&mut self, expectation: &str) -> Result<String, ParseError> {
         if self.peek() != Some('"') {
             let word = self.advance_while(|c| c.is_alphanumeric() || "_-+.".contains(c));
-            return if word.is_empty() { Err(self.expected(what)) } else { Ok(word.to_owned()) };
+            return if word.is_empty() {
+                Err(self.expected(expectation))
+            } else {
+                Ok(word.to_owned())
+            };
         }
         let mut strings = serde_json::Deserializer::from_str(self.rest).into_iter::<String>();
         let Some(Ok(text)) = strings.next() else {
@@ -188,7 +192,7 @@ impl<'t> Reader<'t> {
 
     /// Parses a block: its labels, if any, and its body in braces.
     fn block(&mut self, depth: usize) -> Result<Value, ParseError> {
-        let depth = self.deeper(depth)?;
+        let depth = self.next_depth(depth)?;
         if !self.take('{') {
             let line = self.line;
             let name = self.text("'=', '{' or a label")?;
@@ -207,7 +211,7 @@ impl<'t> Reader<'t> {
             };
         }
         let mut items = Vec::new();
-        let depth = self.deeper(depth)?;
+        let depth = self.next_depth(depth)?;
         while !self.take(']') {
             items.push(Item {
                 name: name.to_owned(),
@@ -221,7 +225,7 @@ impl<'t> Reader<'t> {
         Ok(Value::List(items))
     }
 
-    fn deeper(&self, depth: usize) -> Result<usize, ParseError> {
+    fn next_depth(&self, depth: usize) -> Result<usize, ParseError> {
         if depth < DEPTH { Ok(depth + 1) } else { Err(self.expected("less nesting")) }
     }
 }

@@ -169,7 +169,7 @@ impl Installer {
             let versions = source::filesystem::versions(root, provider);
             let versions =
                 versions.map_err(|source| SourceError::Directory { path: root.clone(), source });
-            if !versions.map_err(|reason| of_source(provider, None, reason))?.is_empty() {
+            if !versions.map_err(|reason| source_error(provider, None, reason))?.is_empty() {
                 install_methods.push(InstallationKind::FilesystemMirror(root.clone()));
             }
         }
@@ -185,16 +185,16 @@ impl Installer {
         provider: &ProviderAddress,
     ) -> Result<Available, InstallError> {
         let install_methods = self.install_methods(provider)?;
-        let mut all = Available::default();
+        let mut available = Available::default();
         for install_method in &install_methods {
-            let found = source::versions(install_method, self.network.as_ref(), provider).await;
-            let found = found.map_err(|reason| of_source(provider, None, reason))?;
-            let found = found.unwrap_or_default();
-            all.versions.extend(found.versions);
-            all.warnings.extend(found.warnings);
+            let offered = source::versions(install_method, self.network.as_ref(), provider).await;
+            let offered = offered.map_err(|reason| source_error(provider, None, reason))?;
+            let offered = offered.unwrap_or_default();
+            available.versions.extend(offered.versions);
+            available.warnings.extend(offered.warnings);
         }
-        if !all.versions.is_empty() {
-            return Ok(all);
+        if !available.versions.is_empty() {
+            return Ok(available);
         }
         let provider = provider.clone();
         Err(match *install_methods {
@@ -216,10 +216,11 @@ impl Installer {
         let install_methods = self.install_methods(provider)?;
         for install_method in &install_methods {
             let network = self.network.as_ref();
-            let found =
+            let located =
                 source::package(install_method, network, provider, version, &self.platform).await;
-            let found = found.map_err(|reason| of_source(provider, Some(version), reason))?;
-            if let Some(location) = found {
+            let located =
+                located.map_err(|reason| source_error(provider, Some(version), reason))?;
+            if let Some(location) = located {
                 return Ok(location);
             }
         }
@@ -244,7 +245,7 @@ impl Installer {
             .filter(|hashes| !hashes.is_empty())
             .cloned()
             .unwrap_or_default();
-        let with = |hashes: BTreeSet<PackageHash>| ProviderLock {
+        let lock_with = |hashes: BTreeSet<PackageHash>| ProviderLock {
             version: version.clone(),
             constraints: (*constraints).clone(),
             hashes: hashes.union(&locked).cloned().collect(),
@@ -262,7 +263,7 @@ impl Installer {
             && placing.installed_hash().await.is_some_and(|hash| locked.contains(&hash))
         {
             observer.event(InstallEvent::AlreadyInstalled { provider, version });
-            return Ok(with(BTreeSet::new()));
+            return Ok(lock_with(BTreeSet::new()));
         }
         let cached = self.cache()?.map(|cache| Placing { root: cache, ..placing.clone() });
         let may_break = self.config.plugin_cache_may_break_dependency_lock_file;
@@ -276,7 +277,7 @@ impl Installer {
             if locked.is_empty() {
                 observer.event(InstallEvent::LockedForThisPlatform { provider });
             }
-            return Ok(with([hash].into()));
+            return Ok(lock_with([hash].into()));
         }
         let location = match self.locate(provider, version).await {
             // No source has the locked version any more, for any platform.
@@ -296,8 +297,8 @@ impl Installer {
             InstallMode::RecordChecksums => BTreeSet::new(),
             InstallMode::Locked | InstallMode::Upgrade => locked.clone(),
         };
-        let place = cached.as_ref().unwrap_or(&placing);
-        let placed = place.place(&location, &allowed).await;
+        let destination = cached.as_ref().unwrap_or(&placing);
+        let placed = destination.place(&location, &allowed).await;
         if let Err(InstallError::ChecksumMismatch { .. }) = placed {
             // Also remove any installed copy, which does not match the lock file either.
             placing.remove_package().await?;
@@ -306,12 +307,12 @@ impl Installer {
         if let Some(cached) = &cached {
             placing.link(&cached.target()).await?;
         }
-        if signed.is_empty() && locked.iter().all(|known| *known == hash) {
+        if signed.is_empty() && locked.iter().all(|locked_hash| *locked_hash == hash) {
             observer.event(InstallEvent::LockedForThisPlatform { provider });
         }
         let authentication = &authentication;
         observer.event(InstallEvent::Installed { provider, version, authentication });
-        Ok(with(signed.into_iter().chain([hash]).collect()))
+        Ok(lock_with(signed.into_iter().chain([hash]).collect()))
     }
 
     /// The plugin cache directory, if one is configured. It is created if necessary.
@@ -344,7 +345,7 @@ pub(super) fn no_version(
     }
 }
 
-fn of_source(
+fn source_error(
     provider: &ProviderAddress,
     version: Option<&Version>,
     reason: SourceError,

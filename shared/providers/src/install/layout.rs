@@ -31,7 +31,7 @@ pub(super) fn archive_name(
 }
 
 /// Parses the version and platform from an archive's file name.
-pub(super) fn of_archive_name(
+pub(super) fn parse_archive_name(
     name: &str,
     provider: &ProviderAddress,
 ) -> Option<(Version, Platform)> {
@@ -49,7 +49,7 @@ pub(super) fn executable(package: &Path, provider: &ProviderAddress) -> io::Resu
     names.sort_by_key(std::fs::DirEntry::file_name);
     for entry in names {
         let name = entry.file_name();
-        let rest = name.to_str().and_then(|n| n.strip_prefix(&prefix));
+        let rest = name.to_str().and_then(|name| name.strip_prefix(&prefix));
         if rest.is_some_and(|r| r.is_empty() || r.starts_with(['_', '.'])) && entry.path().is_file()
         {
             return Ok(entry.path());

@@ -119,7 +119,7 @@ type IndexError = (PathBuf, io::Error);
 /// # Errors
 /// The file or directory that cannot be read or written, and why.
 pub async fn write_mirror_indexes(mirror: &Path) -> Result<(), (PathBuf, io::Error)> {
-    let place = mirror.to_owned();
+    let mirror_directory = mirror.to_owned();
     let mirror = mirror.to_owned();
     let written = tokio::task::spawn_blocking(move || {
         for host in &directories(&mirror)? {
@@ -131,7 +131,7 @@ pub async fn write_mirror_indexes(mirror: &Path) -> Result<(), (PathBuf, io::Err
         }
         Ok(())
     });
-    written.await.unwrap_or_else(|error| Err((place, io::Error::other(error))))
+    written.await.unwrap_or_else(|error| Err((mirror_directory, io::Error::other(error))))
 }
 
 fn at(path: &Path) -> impl FnOnce(io::Error) -> IndexError {
@@ -141,7 +141,7 @@ fn at(path: &Path) -> impl FnOnce(io::Error) -> IndexError {
 
 fn directories(parent: &Path) -> Result<Vec<PathBuf>, IndexError> {
     let entries = std::fs::read_dir(parent)
-        .and_then(|all| all.collect::<io::Result<Vec<_>>>())
+        .and_then(|entries| entries.collect::<io::Result<Vec<_>>>())
         .map_err(at(parent))?;
     let mut directories: Vec<PathBuf> = entries.into_iter().map(|entry| entry.path()).collect();
     directories.retain(|path| path.is_dir());
@@ -160,7 +160,7 @@ fn index(mirror: &Path, directory: &Path) -> Result<(), IndexError> {
     for entry in std::fs::read_dir(directory).map_err(at(directory))? {
         let name = entry.map_err(at(directory))?.file_name();
         let Some(name) = name.to_str() else { continue };
-        if let Some((version, platform)) = layout::of_archive_name(name, &provider) {
+        if let Some((version, platform)) = layout::parse_archive_name(name, &provider) {
             archives.entry(version).or_default().insert(platform, name.to_owned());
         }
     }

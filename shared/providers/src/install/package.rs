@@ -88,7 +88,10 @@ impl ProviderPackages {
         }
         let (directory, lock) =
             self.locked_directory(provider).ok_or(PackageError::NotInstalled)?;
-        let hash = hash.map_or_else(|| PackageHash::of_directory(&directory), Ok)?;
+        let hash = match hash {
+            Some(hash) => hash,
+            None => PackageHash::of_directory(&directory)?,
+        };
         if !lock.hashes.contains(&hash) {
             return Err(PackageError::ChecksumMismatch { version: lock.version.clone() });
         }

@@ -76,8 +76,11 @@ impl Placing<'_> {
                 self.check_locked(allowed, std::slice::from_ref(&hash))?;
                 self.check_program(directory)?;
                 self.link(directory).await?;
-                let authentication = Authentication::Unauthenticated;
-                Ok(Placed { hash, signed: BTreeSet::new(), authentication })
+                Ok(Placed {
+                    hash,
+                    signed: BTreeSet::new(),
+                    authentication: Authentication::Unauthenticated,
+                })
             }
             PackageLocation::Packed(archive) => {
                 let staging = self.staging().await?;
@@ -105,10 +108,10 @@ impl Placing<'_> {
         // Check the archive against the registry's checksum before unpacking it.
         if let Expected::Listed { archive: signed, .. } = expected {
             let file = archive.to_owned();
-            let found = blocking(move || PackageHash::of_archive_bytes(&file)).await;
-            let found = found.map_err(|error| self.files(archive, error))?;
-            if found != *signed {
-                return Err(self.wrong(found, vec![signed.clone()]));
+            let archive_hash = blocking(move || PackageHash::of_archive_bytes(&file)).await;
+            let archive_hash = archive_hash.map_err(|error| self.files(archive, error))?;
+            if archive_hash != *signed {
+                return Err(self.wrong_package_error(archive_hash, vec![signed.clone()]));
             }
         }
         let file = ArchiveFile::open(archive).map_err(|error| self.files(archive, error))?;
@@ -144,13 +147,13 @@ impl Placing<'_> {
     ) -> Result<StagedPackage, InstallError> {
         let unpacked = unpack(archive, staging.path().join("package")).await;
         let (files, checksums) = unpacked.map_err(|error| self.unpack_error(error))?;
-        let found = checksums.all();
+        let actual_hashes = checksums.all();
         if let Expected::AnyOf(announced) = expected
-            && !is_among(&found, announced)
+            && !is_among(&actual_hashes, announced)
         {
-            return Err(self.wrong(checksums.archive, announced.clone()));
+            return Err(self.wrong_package_error(checksums.archive, announced.clone()));
         }
-        self.check_locked(allowed, &found)?;
+        self.check_locked(allowed, &actual_hashes)?;
         self.accept(files, checksums.files).await
     }
 
@@ -249,7 +252,7 @@ impl Placing<'_> {
     fn names(&self) -> (ProviderAddress, Box<Version>) {
         (self.provider.clone(), Box::new(self.version.clone()))
     }
-    fn wrong(&self, got: PackageHash, expected: Vec<PackageHash>) -> InstallError {
+    fn wrong_package_error(&self, got: PackageHash, expected: Vec<PackageHash>) -> InstallError {
         let (provider, version) = self.names();
         InstallError::WrongPackage { provider, version, got: Box::new(got), expected }
     }
@@ -261,9 +264,12 @@ impl Placing<'_> {
 }
 
 /// Whether one of the `found` checksums is in `wanted`, or `wanted` is empty.
-fn is_among<'h>(found: &[PackageHash], wanted: impl IntoIterator<Item = &'h PackageHash>) -> bool {
-    let mut wanted = wanted.into_iter().peekable();
-    wanted.peek().is_none() || wanted.any(|hash| found.contains(hash))
+fn is_among<'h>(
+    hashes: &[PackageHash],
+    accepted: impl IntoIterator<Item = &'h PackageHash>,
+) -> bool {
+    let mut accepted = accepted.into_iter().peekable();
+    accepted.peek().is_none() || accepted.any(|hash| hashes.contains(hash))
 }
 
 /// Why an archive could not be downloaded to a file.
@@ -329,7 +335,7 @@ fn replace(target: &Path, package: &Path, hash: &PackageHash) -> io::Result<()> 
         let Err(error) = std::fs::rename(package, target) else { return Ok(()) };
         // In a shared cache, another process may already have installed the same package, and may
         // be running it.
-        if PackageHash::of_directory(target).is_ok_and(|there| there == *hash) {
+        if PackageHash::of_directory(target).is_ok_and(|existing| existing == *hash) {
             return Ok(());
         }
         if !std::mem::take(&mut again) {
@@ -342,7 +348,7 @@ fn replace(target: &Path, package: &Path, hash: &PackageHash) -> io::Result<()> 
 /// Removes a package, or the link to it.
 fn remove_package(target: &Path) -> io::Result<()> {
     let removed = match std::fs::symlink_metadata(target) {
-        Ok(found) if found.is_dir() => std::fs::remove_dir_all(target),
+        Ok(metadata) if metadata.is_dir() => std::fs::remove_dir_all(target),
         Ok(_) => std::fs::remove_file(target),
         Err(error) => Err(error),
     };

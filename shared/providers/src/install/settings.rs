@@ -30,10 +30,10 @@ impl Settings {
         let file = sources.add(name, text);
         let (body, diagnostics) = parse_body(&sources, file);
         let settings = Settings { sources, name: name.into(), body };
-        match diagnostics.iter().find(|d| d.severity == Severity::Error) {
+        match diagnostics.iter().find(|diagnostic| diagnostic.severity == Severity::Error) {
             None => Ok(settings),
             Some(error) => {
-                let line = error.subject.as_ref().map_or(1, |s| settings.line(*s));
+                let line = error.subject.as_ref().map_or(1, |span| settings.line(*span));
                 // Drop the full stop, because the caller embeds this in a sentence.
                 let detail = error.detail.trim_end_matches('.');
                 let detail = format!("{}: {detail}", error.summary);

@@ -36,8 +36,9 @@ impl Checksums {
         archive: PackageHash,
     ) -> Checksums {
         let hash = |name: fn(&Destination) -> Option<String>| {
-            let named = entries.iter().filter_map(|(to, digest)| Some((name(to)?, digest.clone())));
-            PackageHash::of_digests(named.collect())
+            let named_digests =
+                entries.iter().filter_map(|(to, digest)| Some((name(to)?, digest.clone())));
+            PackageHash::from_digests(named_digests.collect())
         };
         let others = [
             hash(|to| Some(to.name.clone())),
@@ -151,10 +152,10 @@ pub(super) struct Destination {
 impl Destination {
     pub(super) fn for_entry(entry: &Entry) -> Result<Destination, UnpackError> {
         let declared_name = entry.declared_name.clone();
-        Ok(Destination { declared_name, ..Destination::named(entry.name.clone(), entry.mode)? })
+        Ok(Destination { declared_name, ..Destination::from_name(entry.name.clone(), entry.mode)? })
     }
 
-    pub(super) fn named(name: String, mode: Option<u32>) -> Result<Destination, UnpackError> {
+    pub(super) fn from_name(name: String, mode: Option<u32>) -> Result<Destination, UnpackError> {
         let Some(relative) = enclosed_path(&name) else { return Err(UnpackError::Outside(name)) };
         let file_mode = (!name.ends_with('/')).then(|| mode.unwrap_or(UNKNOWN));
         if !file_mode.is_none_or(is_regular) {

@@ -102,9 +102,11 @@ impl FileIdentities {
     }
 
     fn as_if_in(directory: &Path, location: &Path) -> io::Result<FileIdentities> {
-        let listing = String::new();
-        let tick = Duration::ZERO;
-        let mut identities = FileIdentities { listing, settled: Timestamp::MIN, tick };
+        let mut identities = FileIdentities {
+            listing: String::new(),
+            settled: Timestamp::MIN,
+            tick: Duration::ZERO,
+        };
         for (name, path) in package_files(directory)? {
             let file = std::fs::metadata(&path)?;
             let modified = (file.mtime(), file.mtime_nsec());
@@ -113,7 +115,8 @@ impl FileIdentities {
             let identity = (name, path, file.dev(), file.ino(), file.len(), modified, changed);
             // Writing to a string does not fail.
             let _ = writeln!(identities.listing, "{identity:?}");
-            identities.settled = identities.settled.max(settled(&file).unwrap_or(Timestamp::MAX));
+            identities.settled =
+                identities.settled.max(settles_at(&file).unwrap_or(Timestamp::MAX));
             identities.tick = identities.tick.max(clock_tick(&file));
         }
         Ok(identities)
@@ -126,7 +129,7 @@ fn clock_tick(file: &Metadata) -> Duration {
     Duration::from_millis(if file.ctime_nsec() == 0 { 2_000 } else { 20 })
 }
 
-fn settled(file: &Metadata) -> Option<Timestamp> {
+fn settles_at(file: &Metadata) -> Option<Timestamp> {
     let changed = Timestamp::new(file.ctime(), file.ctime_nsec().try_into().ok()?).ok()?;
     changed.checked_add(clock_tick(file)).ok()
 }

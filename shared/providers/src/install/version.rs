@@ -157,19 +157,20 @@ impl VersionConstraints {
     /// Whether a version satisfies the constraints. A prerelease does so only if a term names it
     /// exactly.
     pub fn allow(&self, version: &Version) -> bool {
-        if !self.0.iter().all(|c| c.holds(version)) {
+        if !self.0.iter().all(|constraint| constraint.holds(version)) {
             return false;
         }
-        let named =
-            |c: &Constraint| c.operator == Operator::Equal && c.boundary.cmp(version).is_eq();
-        !version.is_prerelease() || self.0.iter().any(named)
+        let is_exact_match = |constraint: &Constraint| {
+            constraint.operator == Operator::Equal && constraint.boundary.cmp(version).is_eq()
+        };
+        !version.is_prerelease() || self.0.iter().any(is_exact_match)
     }
     /// The newest of `versions` that satisfies the constraints.
     pub fn newest<'v>(
         &self,
         versions: impl IntoIterator<Item = &'v Version>,
     ) -> Option<&'v Version> {
-        versions.into_iter().filter(|v| self.allow(v)).max()
+        versions.into_iter().filter(|version| self.allow(version)).max()
     }
 }
 

@@ -52,11 +52,12 @@ pub(super) async fn run(
     let program = find(command, inherited)?;
     let (reader, writer) = std::io::pipe().map_err(failed)?;
     let args: Vec<OsString> = command.args.iter().map(OsString::from).collect();
-    let own = command.environment.iter().map(|(name, value)| (name.into(), value.into()));
+    let command_variables =
+        command.environment.iter().map(|(name, value)| (name.into(), value.into()));
     let mut gate = watchdog.gate(Gated {
         program: &program,
         args: &args,
-        environment: inherited.iter().cloned().chain(own).collect(),
+        environment: inherited.iter().cloned().chain(command_variables).collect(),
         placement,
         reads_terminal: false,
     });

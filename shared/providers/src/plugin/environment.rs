@@ -24,7 +24,8 @@ pub(super) fn digest(environment: &[(OsString, OsString)], parts: &[&str]) -> St
         .iter()
         .filter(|(name, _)| {
             let name = name.to_string_lossy();
-            let is_for_us = ["TF_VAR_", "TF_LOG", "PLUMB_"].iter().any(|own| name.starts_with(own));
+            let is_for_us =
+                ["TF_VAR_", "TF_LOG", "PLUMB_"].iter().any(|prefix| name.starts_with(prefix));
             !is_for_us && parts.iter().any(|part| name.contains(part))
         })
         .map(|(name, value)| (name, value))
@@ -49,8 +50,9 @@ pub(super) fn log_levels(
     }
     // Errors are kept in any case, for the message about a crash.
     let level = LevelFilter::current().max(LevelFilter::ERROR).to_string();
-    let own = format!("TF_LOG_PROVIDER_{}", provider.ty.to_uppercase().replace('-', "_"));
-    ["TF_LOG_SDK", &own].map(|name| (name.into(), level.as_str().into())).into()
+    let provider_variable =
+        format!("TF_LOG_PROVIDER_{}", provider.ty.to_uppercase().replace('-', "_"));
+    ["TF_LOG_SDK", &provider_variable].map(|name| (name.into(), level.as_str().into())).into()
 }
 
 /// The size up to which a provider's program counts as small. Providers such as null, random and

@@ -111,7 +111,7 @@ impl PluginHost {
         let identity = Identity::generate().map_err(|e| {
             failed(StartFailure::Own { detail: format!("could not generate a certificate: {e}") })
         })?;
-        let own = [
+        let plugin_variables = [
             (COOKIE.0, COOKIE.1),
             ("PLUGIN_PROTOCOL_VERSIONS", "5,6"),
             ("PLUGIN_MIN_PORT", "10000"),
@@ -122,8 +122,9 @@ impl PluginHost {
         let environment = self.environment.iter().cloned().chain(log_levels);
         let sockets = socket_directory::fallback(&self.environment);
         let collection = environment::garbage_collection(&self.environment, &command.program);
-        let own = own.into_iter().chain(sockets).chain(collection);
-        let environment = environment.chain(own.map(|(k, v)| (k.into(), v.into())));
+        let plugin_variables = plugin_variables.into_iter().chain(sockets).chain(collection);
+        let environment =
+            environment.chain(plugin_variables.map(|(name, value)| (name.into(), value.into())));
         let (process, mut stdout) = Process::spawn(
             &self.watchdog,
             address,
@@ -221,7 +222,9 @@ impl PluginHost {
     pub async fn kill_all(&self) {
         let processes = std::mem::take(&mut *self.lock());
         let processes: Vec<Arc<Process>> = processes.iter().filter_map(Weak::upgrade).collect();
-        processes.iter().for_each(|p| p.kill());
+        for process in &processes {
+            process.kill();
+        }
         for process in processes {
             process.exited().await;
         }
@@ -229,7 +232,9 @@ impl PluginHost {
 
     fn remember(&self, process: &Arc<Process>) {
         let mut processes = self.lock();
-        processes.retain(|p| p.upgrade().is_some_and(|p| p.exit_status().is_none()));
+        processes.retain(|process| {
+            process.upgrade().is_some_and(|process| process.exit_status().is_none())
+        });
         processes.push(Arc::downgrade(process));
     }
 

@@ -26,7 +26,7 @@ impl PluginProvider {
         Ok(respond(None, diagnostics(answer.diagnostics), || ()))
     }
 
-    pub(super) async fn listed(
+    pub(super) async fn call_list(
         &self,
         request: ListRequest,
         take: &mut TakeListed<'_>,

@@ -356,14 +356,14 @@ impl Provider for PluginProvider {
             )?,
         };
         let answer: wire::apply_resource_change::Response = self.client.call(call, request).await?;
-        let mut found = diagnostics(answer.diagnostics);
+        let mut reported = diagnostics(answer.diagnostics);
         // The change has already happened, so keep whatever can be decoded and report the rest as
         // errors.
         let state = self.decode(call, answer.new_state.as_ref(), schema.ty());
         let identity = self.decode_identity(call, answer.new_identity.as_ref(), identity.as_ref());
         let mut readable = |result: Result<Option<Value>, ProviderError>| {
             result.unwrap_or_else(|e| {
-                found.push(ProviderDiagnostic::error(
+                reported.push(ProviderDiagnostic::error(
                     "Provider produced an invalid object",
                     e.to_string(),
                 ));
@@ -372,14 +372,14 @@ impl Provider for PluginProvider {
         };
         let state = readable(state);
         let identity = readable(identity);
-        let failed = found.iter().any(ProviderDiagnostic::is_error);
+        let failed = reported.iter().any(ProviderDiagnostic::is_error);
         let value = ApplyResourceResponse {
             new_state: state.or_else(|| (!failed).then(|| schema.null())),
             private: answer.private.into(),
             legacy_type_system: answer.legacy_type_system,
             identity,
         };
-        Ok(Response::with(value, found))
+        Ok(Response::with(value, reported))
     }
 
     async fn import_resource(
@@ -531,7 +531,7 @@ impl Provider for PluginProvider {
         request: ListRequest,
         take: &mut TakeListed<'_>,
     ) -> Result<(), ProviderError> {
-        self.listed(request, take).await
+        self.call_list(request, take).await
     }
 
     async fn generate_config(
@@ -645,7 +645,9 @@ impl Provider for PluginProvider {
         process.exited().await;
         // A plugin that was killed leaves its socket behind.
         if let Address::Unix(path) = &self.listens_at
-            && tokio::fs::symlink_metadata(path).await.is_ok_and(|m| m.file_type().is_socket())
+            && tokio::fs::symlink_metadata(path)
+                .await
+                .is_ok_and(|metadata| metadata.file_type().is_socket())
         {
             let _ = tokio::fs::remove_file(path).await;
         }

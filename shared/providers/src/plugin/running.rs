@@ -69,8 +69,9 @@ impl RunningPlugin {
     pub fn parse(
         text: &str,
     ) -> Result<BTreeMap<ProviderAddress, RunningPlugin>, InvalidRunningPlugins> {
-        let all: BTreeMap<String, Reattach> = serde_json::from_str(text)?;
-        all.into_iter()
+        let entries: BTreeMap<String, Reattach> = serde_json::from_str(text)?;
+        entries
+            .into_iter()
             .map(|(given, reattach)| {
                 let provider: ProviderAddress = given.parse().map_err(|error| {
                     InvalidRunningPlugins::Provider { detail: format!("{error}"), given }
@@ -133,8 +134,10 @@ mod tests {
         let refused = |text: &str| RunningPlugin::parse(text).unwrap_err();
         assert!(matches!(refused("nonsense"), InvalidRunningPlugins::Form(_)));
         assert!(matches!(refused(r#"{"a/b":{}}"#), InvalidRunningPlugins::Form(_)));
-        let named = refused(&entry("a b", "grpc", 6, "unix"));
-        assert!(matches!(named, InvalidRunningPlugins::Provider { given, .. } if given == "a b"));
+        let bad_address = refused(&entry("a b", "grpc", 6, "unix"));
+        assert!(
+            matches!(bad_address, InvalidRunningPlugins::Provider { given, .. } if given == "a b")
+        );
         let spoken =
             [refused(&entry("a/b", "netrpc", 5, "tcp")), refused(&entry("a/b", "grpc", 4, "tcp"))];
         assert!(spoken.iter().all(|e| matches!(e, InvalidRunningPlugins::Protocol { .. })));

@@ -26,15 +26,15 @@ impl PluginProvider {
             // because the schema is already decoded.
             return Ok(Response::ok(kept));
         }
-        let mut found = diagnostics(answer.diagnostics.clone());
-        if found.iter().any(ProviderDiagnostic::is_error) {
-            return Ok(Response { value: None, diagnostics: found });
+        let mut reported = diagnostics(answer.diagnostics.clone());
+        if reported.iter().any(ProviderDiagnostic::is_error) {
+            return Ok(Response { value: None, diagnostics: reported });
         }
         let identities = self.request_identity_schemas().await?;
-        found.extend(diagnostics(identities.diagnostics.clone()));
+        reported.extend(diagnostics(identities.diagnostics.clone()));
         // Do not cache the schema of a provider that must be called anyway, or one with warnings,
         // which would be lost.
-        let is_cacheable = found.is_empty()
+        let is_cacheable = reported.is_empty()
             && answer
                 .server_capabilities
                 .is_some_and(|capabilities| capabilities.get_provider_schema_optional);
@@ -49,7 +49,7 @@ impl PluginProvider {
         if let Some((entry, content)) = to_store {
             entry.write(&content).await;
         }
-        Ok(Response::with(self.shared.set(Arc::new(schema)), found))
+        Ok(Response::with(self.shared.set(Arc::new(schema)), reported))
     }
 
     async fn request_schema(&self) -> Result<wire::get_provider_schema::Response, ProviderError> {
@@ -82,7 +82,8 @@ impl PluginProvider {
     ) -> Result<Arc<ProviderSchema>, ProviderError> {
         let response = self.schema().await?;
         response.value.ok_or_else(|| {
-            let errors: Vec<_> = response.diagnostics.into_iter().map(|d| d.summary).collect();
+            let errors: Vec<_> =
+                response.diagnostics.into_iter().map(|diagnostic| diagnostic.summary).collect();
             self.violation(call, format!("it has no schema: {}", errors.join("; ")))
         })
     }

@@ -56,13 +56,13 @@ impl Identity {
 /// The TLS configuration for a client that accepts only the certificate `server`.
 pub(super) fn client_config(identity: &Identity, server: Vec<u8>) -> Result<ClientConfig, Error> {
     let provider = Arc::new(crypto::provider());
-    let own = CertifiedKey::new(vec![identity.certificate.clone()], identity.key.clone());
+    let client_key = CertifiedKey::new(vec![identity.certificate.clone()], identity.key.clone());
     let verifier = PinnedCertificate { pinned: server.into(), provider: provider.clone() };
     let mut config = ClientConfig::builder_with_provider(provider)
         .with_safe_default_protocol_versions()?
         .dangerous()
         .with_custom_certificate_verifier(Arc::new(verifier))
-        .with_client_cert_resolver(Arc::new(SingleCertAndKey::from(own)));
+        .with_client_cert_resolver(Arc::new(SingleCertAndKey::from(client_key)));
     config.alpn_protocols = vec![b"h2".to_vec()];
     Ok(config)
 }

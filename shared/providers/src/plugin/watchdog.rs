@@ -49,7 +49,9 @@ fn watch(input: impl Read) {
             families.remove(&family);
         }
     }
-    families.into_iter().for_each(Family::kill);
+    for family in families {
+        family.kill();
+    }
 }
 
 /// A line for the watchdog, which registers a family with `+` and forgets it with `-`.
@@ -130,9 +132,10 @@ impl Watchdog {
             .stderr(Stdio::null())
             .process_group(0)
             .spawn()?;
-        let all: String = state.families.iter().map(|family| encode('+', *family)).collect();
+        let registrations: String =
+            state.families.iter().map(|family| encode('+', *family)).collect();
         if let Some(stdin) = child.stdin.as_mut() {
-            stdin.write_all(all.as_bytes())?;
+            stdin.write_all(registrations.as_bytes())?;
         }
         state.running = Some(child);
         Ok(())

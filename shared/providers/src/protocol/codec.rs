@@ -21,11 +21,11 @@ pub fn from_dynamic_value(
     ty: &Type,
 ) -> Result<Option<Value>, String> {
     match value {
-        Some(v) if !v.msgpack.is_empty() => {
-            values::msgpack::from_msgpack(&v.msgpack, ty).map(Some).map_err(|e| e.to_string())
+        Some(encoded) if !encoded.msgpack.is_empty() => {
+            values::msgpack::from_msgpack(&encoded.msgpack, ty).map(Some).map_err(|e| e.to_string())
         }
-        Some(v) if !v.json.is_empty() => {
-            values::json::from_json(&v.json, ty).map(Some).map_err(|e| e.to_string())
+        Some(encoded) if !encoded.json.is_empty() => {
+            values::json::from_json(&encoded.json, ty).map(Some).map_err(|e| e.to_string())
         }
         _ => Ok(None),
     }
@@ -33,15 +33,15 @@ pub fn from_dynamic_value(
 
 pub(crate) fn diagnostics(wire: Vec<wire::Diagnostic>) -> Vec<ProviderDiagnostic> {
     wire.into_iter()
-        .map(|d| ProviderDiagnostic {
-            severity: match d.severity() {
+        .map(|diagnostic| ProviderDiagnostic {
+            severity: match diagnostic.severity() {
                 wire::diagnostic::Severity::Warning => Severity::Warning,
                 // An unknown severity must not pass for success.
                 _ => Severity::Error,
             },
-            summary: d.summary,
-            detail: d.detail,
-            attribute: d.attribute.as_ref().map(path).filter(|p| !p.is_root()),
+            summary: diagnostic.summary,
+            detail: diagnostic.detail,
+            attribute: diagnostic.attribute.as_ref().map(path).filter(|path| !path.is_root()),
         })
         .collect()
 }
@@ -49,7 +49,7 @@ pub(crate) fn diagnostics(wire: Vec<wire::Diagnostic>) -> Vec<ProviderDiagnostic
 /// Decodes a path up to its first invalid step. The prefix still points to an enclosing value.
 pub(crate) fn path(wire: &wire::AttributePath) -> Path {
     use wire::attribute_path::step::Selector;
-    let steps = wire.steps.iter().map_while(|s| match s.selector.as_ref()? {
+    let steps = wire.steps.iter().map_while(|step| match step.selector.as_ref()? {
         Selector::AttributeName(n) => Some(PathStep::Attribute(Arc::from(n.as_str()))),
         Selector::ElementKeyString(k) => Some(PathStep::Key(Arc::from(k.as_str()))),
         Selector::ElementKeyInt(i) => usize::try_from(*i).ok().map(PathStep::Index),
@@ -59,7 +59,7 @@ pub(crate) fn path(wire: &wire::AttributePath) -> Path {
 
 pub(crate) fn deferred(wire: Option<wire::Deferred>) -> Option<Deferred> {
     use wire::deferred::Reason;
-    wire.map(|d| match d.reason() {
+    wire.map(|deferred| match deferred.reason() {
         Reason::Unknown => Deferred::Unknown,
         Reason::ResourceConfigUnknown => Deferred::ResourceConfigUnknown,
         Reason::ProviderConfigUnknown => Deferred::ProviderConfigUnknown,
@@ -68,7 +68,7 @@ pub(crate) fn deferred(wire: Option<wire::Deferred>) -> Option<Deferred> {
 }
 
 pub(crate) fn timestamp(wire: Option<prost_types::Timestamp>) -> Option<jiff::Timestamp> {
-    wire.and_then(|t| jiff::Timestamp::new(t.seconds, t.nanos).ok())
+    wire.and_then(|time| jiff::Timestamp::new(time.seconds, time.nanos).ok())
 }
 
 pub(crate) fn client_capabilities(

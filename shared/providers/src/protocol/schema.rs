@@ -21,16 +21,18 @@ pub(crate) fn provider_schema(
 ) -> Result<ProviderSchema, Invalid> {
     let capabilities = answer.server_capabilities.unwrap_or_default();
     let schema = |wire| schema(wire).map(TypedSchema::from);
-    let resources = with_identities(named(answer.resource_schemas, schema)?, identities)?;
+    let resources = with_identities(convert_by_name(answer.resource_schemas, schema)?, identities)?;
     Ok(ProviderSchema {
         provider: answer.provider.map(schema).transpose()?.unwrap_or_default(),
         provider_meta: answer.provider_meta.map(schema).transpose()?,
         resources,
-        data_sources: named(answer.data_source_schemas, schema)?,
-        ephemeral: named(answer.ephemeral_resource_schemas, schema)?,
-        lists: named(answer.list_resource_schemas, schema)?,
-        functions: named(answer.functions, function)?,
-        actions: named(answer.action_schemas, |action| schema(action.schema.unwrap_or_default()))?,
+        data_sources: convert_by_name(answer.data_source_schemas, schema)?,
+        ephemeral: convert_by_name(answer.ephemeral_resource_schemas, schema)?,
+        lists: convert_by_name(answer.list_resource_schemas, schema)?,
+        functions: convert_by_name(answer.functions, function)?,
+        actions: convert_by_name(answer.action_schemas, |action| {
+            schema(action.schema.unwrap_or_default())
+        })?,
         capabilities: Capabilities {
             plan_destroy: capabilities.plan_destroy,
             get_provider_schema_optional: capabilities.get_provider_schema_optional,
@@ -44,13 +46,13 @@ pub(super) fn with_identities(
     mut resources: BTreeMap<Arc<str>, TypedSchema>,
     identities: HashMap<String, wire::ResourceIdentitySchema>,
 ) -> Result<BTreeMap<Arc<str>, TypedSchema>, Invalid> {
-    for (ty, identity) in named(identities, identity_schema)? {
+    for (ty, identity) in convert_by_name(identities, identity_schema)? {
         resources.entry(ty).and_modify(|resource| *resource = resource.with_identity(identity));
     }
     Ok(resources)
 }
 
-fn named<W, T>(
+fn convert_by_name<W, T>(
     items: HashMap<String, W>,
     convert: impl Fn(W) -> Result<T, Invalid>,
 ) -> Result<BTreeMap<Arc<str>, T>, Invalid> {
@@ -112,15 +114,16 @@ fn attributes(
     depth: usize,
 ) -> Result<BTreeMap<Arc<str>, Attribute>, Invalid> {
     wire.into_iter()
-        .map(|a| {
-            let name: Arc<str> = Arc::from(a.name.as_str());
-            let attribute = attribute(a, depth).map_err(|e| format!("attribute {name:?}: {e}"))?;
+        .map(|declared| {
+            let name: Arc<str> = Arc::from(declared.name.as_str());
+            let attribute =
+                attribute(declared, depth).map_err(|e| format!("attribute {name:?}: {e}"))?;
             Ok((name, attribute))
         })
         .collect()
 }
 
-fn type_of(json: &[u8]) -> Result<values::Type, Invalid> {
+fn parse_type(json: &[u8]) -> Result<values::Type, Invalid> {
     values::json::type_from_json(json).map_err(|e| e.to_string())
 }
 
@@ -128,7 +131,7 @@ fn attribute(wire: wire::schema::Attribute, depth: usize) -> Result<Attribute, I
     let kind = wire.description_kind();
     let ty = match wire.nested_type {
         Some(object) => AttributeType::Nested(nested_attributes(object, depth)?),
-        None => AttributeType::Plain(type_of(&wire.r#type)?),
+        None => AttributeType::Plain(parse_type(&wire.r#type)?),
     };
     Ok(Attribute {
         ty,
@@ -166,14 +169,15 @@ fn identity_schema(wire: wire::ResourceIdentitySchema) -> Result<IdentitySchema,
     let attributes = wire
         .identity_attributes
         .into_iter()
-        .map(|a| {
+        .map(|declared| {
             let attribute = IdentityAttribute {
-                ty: type_of(&a.r#type).map_err(|e| format!("{:?}: {e}", a.name))?,
-                required_for_import: a.required_for_import,
-                optional_for_import: a.optional_for_import,
-                description: text(a.description),
+                ty: parse_type(&declared.r#type)
+                    .map_err(|e| format!("{:?}: {e}", declared.name))?,
+                required_for_import: declared.required_for_import,
+                optional_for_import: declared.optional_for_import,
+                description: text(declared.description),
             };
-            Ok((Arc::from(a.name), attribute))
+            Ok((Arc::from(declared.name), attribute))
         })
         .collect::<Result<_, Invalid>>()?;
     Ok(IdentitySchema::new(version, attributes))
@@ -185,7 +189,7 @@ fn function(wire: wire::Function) -> Result<FunctionSignature, Invalid> {
     Ok(FunctionSignature {
         parameters: wire.parameters.into_iter().map(parameter).collect::<Result<_, _>>()?,
         variadic: wire.variadic_parameter.map(parameter).transpose()?,
-        returns: type_of(&returns.r#type)?,
+        returns: parse_type(&returns.r#type)?,
         summary: text(wire.summary),
         description: description(wire.description, kind),
         deprecation: text(wire.deprecation_message),
@@ -195,7 +199,7 @@ fn function(wire: wire::Function) -> Result<FunctionSignature, Invalid> {
 fn parameter(wire: wire::function::Parameter) -> Result<FunctionParameter, Invalid> {
     let kind = wire.description_kind();
     Ok(FunctionParameter {
-        ty: type_of(&wire.r#type)?,
+        ty: parse_type(&wire.r#type)?,
         name: Arc::from(wire.name),
         allow_null: wire.allow_null_value,
         allow_unknown: wire.allow_unknown_values,
@@ -220,7 +224,7 @@ pub(crate) fn from_protocol_5(
     answer: tfplugin5::get_provider_schema::Response,
 ) -> wire::get_provider_schema::Response {
     fn schemas(map: HashMap<String, tfplugin5::Schema>) -> HashMap<String, wire::Schema> {
-        map.into_iter().map(|(name, s)| (name, schema_of_5(s))).collect()
+        map.into_iter().map(|(name, schema)| (name, schema_of_5(schema))).collect()
     }
     wire::get_provider_schema::Response {
         provider: answer.provider.map(schema_of_5),
@@ -235,7 +239,9 @@ pub(crate) fn from_protocol_5(
         action_schemas: answer
             .action_schemas
             .into_iter()
-            .map(|(name, a)| (name, wire::ActionSchema { schema: a.schema.map(schema_of_5) }))
+            .map(|(name, declared)| {
+                (name, wire::ActionSchema { schema: declared.schema.map(schema_of_5) })
+            })
             .collect(),
     }
 }
@@ -251,12 +257,12 @@ fn block_of_5(b: tfplugin5::schema::Block) -> wire::schema::Block {
         block_types: b
             .block_types
             .into_iter()
-            .map(|n| wire::schema::NestedBlock {
-                type_name: n.type_name,
-                block: n.block.map(block_of_5),
-                nesting: n.nesting,
-                min_items: n.min_items,
-                max_items: n.max_items,
+            .map(|nested| wire::schema::NestedBlock {
+                type_name: nested.type_name,
+                block: nested.block.map(block_of_5),
+                nesting: nested.nesting,
+                min_items: nested.min_items,
+                max_items: nested.max_items,
             })
             .collect(),
         description: b.description,

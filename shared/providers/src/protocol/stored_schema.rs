@@ -54,14 +54,14 @@ pub(crate) fn encode(
         list_resource_schemas: Default::default(),
         diagnostics: Vec::new(),
     };
-    let all = StoredSchema {
+    let stored_schema = StoredSchema {
         common,
         identities: identities.clone(),
         resources: response.resource_schemas.iter().map(stored).collect(),
         data_sources: response.data_source_schemas.iter().map(stored).collect(),
         lists: response.list_resource_schemas.iter().map(stored).collect(),
     };
-    all.encode_to_vec()
+    stored_schema.encode_to_vec()
 }
 
 /// `content` must be the output of [`encode`]. The cache entry's checksum ensures that.

@@ -50,14 +50,14 @@ impl Credentials {
     pub fn of_environment<'v>(
         variables: impl IntoIterator<Item = (&'v str, &'v str)>,
     ) -> Credentials {
-        let mut found = Credentials::default();
+        let mut credentials = Credentials::default();
         for (name, value) in variables {
             let Some(host) = name.strip_prefix(VARIABLE) else { continue };
             let host = host.replace("__", "-").replace('_', ".");
             if let Ok(host) = host.parse() {
-                found.insert(host, Token::new(value));
+                credentials.insert(host, Token::new(value));
             }
         }
-        found
+        credentials
     }
 }

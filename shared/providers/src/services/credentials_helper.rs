@@ -39,7 +39,7 @@ pub enum HelperError {
     /// There is no such program.
     #[error(
         "the credentials helper {name:?} is not installed: there is no executable {prefix}{name} in {places}",
-        prefix = PROGRAM, places = shown(.searched)
+        prefix = PROGRAM, places = display_directories(.searched)
     )]
     NotInstalled {
         /// The helper's name, as in the `credentials_helper` block.
@@ -79,14 +79,14 @@ impl CredentialsHelper {
         directories: Vec<PathBuf>,
         environment: Vec<(OsString, OsString)>,
     ) -> CredentialsHelper {
-        let mut found: Option<(Option<Version>, PathBuf)> = None;
+        let mut newest: Option<(Option<Version>, PathBuf)> = None;
         for path in directories.iter().flat_map(|directory| files(directory)) {
             let Some(version) = version_of(&path, &settings.name) else { continue };
-            if found.as_ref().is_none_or(|(other, _)| version > *other) {
-                found = Some((version, path));
+            if newest.as_ref().is_none_or(|(other, _)| version > *other) {
+                newest = Some((version, path));
             }
         }
-        let program = found.map(|(_, path)| path);
+        let program = newest.map(|(_, path)| path);
         CredentialsHelper { settings, program, searched: directories, environment }
     }
 
@@ -186,13 +186,13 @@ impl CredentialsHelper {
             return Err(self.malformed(format!("it is larger than {LIMIT} bytes")));
         }
         if !status.success() {
-            let said = String::from_utf8_lossy(&error_output).trim().to_owned();
-            let said = if said.is_empty() {
+            let message = String::from_utf8_lossy(&error_output).trim().to_owned();
+            let message = if message.is_empty() {
                 format!("it failed with {status} and no error message")
             } else {
-                said
+                message
             };
-            return Err(HelperError::Failed { program: program.to_owned(), said });
+            return Err(HelperError::Failed { program: program.to_owned(), said: message });
         }
         Ok(output)
     }
@@ -200,11 +200,11 @@ impl CredentialsHelper {
 
 /// Reads a pipe, up to one byte more than the limit.
 async fn read_limited(pipe: Option<impl AsyncRead + Unpin>) -> io::Result<Vec<u8>> {
-    let mut all = Vec::new();
+    let mut bytes = Vec::new();
     if let Some(pipe) = pipe {
-        pipe.take(LIMIT + 1).read_to_end(&mut all).await?;
+        pipe.take(LIMIT + 1).read_to_end(&mut bytes).await?;
     }
-    Ok(all)
+    Ok(bytes)
 }
 
 /// The files of a directory, in the order of their names.
@@ -231,7 +231,8 @@ fn version_of(file: &Path, name: &str) -> Option<Option<Version>> {
     }
 }
 
-fn shown(directories: &[PathBuf]) -> String {
-    let names: Vec<String> = directories.iter().map(|d| d.display().to_string()).collect();
+fn display_directories(directories: &[PathBuf]) -> String {
+    let names: Vec<String> =
+        directories.iter().map(|directory| directory.display().to_string()).collect();
     names.join(" or ")
 }

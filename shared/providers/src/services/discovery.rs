@@ -111,8 +111,8 @@ impl Services {
         };
         // Hold the lock so that the helper is not run twice, because it may prompt the user.
         let mut helper_tokens = self.helper_tokens.lock().await;
-        if let Some(known) = helper_tokens.get(host) {
-            return Ok(known.clone());
+        if let Some(cached) = helper_tokens.get(host) {
+            return Ok(cached.clone());
         }
         let token = helper.get(host).await?;
         helper_tokens.insert(host.clone(), token.clone());
@@ -121,15 +121,15 @@ impl Services {
 
     /// Builds the error for a host that requires credentials or rejected the given ones.
     pub async fn unauthorized(&self, host: &HostName) -> Unauthorized {
-        let given = self.token(host).await.is_ok_and(|token| token.is_some());
-        let helper = if given { None } else { self.helper.as_ref() };
+        let token_sent = self.token(host).await.is_ok_and(|token| token.is_some());
+        let helper = if token_sent { None } else { self.helper.as_ref() };
         let helper = helper.map(|helper| match helper.program() {
             Ok(_) => {
                 format!("the credentials helper {:?} has no credentials for it", helper.name())
             }
             Err(missing) => missing.to_string(),
         });
-        Unauthorized { host: host.clone(), given, helper }
+        Unauthorized { host: host.clone(), given: token_sent, helper }
     }
     /// The retries of a GET request.
     pub(crate) fn retries(&self) -> Retries {
@@ -146,7 +146,7 @@ impl Services {
             Some(fixed) => fixed.clone(),
             None => self.discover(host).await?,
         };
-        let Some(given) = offered.services.get(service) else {
+        let Some(entry) = offered.services.get(service) else {
             let (name, _) = service.rsplit_once('.').unwrap_or((service, ""));
             let others: Vec<&str> = offered
                 .services
@@ -162,7 +162,7 @@ impl Services {
             });
         };
         let unusable = |detail: String| DiscoveryError::Unusable { host: host.clone(), detail };
-        let text = given.as_str().ok_or_else(|| unusable(format!("{service} is not a string")))?;
+        let text = entry.as_str().ok_or_else(|| unusable(format!("{service} is not a string")))?;
         let mut url = offered.from.join(text).map_err(|e| unusable(format!("{service}: {e}")))?;
         if !matches!(url.scheme(), "http" | "https") || url.cannot_be_a_base() {
             return Err(unusable(format!("{service} does not use HTTPS")));
@@ -177,8 +177,8 @@ impl Services {
     async fn discover(&self, host: &HostName) -> Result<Arc<HostServices>, DiscoveryError> {
         // Hold the lock during the request, so that the document is not fetched twice.
         let mut discovered = self.discovered.lock().await;
-        if let Some(known) = discovered.get(host) {
-            return Ok(known.clone());
+        if let Some(cached) = discovered.get(host) {
+            return Ok(cached.clone());
         }
         let unusable = |detail: String| DiscoveryError::Unusable { host: host.clone(), detail };
         let url = document(host).ok_or_else(|| unusable("it has no address".into()))?;

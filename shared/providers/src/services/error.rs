@@ -41,9 +41,9 @@ pub struct Unauthorized {
     pub helper: Option<String>,
 }
 
-fn unauthorized(host: &HostName, given: bool, helper: Option<&str>) -> String {
+fn unauthorized(host: &HostName, token_sent: bool, helper: Option<&str>) -> String {
     let variable = host.as_str().replace('-', "__").replace('.', "_");
-    let wanted = if given {
+    let problem = if token_sent {
         format!("host {host} rejected the given authentication credentials")
     } else {
         format!("host {host} requires authentication credentials")
@@ -56,7 +56,7 @@ fn unauthorized(host: &HostName, given: bool, helper: Option<&str>) -> String {
         format!("the environment variable TF_TOKEN_{variable} or ")
     };
     format!(
-        "{wanted}{helper}: set a token in {variable}a credentials block of the CLI configuration"
+        "{problem}{helper}: set a token in {variable}a credentials block of the CLI configuration"
     )
 }
 

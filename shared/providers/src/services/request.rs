@@ -90,8 +90,10 @@ impl Services {
         limit: u64,
         into: &mut (dyn AsyncWrite + Send + Unpin),
     ) -> Result<Answer<u64>, HttpsError> {
-        let known = if url.username().is_empty() { self.netrc.credentials(url) } else { None };
-        let authorization = known.and_then(|(user, password)| https::basic_of(&user, &password));
+        let netrc_credentials =
+            if url.username().is_empty() { self.netrc.credentials(url) } else { None };
+        let authorization =
+            netrc_credentials.and_then(|(user, password)| https::basic_of(&user, &password));
         Ok(answer(url, self.https().download(request(url, authorization)?, limit, into).await?))
     }
 }

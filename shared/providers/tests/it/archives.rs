@@ -143,7 +143,7 @@ async fn what_dead_processes_have_left_goes_and_what_is_at_work_stays() {
     drop(lock);
     std::fs::remove_dir_all(folder.join("1.0.0")).unwrap();
     fixture.install(&[("x", "")], &Locks::default()).await.unwrap();
-    let left: Vec<_> =
-        std::fs::read_dir(&folder).unwrap().map(|e| e.unwrap().file_name()).collect();
-    assert_eq!(left, ["1.0.0"]);
+    let remaining: Vec<_> =
+        std::fs::read_dir(&folder).unwrap().map(|entry| entry.unwrap().file_name()).collect();
+    assert_eq!(remaining, ["1.0.0"]);
 }

@@ -126,7 +126,8 @@ async fn without_an_input_there_is_no_output() {
 async fn computed_attributes_cannot_be_set() {
     let config = data(Value::string("x"), none(), Value::bool(true), none());
     let response = provider().validate_resource_config(TYPE, &config, false).await.unwrap();
-    let at: Vec<Path> = response.diagnostics.into_iter().filter_map(|d| d.attribute).collect();
+    let at: Vec<Path> =
+        response.diagnostics.into_iter().filter_map(|diagnostic| diagnostic.attribute).collect();
     assert_eq!(at, [Path::attribute("id"), Path::attribute("output")]);
 }
 
@@ -172,9 +173,12 @@ async fn remote_states_are_validated() {
             ("outputs", none()),
             ("workspace", none()),
         ]);
-        let found = provider().validate_data_config("terraform_remote_state", &config).await;
-        let found = found.unwrap().diagnostics;
-        found.into_iter().map(|d| format!("{}: {}", d.summary, d.detail)).collect::<Vec<_>>()
+        let response = provider().validate_data_config("terraform_remote_state", &config).await;
+        let diagnostics = response.unwrap().diagnostics;
+        diagnostics
+            .into_iter()
+            .map(|diagnostic| format!("{}: {}", diagnostic.summary, diagnostic.detail))
+            .collect::<Vec<_>>()
     };
     assert!(
         problems("local", Value::object([("path", Value::string("x"))]), none()).await.is_empty()
@@ -228,8 +232,8 @@ async fn remote_states() {
         })
     };
     let defaults = || Value::object([("a", Value::string("default")), ("b", Value::bool(true))]);
-    let found = read(Value::null(Type::String), defaults()).await.unwrap().value.unwrap();
-    let outputs = found.state.attribute("outputs").unwrap();
+    let state = read(Value::null(Type::String), defaults()).await.unwrap().value.unwrap();
+    let outputs = state.state.attribute("outputs").unwrap();
     assert_eq!(outputs.attribute("a"), Some(Value::string("real")));
     assert_eq!(outputs.attribute("b"), Some(Value::bool(true)));
     // Defaults apply to missing outputs, not to a missing state.

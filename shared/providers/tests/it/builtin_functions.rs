@@ -60,8 +60,8 @@ async fn expressions_of_values() {
             "{\n  \"\"    = 1\n  \".\"   = 1\n  _x    = 1\n  a-b   = 1\n  \"a.b\" = 1\n  for   = 1\n  null  = 1\n  true  = 1\n  é     = 1\n}",
         ),
     ];
-    for (given, expected) in cases {
-        assert_eq!(encoded("encode_expr", given).await, expected, "{given}");
+    for (argument, expected) in cases {
+        assert_eq!(encoded("encode_expr", argument).await, expected, "{argument}");
     }
     let set = Value::set(Type::String, vec![Value::string("b"), Value::string("a")]);
     assert_eq!(call("encode_expr", set).await.unwrap(), Value::string("[\"a\", \"b\"]"));
@@ -77,11 +77,11 @@ async fn an_expressions_beginning_is_known_before_its_value() {
         (Value::unknown(Type::String), None),
         (Value::dynamic(), None),
     ];
-    for (given, prefix) in cases {
-        let found = call("encode_expr", given.clone()).await.unwrap();
-        assert!(!found.is_known());
-        let refinement = found.refinement().unwrap();
-        assert_eq!(refinement.string_prefix.as_deref(), prefix, "{given:?}");
+    for (argument, prefix) in cases {
+        let result = call("encode_expr", argument.clone()).await.unwrap();
+        assert!(!result.is_known());
+        let refinement = result.refinement().unwrap();
+        assert_eq!(refinement.string_prefix.as_deref(), prefix, "{argument:?}");
     }
 }
 
@@ -96,10 +96,10 @@ async fn files_of_values() {
         ("{ true = 1, null = 2, for = 3 }", "for  = 3\nnull = 2\ntrue = 1\n"),
         ("{ a = \"multi\\nline\\n\", abc = 2 }", "a   = \"multi\\nline\\n\"\nabc = 2\n"),
     ];
-    for (given, expected) in cases {
-        let text = encoded("encode_tfvars", given).await;
-        assert_eq!(text, expected, "{given}");
-        assert_eq!(call("decode_tfvars", Value::string(&text)).await.unwrap(), value(given));
+    for (argument, expected) in cases {
+        let text = encoded("encode_tfvars", argument).await;
+        assert_eq!(text, expected, "{argument}");
+        assert_eq!(call("decode_tfvars", Value::string(&text)).await.unwrap(), value(argument));
     }
     let map = Value::map(Type::String, [("b", Value::string("1")), ("a", Value::string("2"))]);
     assert_eq!(call("encode_tfvars", map).await.unwrap(), Value::string("a = \"2\"\nb = \"1\"\n"));
@@ -149,8 +149,8 @@ async fn what_is_no_file_of_values() {
             "invalid tfvars syntax: <decode_tfvars argument>:2,1-1: Missing expression; Expected the start of an expression, but found the end of the file.",
         ),
     ];
-    for (name, given, expected) in refused {
-        assert_eq!(call(name, value(given)).await.unwrap_err().text, expected, "{given}");
+    for (name, argument, expected) in refused {
+        assert_eq!(call(name, value(argument)).await.unwrap_err().text, expected, "{argument}");
     }
     let provider = BuiltinProvider::new(Arc::new(Zeros), None);
     let request = CallFunctionRequest { name: "nothing".into(), arguments: vec![value("1")] };

@@ -93,9 +93,9 @@ fn all_spellings_of_the_first_version_of_hcl_and_of_json_mean_the_same() {
 
 #[test]
 fn what_is_cut_off_or_nested_without_end_is_refused() {
-    let whole = r#"{"crédentials": {"a.b": {"token": ["canary", 1]}} /* é */ }"#;
-    for (end, _) in whole.char_indices().skip(1) {
-        assert!(!parse(&whole[..end]).unwrap_err().contains("canary"));
+    let document = r#"{"crédentials": {"a.b": {"token": ["canary", 1]}} /* é */ }"#;
+    for (end, _) in document.char_indices().skip(1) {
+        assert!(!parse(&document[..end]).unwrap_err().contains("canary"));
     }
     for part in ["[", "{ a = ", "{ a b "] {
         assert!(parse(&format!("a = {}", part.repeat(100_000))).unwrap_err().contains("nesting"));

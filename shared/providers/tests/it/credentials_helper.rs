@@ -62,11 +62,11 @@ impl Helpers {
         CredentialsHelper::find(settings, directories, environment.into())
     }
 
-    fn asked(&self) -> String {
+    fn take_calls(&self) -> String {
         let path = self.path().join("asked");
-        let asked = std::fs::read_to_string(&path).unwrap_or_default();
+        let calls = std::fs::read_to_string(&path).unwrap_or_default();
         let _ = std::fs::remove_file(path);
-        asked
+        calls
     }
 }
 
@@ -85,9 +85,9 @@ async fn tokens_are_kept_given_and_forgotten() {
     assert_eq!(helper.get(&host).await.unwrap(), Some(Token::new("a \"secret\"")));
     helper.forget(&host).await.unwrap();
     assert_eq!(helper.get(&host).await.unwrap(), None);
-    let asked = ["get", "store", "get", "forget", "get"];
-    let asked = asked.map(|verb| format!("--from here {verb} example.com:8443\n"));
-    assert_eq!(helpers.asked(), asked.concat());
+    let verbs = ["get", "store", "get", "forget", "get"];
+    let expected_calls = verbs.map(|verb| format!("--from here {verb} example.com:8443\n"));
+    assert_eq!(helpers.take_calls(), expected_calls.concat());
 }
 
 #[tokio::test]
@@ -143,9 +143,9 @@ async fn the_newest_version_of_a_program_counts() {
 fn installer(
     fixture: &crate::network::Fixture,
     helper: CredentialsHelper,
-    known: Credentials,
+    credentials: Credentials,
 ) -> Installer {
-    let services = Services::new(Arc::new(client(&fixture.registry.site)), known);
+    let services = Services::new(Arc::new(client(&fixture.registry.site)), credentials);
     let services = services.with_pause(Duration::ZERO).with_helper(helper);
     let network = Some(Network { services: Arc::new(services), now: crate::network::NOW });
     Installer { network, ..fixture.installer.clone() }
@@ -159,21 +159,21 @@ async fn registries_get_the_token_that_the_helper_gives() {
     let helpers = Helpers::new();
     helpers.program("terraform-credentials-keeper", FILE_HELPER);
     helpers.find("keeper").store(&host, &Token::new("secret")).await.unwrap();
-    helpers.asked();
+    helpers.take_calls();
     fixture.installer = installer(&fixture, helpers.find("keeper"), Credentials::default());
     fixture.install(&[("x", "")], &Locks::default()).await.unwrap();
     let visits = fixture.registry.site.take_visits();
-    let with =
+    let authorized =
         visits.iter().filter(|visit| visit.authorization.as_deref() == Some("Bearer secret"));
-    assert_eq!(with.count(), 3, "the document, the versions and the package: {visits:?}");
-    assert_eq!(helpers.asked().lines().count(), 1, "it is asked once for each host");
+    assert_eq!(authorized.count(), 3, "the document, the versions and the package: {visits:?}");
+    assert_eq!(helpers.take_calls().lines().count(), 1, "it is asked once for each host");
 
-    let mut known = Credentials::default();
-    known.insert(host, Token::new("known"));
-    fixture.installer = installer(&fixture, helpers.find("keeper"), known);
+    let mut credentials = Credentials::default();
+    credentials.insert(host, Token::new("known"));
+    fixture.installer = installer(&fixture, helpers.find("keeper"), credentials);
     fixture.installer.directory = fixture.root.path().join("another");
     fixture.install(&[("x", "")], &Locks::default()).await.unwrap();
-    assert_eq!(helpers.asked(), "");
+    assert_eq!(helpers.take_calls(), "");
 }
 
 #[tokio::test]

@@ -54,13 +54,13 @@ impl Fixture {
     }
     async fn install(
         &self,
-        wanted: &[(&str, &str)],
+        required: &[(&str, &str)],
         locks: &Locks,
         upgrade: bool,
     ) -> Result<Locks, Vec<InstallError>> {
-        let requirements: BTreeMap<ProviderAddress, VersionConstraints> = wanted
+        let requirements: BTreeMap<ProviderAddress, VersionConstraints> = required
             .iter()
-            .map(|(ty, c)| (ProviderAddress::implied(ty), c.parse().unwrap()))
+            .map(|(ty, constraint)| (ProviderAddress::implied(ty), constraint.parse().unwrap()))
             .collect();
         let mode = if upgrade { InstallMode::Upgrade } else { InstallMode::Locked };
         let request = InstallRequest { requirements: &requirements, locks, mode };

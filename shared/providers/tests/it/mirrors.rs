@@ -36,7 +36,7 @@ fn serve(fixture: &Fixture, root: &Path, folder: &Path) {
             continue;
         }
         let content = std::fs::read(&path).unwrap();
-        let page = if path.extension().is_some_and(|e| e == "json") {
+        let page = if path.extension().is_some_and(|extension| extension == "json") {
             Page::json(String::from_utf8(content).unwrap())
         } else {
             Page::file(content)
@@ -145,8 +145,8 @@ async fn a_mirror_gets_its_own_hosts_token() {
     fixture.registry.site.take_visits();
     fixture.install(&[("x", "")], &Locks::default()).await.unwrap();
     let visits = fixture.registry.site.take_visits();
-    let with: Vec<bool> = visits.iter().map(|visit| visit.authorization.is_some()).collect();
-    assert_eq!(with, [true, true, false], "the archive may lie anywhere: {visits:?}");
+    let authorized: Vec<bool> = visits.iter().map(|visit| visit.authorization.is_some()).collect();
+    assert_eq!(authorized, [true, true, false], "the archive may lie anywhere: {visits:?}");
     fixture.registry.site.put(path(&fixture, "index.json"), Page::status(403));
     let error = fixture.refusal(&[("x", "")]).await.to_string();
     assert!(error.contains("rejected the given authentication credentials"), "{error}");
@@ -201,12 +201,14 @@ async fn the_first_way_that_has_a_version_provides_it() {
     fixture.registry.publish(&release("x", "2.0.0"));
     fixture.registry.publish(&release("y", "1.0.0"));
     let host = fixture.registry.site.host();
-    let all = format!("{host}/*/*");
+    let every_provider = format!("{host}/*/*");
     let x = format!("{host}/acme/x");
     let directory = InstallationKind::FilesystemMirror(mirror);
-    let both =
-        vec![method(directory.clone(), &[&all], &[]), method(InstallationKind::Direct, &[], &[])];
-    fixture.installer.config.installation = Some(both);
+    let methods = vec![
+        method(directory.clone(), &[&every_provider], &[]),
+        method(InstallationKind::Direct, &[], &[]),
+    ];
+    fixture.installer.config.installation = Some(methods);
     fixture.install(&[("x", "1.0.0")], &Locks::default()).await.unwrap();
     assert_eq!(fixture.events, ["incomplete", "unauthenticated"]);
     // Versions from all installation methods are candidates.
@@ -237,8 +239,8 @@ async fn what_is_mirrored_is_what_the_author_has_signed() {
         matches!(error, InstallError::Files { .. } | InstallError::WrongPackage { .. }),
         "{error}"
     );
-    let left = walk(&mirror);
-    assert!(left.is_empty(), "{left:?}");
+    let remaining = walk(&mirror);
+    assert!(remaining.is_empty(), "{remaining:?}");
     assert_eq!(fixture.installer.newest(&provider, &"".parse().unwrap()).await.unwrap(), version);
     let error = fixture.installer.newest(&provider, &"> 1.0".parse().unwrap()).await.unwrap_err();
     assert!(matches!(error, InstallError::NoVersion { .. }), "{error}");
@@ -294,8 +296,8 @@ async fn checksums_of_other_platforms_are_recorded_beside_those_known() {
     fixture.installer.platform = MAC.parse().unwrap();
     let error = fixture.install(&[("x", "")], &locks).await.unwrap_err().remove(0);
     assert!(matches!(error, InstallError::ChecksumMismatch { .. }), "{error}");
-    let both =
+    let merged_locks =
         fixture.install_by(&[("x", "")], &locks, InstallMode::RecordChecksums).await.unwrap();
-    assert_eq!(both.0[&fixture.provider("x")].hashes.len(), 2);
-    assert_eq!(fixture.install(&[("x", "")], &both).await.unwrap(), both);
+    assert_eq!(merged_locks.0[&fixture.provider("x")].hashes.len(), 2);
+    assert_eq!(fixture.install(&[("x", "")], &merged_locks).await.unwrap(), merged_locks);
 }

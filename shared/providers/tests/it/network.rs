@@ -79,20 +79,22 @@ impl Fixture {
 
     pub(crate) async fn install(
         &mut self,
-        wanted: &[(&str, &str)],
+        required: &[(&str, &str)],
         locks: &Locks,
     ) -> Result<Locks, Vec<InstallError>> {
-        self.install_by(wanted, locks, InstallMode::Locked).await
+        self.install_by(required, locks, InstallMode::Locked).await
     }
 
     pub(crate) async fn install_by(
         &mut self,
-        wanted: &[(&str, &str)],
+        required: &[(&str, &str)],
         locks: &Locks,
         mode: InstallMode,
     ) -> Result<Locks, Vec<InstallError>> {
-        let requirements: BTreeMap<ProviderAddress, VersionConstraints> =
-            wanted.iter().map(|(ty, c)| (self.provider(ty), c.parse().unwrap())).collect();
+        let requirements: BTreeMap<ProviderAddress, VersionConstraints> = required
+            .iter()
+            .map(|(ty, constraint)| (self.provider(ty), constraint.parse().unwrap()))
+            .collect();
         let request = InstallRequest { requirements: &requirements, locks, mode };
         let mut events = Vec::new();
         let mut observer = |event: InstallEvent<'_>| {
@@ -111,8 +113,8 @@ impl Fixture {
     }
 
     /// The first error of an installation that must fail.
-    pub(crate) async fn refusal(&mut self, wanted: &[(&str, &str)]) -> InstallError {
-        self.install(wanted, &Locks::default()).await.unwrap_err().remove(0)
+    pub(crate) async fn refusal(&mut self, required: &[(&str, &str)]) -> InstallError {
+        self.install(required, &Locks::default()).await.unwrap_err().remove(0)
     }
 
     pub(crate) fn packages(&self, locks: &Locks) -> ProviderPackages {

@@ -165,11 +165,11 @@ fn armored(bytes: &[u8]) -> String {
 #[test]
 fn a_subkey_that_its_key_does_not_own_is_refused() {
     let bytes = unarmored(key!("sub"));
-    let all = packets(&bytes);
-    let whole: Vec<u8> = all.iter().flat_map(|(_, packet)| packet.to_vec()).collect();
-    assert!(verify(file!("sub.sig"), &armored(&whole)).is_ok());
-    let first_subkey = all.iter().position(|(tag, _)| *tag == 14).unwrap();
-    let mut unbound = all.clone();
+    let all_packets = packets(&bytes);
+    let rejoined: Vec<u8> = all_packets.iter().flat_map(|(_, packet)| packet.to_vec()).collect();
+    assert!(verify(file!("sub.sig"), &armored(&rejoined)).is_ok());
+    let first_subkey = all_packets.iter().position(|(tag, _)| *tag == 14).unwrap();
+    let mut unbound = all_packets.clone();
     unbound.remove(first_subkey + 1);
     let unbound: Vec<u8> = unbound.iter().flat_map(|(_, packet)| packet.to_vec()).collect();
     assert_eq!(verify(file!("sub.sig"), &armored(&unbound)), Err(SignatureError::Unbound));
@@ -177,7 +177,7 @@ fn a_subkey_that_its_key_does_not_own_is_refused() {
     // Another author's key claims the subkey.
     let theirs = unarmored(key!("rsa"));
     let mut stolen = packets(&theirs);
-    stolen.extend(&all[first_subkey..first_subkey + 2]);
+    stolen.extend(&all_packets[first_subkey..first_subkey + 2]);
     let stolen: Vec<u8> = stolen.iter().flat_map(|(_, packet)| packet.to_vec()).collect();
     assert_eq!(verify(file!("sub.sig"), &armored(&stolen)), Err(SignatureError::Unbound));
 }

@@ -103,7 +103,7 @@ async fn many_at_once_share_one_cache() {
     let requirements = [(provider.clone(), "".parse().unwrap())].into();
     let requirements = &requirements;
     let nothing = &Locks::default();
-    let all = (0..8).map(|number| {
+    let installs = (0..8).map(|number| {
         let mut installer = fixture.installer.clone();
         installer.directory = fixture.root.path().join(format!("directory{number}"));
         async move {
@@ -115,8 +115,8 @@ async fn many_at_once_share_one_cache() {
         }
     });
     let mut directories = Vec::new();
-    for one in all {
-        directories.push(one);
+    for directory in installs {
+        directories.push(directory);
     }
     let directories = join(directories).await;
     for directory in directories {
@@ -129,7 +129,7 @@ async fn many_at_once_share_one_cache() {
 
 /// Runs the futures concurrently on one thread.
 async fn join<T>(futures: Vec<impl Future<Output = T>>) -> Vec<T> {
-    let mut waiting: Vec<_> = futures.into_iter().map(|one| (Box::pin(one), None)).collect();
+    let mut waiting: Vec<_> = futures.into_iter().map(|future| (Box::pin(future), None)).collect();
     std::future::poll_fn(|context| {
         for (future, result) in &mut waiting {
             if result.is_none()

@@ -18,7 +18,10 @@ fn client(certificates: &[&str], environment: &[(&str, &str)]) -> HttpsClient {
         roots.add(CertificateDer::from_pem_slice(certificate.as_bytes()).unwrap()).unwrap();
     }
     let proxies = Proxies::of_environment(|name| {
-        environment.iter().find(|(known, _)| *known == name).map(|(_, value)| (*value).to_owned())
+        environment
+            .iter()
+            .find(|(variable, _)| *variable == name)
+            .map(|(_, value)| (*value).to_owned())
     });
     HttpsClient::new(PATIENCE).with_roots(roots).with_proxies(proxies)
 }
@@ -35,13 +38,13 @@ async fn a_tunnel_leads_to_hosts_over_https() {
         site.put("/b", Page::file("content"));
         proxy.lead_to(&format!("{}:443", Site::NAME), &site.host());
         proxy.want("Basic bWU6cEBzcw==");
-        let known = [site.certificate(), proxy.certificate()];
-        let client = client(&known, &[("HTTPS_PROXY", &proxy.url("me:p%40ss@"))]);
+        let roots = [site.certificate(), proxy.certificate()];
+        let client = client(&roots, &[("HTTPS_PROXY", &proxy.url("me:p%40ss@"))]);
         let answer = client.send(request(&format!("https://{}/a", Site::NAME)), 100).await.unwrap();
         assert_eq!(answer.body(), "content");
-        let asked = proxy.take_visits();
-        assert_eq!(asked.len(), 1, "one tunnel for one host: {asked:?}");
-        assert_eq!(asked[0].asked, format!("CONNECT {}:443", Site::NAME));
+        let proxy_visits = proxy.take_visits();
+        assert_eq!(proxy_visits.len(), 1, "one tunnel for one host: {proxy_visits:?}");
+        assert_eq!(proxy_visits[0].asked, format!("CONNECT {}:443", Site::NAME));
         for visit in site.take_visits() {
             assert!(!visit.headers.iter().any(|name| name == "proxy-authorization"));
             assert_eq!(visit.authorization.as_deref(), Some("Bearer secret"));
@@ -58,9 +61,9 @@ async fn requests_in_the_clear_are_handed_to_the_proxy() {
     let client = client(&[], &[("http_proxy", &proxy.url("me:you@"))]).with_plain_http();
     let request = Request::get("http://plain.example/a?b=c").body(Bytes::new()).unwrap();
     assert_eq!(client.send(request, 100).await.unwrap().body(), "content");
-    let asked = proxy.take_visits().remove(0);
-    assert_eq!(asked.asked, "GET http://plain.example/a?b=c");
-    assert_eq!(asked.authorization.as_deref(), Some("Basic bWU6eW91"));
+    let proxy_visit = proxy.take_visits().remove(0);
+    assert_eq!(proxy_visit.asked, "GET http://plain.example/a?b=c");
+    assert_eq!(proxy_visit.authorization.as_deref(), Some("Basic bWU6eW91"));
 }
 
 #[tokio::test]
@@ -95,8 +98,8 @@ async fn a_proxy_that_does_not_lead_there_is_named() {
         client(&[site.certificate()], &[("HTTPS_PROXY", &proxy.url(user)), ("NO_PROXY", "other")])
     };
     let error = through("").send(request(&address), 100).await.unwrap_err().to_string();
-    let named = format!("through proxy {}/: ", proxy.url(""));
-    assert!(error.contains(&named), "{error}");
+    let proxy_prefix = format!("through proxy {}/: ", proxy.url(""));
+    assert!(error.contains(&proxy_prefix), "{error}");
     proxy.want("another");
     let error = through("me:canary@").send(request(&address), 100).await.unwrap_err().to_string();
     assert!(error.contains("authorization required") && !error.contains("canary"), "{error}");

@@ -64,11 +64,11 @@ async fn nothing_that_is_not_whole_stays() {
     let mut fixture = Fixture::new();
     let x = release("x", "1.0.0");
     fixture.registry.publish(&x);
-    let whole = fixture.registry.site.page(&x.archive_path(LINUX));
-    let length = whole.body.len();
+    let full_archive = fixture.registry.site.page(&x.archive_path(LINUX));
+    let length = full_archive.body.len();
     for (page, cut) in [
-        (whole.clone().cut_after(length / 2), true),
-        (Page::file(whole.body[..length - 1].to_vec()), false),
+        (full_archive.clone().cut_after(length / 2), true),
+        (Page::file(full_archive.body[..length - 1].to_vec()), false),
         (Page::file(package("x", "1.0.0", "another program")), false),
     ] {
         fixture.registry.site.put(x.archive_path(LINUX), page);
@@ -146,11 +146,20 @@ async fn the_registry_may_not_contradict_itself() {
     let good = fixture.registry.site.page(&x.download_path(LINUX));
     type Change = fn(&mut Value);
     let cases: [(Change, &str); 5] = [
-        (|d| d["shasum"] = "00".repeat(32).into(), "checksum list has unexpected SHA-256 hash"),
-        (|d| d["shasum"] = "xyz".into(), "invalid SHA256 hash"),
-        (|d| d["filename"] = "other.zip".into(), "checksum list has no SHA-256 hash for"),
-        (|d| d["os"] = "plan9".into(), "incorrect target plan9_amd64"),
-        (|d| d["download_url"] = "ftp://example.com/x".into(), "invalid download URL"),
+        (
+            |download| download["shasum"] = "00".repeat(32).into(),
+            "checksum list has unexpected SHA-256 hash",
+        ),
+        (|download| download["shasum"] = "xyz".into(), "invalid SHA256 hash"),
+        (
+            |download| download["filename"] = "other.zip".into(),
+            "checksum list has no SHA-256 hash for",
+        ),
+        (|download| download["os"] = "plan9".into(), "incorrect target plan9_amd64"),
+        (
+            |download| download["download_url"] = "ftp://example.com/x".into(),
+            "invalid download URL",
+        ),
     ];
     for (change, words) in cases {
         edit_download(&fixture, &x, change);
@@ -180,7 +189,7 @@ async fn what_there_is_not_is_said_as_terraform_says_it() {
     fixture.registry.publish(&Release { protocols: &["4.0"], ..old });
     fixture.registry.publish(&release("mixed", "1.0.0"));
     fixture.registry.publish(&Release { protocols: &["7.0"], ..release("mixed", "2.0.0") });
-    for (wanted, summary, words) in [
+    for (required, summary, words) in [
         (
             ("x", "~> 7.0"),
             "Failed to query available provider packages",
@@ -199,7 +208,7 @@ async fn what_there_is_not_is_said_as_terraform_says_it() {
         (("old", ""), "Incompatible provider version", "no other version is compatible"),
         (("mixed", ""), "Incompatible provider version", "version = \"1.0.0\""),
     ] {
-        let error = fixture.refusal(&[wanted]).await;
+        let error = fixture.refusal(&[required]).await;
         assert_eq!(error.summary(), summary);
         assert!(error.to_string().contains(words), "{error}");
     }
@@ -283,10 +292,10 @@ async fn an_archive_of_the_locked_platforms_verifies_by_its_signed_checksum_alon
     let locks = fixture.install(&[("x", "")], &Locks::default()).await.unwrap();
     fixture.installer.platform = MAC.parse().unwrap();
     assert_eq!(fixture.current().os(), "darwin");
-    let both = fixture.install(&[("x", "")], &locks).await.unwrap();
+    let merged_locks = fixture.install(&[("x", "")], &locks).await.unwrap();
     let provider = fixture.provider("x");
-    assert_eq!(both.0[&provider].hashes.len(), locks.0[&provider].hashes.len() + 1);
-    assert_eq!(fixture.program(&both, "x"), "x 1.0.0 darwin_arm64");
+    assert_eq!(merged_locks.0[&provider].hashes.len(), locks.0[&provider].hashes.len() + 1);
+    assert_eq!(fixture.program(&merged_locks, "x"), "x 1.0.0 darwin_arm64");
 }
 
 #[tokio::test]

@@ -137,7 +137,8 @@ impl Fixture {
         while let Some(path) = pending.pop() {
             match std::fs::read_dir(&path) {
                 Ok(entries) => pending.extend(entries.map(|entry| entry.unwrap().path())),
-                Err(_) => files.extend(path.exists().then_some(path)),
+                Err(_) if path.exists() => files.push(path),
+                Err(_) => {}
             }
         }
         files
@@ -192,7 +193,8 @@ async fn each_byte_is_read_once_and_in_parts() {
         Ok(())
     };
     fixture.install_from(Source(&archive, &record), &lock).await.unwrap();
-    let lengths: Vec<u64> = reads.lock().unwrap().iter().map(|r| r.end - r.start).collect();
+    let lengths: Vec<u64> =
+        reads.lock().unwrap().iter().map(|range| range.end - range.start).collect();
     assert_eq!(lengths.iter().sum::<u64>(), archive.len() as u64);
     assert!(lengths.len() == 4 && lengths.iter().all(|length| *length <= 8 << 20), "{lengths:?}");
 }
@@ -238,11 +240,11 @@ fn one_file() -> (Vec<u8>, [usize; 3]) {
 }
 
 /// Installs an archive that must have the file of `one_file` and no other.
-async fn assert_only_the_program(archive: &[u8], what: &str) {
+async fn assert_only_the_program(archive: &[u8], case: &str) {
     let fixture = Fixture::new();
-    fixture.install(archive).await.unwrap_or_else(|error| panic!("{what}: {error}"));
-    assert_eq!(fixture.files(), [fixture.package().join(PROGRAM)], "{what}");
-    assert_eq!(std::fs::read(fixture.package().join(PROGRAM)).unwrap(), b"a program", "{what}");
+    fixture.install(archive).await.unwrap_or_else(|error| panic!("{case}: {error}"));
+    assert_eq!(fixture.files(), [fixture.package().join(PROGRAM)], "{case}");
+    assert_eq!(std::fs::read(fixture.package().join(PROGRAM)).unwrap(), b"a program", "{case}");
 }
 
 #[tokio::test]
@@ -258,11 +260,11 @@ async fn content_that_disagrees_with_the_central_directory_is_refused() {
         ("directory's offset", directory + 42),
         ("number of entries", archive.len() - 12),
     ];
-    for (what, at) in changes {
+    for (case, at) in changes {
         let mut changed = archive.clone();
         changed[at] ^= 1;
         let reason = Fixture::new().refusal(&changed).await;
-        assert!(matches!(reason, UnpackError::Unreadable(_)), "{what}: {reason}");
+        assert!(matches!(reason, UnpackError::Unreadable(_)), "{case}: {reason}");
     }
 }
 
@@ -270,10 +272,10 @@ async fn content_that_disagrees_with_the_central_directory_is_refused() {
 async fn only_the_central_directory_describes_an_entry() {
     let (archive, [_, descriptor, _]) = one_file();
     let changes = [("local method", 8), ("local name", 30), ("descriptor's size", descriptor + 12)];
-    for (what, at) in changes {
+    for (case, at) in changes {
         let mut changed = archive.clone();
         changed[at] ^= 8;
-        assert_only_the_program(&changed, what).await;
+        assert_only_the_program(&changed, case).await;
     }
 }
 
@@ -314,8 +316,8 @@ async fn data_around_an_archive_is_skipped() {
         ("gap before the end record", &[&archive[..end], b"gap", &archive[end..]]),
         ("signature in the comment", &[&archive[..end + 20], &[comment.len() as u8, 0], comment]),
     ];
-    for (what, parts) in cases {
-        assert_only_the_program(&parts.concat(), what).await;
+    for (case, parts) in cases {
+        assert_only_the_program(&parts.concat(), case).await;
     }
 }
 

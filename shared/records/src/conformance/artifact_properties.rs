@@ -141,8 +141,8 @@ async fn create_once(subject: Subject<Store>) -> Outcome {
     store.put(&key, Bytes::from_static(b"first"), PutMode::Create).await?;
     store.put(&key, Bytes::from_static(b"first"), PutMode::Create).await?;
     match store.put(&key, Bytes::from_static(b"second"), PutMode::Create).await {
-        Err(StoreError::AlreadyExists { key: named }) => {
-            require!(named == key, "the refusal of {key} names {named}");
+        Err(StoreError::AlreadyExists { key: refused_key }) => {
+            require!(refused_key == key, "the refusal of {key} names {refused_key}");
         }
         Err(other) => return Err(other.into()),
         Ok(()) => return Err(Violation::Wrong("an artifact was created twice".to_owned())),

@@ -78,13 +78,16 @@ fn expect_conflict<T>(
     actual: &Version,
 ) -> Outcome {
     match result {
-        Err(StoreError::Conflict { key: named, expected: seen, actual: found }) => {
-            require!(named == *key, "the conflict on {key} names {named}");
+        Err(StoreError::Conflict { key: conflict_key, expected: seen, actual: reported }) => {
+            require!(conflict_key == *key, "the conflict on {key} names {conflict_key}");
             require!(
                 seen == *expected,
                 "the conflict names {seen:?} as expected, not {expected:?}"
             );
-            require!(found == *actual, "the conflict names {found:?} as actual, not {actual:?}");
+            require!(
+                reported == *actual,
+                "the conflict names {reported:?} as actual, not {actual:?}"
+            );
             Ok(())
         }
         Err(other) => Err(other.into()),

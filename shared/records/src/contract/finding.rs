@@ -295,8 +295,8 @@ impl Finding {
             Ordering::Equal => Self {
                 found: format!("{} {}", self.found, other.found),
                 remedy: match (self.remedy, other.remedy) {
-                    (Some(one), Some(two)) => Some(one.merge(two)),
-                    (one, two) => one.or(two),
+                    (Some(first), Some(two)) => Some(first.merge(two)),
+                    (first, two) => first.or(two),
                 },
                 ..other
             },

@@ -214,18 +214,20 @@ impl Refusal {
         }
         let waivable: Vec<_> = self.findings.iter().filter(|finding| finding.waivable).collect();
         let names: Vec<_> = waivable.iter().map(|f| format!("{:?}", f.setting.name())).collect();
-        let all = match count {
+        let quantifier = match count {
             2 => "both".to_owned(),
             more => format!("all {more}"),
         };
         let names = names.join(", ");
         Some(match waivable.len() {
-            0 => format!("Fix {all}; none of them can be waived."),
+            0 => format!("Fix {quantifier}; none of them can be waived."),
             n if n == count => format!(
-                "Fix {all}, or waive the ones whose risk you accept: allow_insecure = [{names}]."
+                "Fix {quantifier}, or waive the ones whose risk you accept: allow_insecure = [{names}]."
             ),
             _ => {
-                format!("Fix {all}; only these can be waived instead: allow_insecure = [{names}].")
+                format!(
+                    "Fix {quantifier}; only these can be waived instead: allow_insecure = [{names}]."
+                )
             }
         })
     }

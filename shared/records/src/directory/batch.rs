@@ -98,13 +98,15 @@ fn prepare(root: &Root, next: impl FnMut() -> Option<Request>) -> Vec<Prepared> 
             [] => return prepared,
             [_] => {}
             several => {
-                several.iter().flat_map(|each| &each.staged).for_each(Staged::start_writeback);
+                for staged in several.iter().flat_map(|change| &change.staged) {
+                    staged.start_writeback();
+                }
             }
         }
-        for each in written {
-            match each.staged.as_ref().map_or(Ok(()), Staged::sync) {
-                Ok(()) => prepared.push(each),
-                Err(error) => each.request.respond(root, Err(error)),
+        for change in written {
+            match change.staged.as_ref().map_or(Ok(()), Staged::sync) {
+                Ok(()) => prepared.push(change),
+                Err(error) => change.request.respond(root, Err(error)),
             }
         }
     }

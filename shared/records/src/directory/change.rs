@@ -51,7 +51,7 @@ impl Change {
             },
             Condition::Version(expected) => {
                 let present = read()?;
-                let actual = present.as_deref().map_or_else(Version::absent, Version::of_body);
+                let actual = present.as_deref().map_or_else(Version::absent, Version::from_body);
                 if actual != *expected {
                     let key = self.key.clone();
                     let expected = expected.clone();

@@ -109,7 +109,7 @@ impl DirectoryStore {
         body: Bytes,
         expected: &Version,
     ) -> Result<Version, StoreError> {
-        let version = Version::of_body(&body);
+        let version = Version::from_body(&body);
         self.tree.change(key, Edit::Write(body), Condition::Version(expected.clone())).await?;
         Ok(version)
     }
@@ -162,7 +162,7 @@ impl RecordStore for DirectoryStore {
                 }
                 // Skip files that were deleted after they were listed.
                 if let Some(body) = read_file(&path)? {
-                    let version = Version::of_body(&body);
+                    let version = Version::from_body(&body);
                     let size = body.len() as u64;
                     entries.push(Entry { key, version, size });
                 }
@@ -208,7 +208,7 @@ impl RecordStore for DirectoryStore {
 }
 
 fn record(body: Vec<u8>) -> Record {
-    Record { version: Version::of_body(&body), body: body.into() }
+    Record { version: Version::from_body(&body), body: body.into() }
 }
 
 /// Runs blocking file I/O on Tokio's blocking threads.

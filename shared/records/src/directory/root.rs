@@ -26,11 +26,11 @@ impl Root {
     pub(super) fn open(path: PathBuf, opening: Opening) -> Result<Self, StoreError> {
         file_system::require_local(&path)?;
         let root = Self { path, swept: Once::new() };
-        let known = root.has_layout()?;
+        let has_layout = root.has_layout()?;
         match opening {
-            Opening::Existing if !known => return Err(root.missing()),
+            Opening::Existing if !has_layout => return Err(root.missing()),
             // This also repairs a copy that was made without the empty folders.
-            Opening::Create if !known || root.parts().iter().any(|part| !part.exists()) => {
+            Opening::Create if !has_layout || root.parts().iter().any(|part| !part.exists()) => {
                 root.create()?;
             }
             _ => {}
@@ -112,10 +112,10 @@ impl Root {
     fn has_layout(&self) -> Result<bool, StoreError> {
         let path = self.path.join("layout");
         match fs::read(&path) {
-            Ok(found) if found == LAYOUT.as_bytes() => Ok(true),
-            Ok(found) => Err(StoreError::UnsupportedLayout {
+            Ok(layout) if layout == LAYOUT.as_bytes() => Ok(true),
+            Ok(layout) => Err(StoreError::UnsupportedLayout {
                 root: self.location(),
-                found: String::from_utf8_lossy(&found).trim_end().chars().take(80).collect(),
+                found: String::from_utf8_lossy(&layout).trim_end().chars().take(80).collect(),
                 supported: LAYOUT.trim_end(),
             }),
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(false),

@@ -53,11 +53,11 @@ impl Tree {
         read: impl FnOnce(&Path) -> io::Result<Vec<u8>>,
     ) -> Result<Option<Vec<u8>>, StoreError> {
         let path = self.path_of(key)?;
-        let found = if_present(&path, read(&path)).map_err(|error| blame_key(key, error))?;
-        if found.is_none() {
+        let contents = if_present(&path, read(&path)).map_err(|error| blame_key(key, error))?;
+        if contents.is_none() {
             self.root.require()?;
         }
-        Ok(found)
+        Ok(contents)
     }
 
     /// Returns when the change is durable, or refused.
@@ -73,20 +73,20 @@ impl Tree {
 
     /// Returns the keys that start with `prefix` and the paths of their files, sorted by key.
     pub(super) fn list(&self, prefix: &str) -> Result<Vec<(Key, PathBuf)>, StoreError> {
-        let mut found = Vec::new();
+        let mut files = Vec::new();
         if let Some((folder, above, mut start)) = names::folder_of(prefix, self.kind) {
             // Some file systems can miss a name that is replaced while its folder is read.
             let _lock =
                 NamesLock::shared(&self.root.names_lock())?.ok_or_else(|| self.root.missing())?;
             let mut pending = vec![(self.folder.join(folder), above.to_owned())];
             while let Some((folder, above)) = pending.pop() {
-                self.list_folder(&folder, &above, start, &mut pending, &mut found)?;
+                self.list_folder(&folder, &above, start, &mut pending, &mut files)?;
                 start = "";
             }
         }
         self.root.require()?;
-        found.sort_unstable_by(|(left, _), (right, _)| left.cmp(right));
-        Ok(found)
+        files.sort_unstable_by(|(left, _), (right, _)| left.cmp(right));
+        Ok(files)
     }
 
     fn list_folder(
@@ -95,7 +95,7 @@ impl Tree {
         above: &str,
         start: &str,
         pending: &mut Vec<(PathBuf, String)>,
-        found: &mut Vec<(Key, PathBuf)>,
+        files: &mut Vec<(Key, PathBuf)>,
     ) -> Result<(), StoreError> {
         let failed = |error| StoreError::io(FileOperation::ListFolder, folder, error);
         let entries = match fs::read_dir(folder) {
@@ -114,7 +114,7 @@ impl Tree {
                 Some(Name::File(segment)) if segment.starts_with(start) => {
                     // A key that is too long was not written by this store.
                     if let Ok(key) = Key::new(format!("{above}{segment}")) {
-                        found.push((key, folder.join(name)));
+                        files.push((key, folder.join(name)));
                     }
                 }
                 _ => {}

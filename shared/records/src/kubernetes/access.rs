@@ -32,18 +32,18 @@ pub(super) struct Review {
 /// create.
 pub(super) async fn review(
     cluster: &Cluster,
-    asked: AccessRequest<'_>,
+    request: AccessRequest<'_>,
     time_out: Duration,
 ) -> Result<Review, Failure> {
     let text = |text: &str| (!text.is_empty()).then(|| text.to_owned());
     let review = SelfSubjectAccessReview {
         spec: SelfSubjectAccessReviewSpec {
             resource_attributes: Some(ResourceAttributes {
-                verb: text(asked.verb),
-                group: text(asked.group),
-                resource: text(asked.resource),
-                name: text(asked.name),
-                namespace: text(asked.namespace),
+                verb: text(request.verb),
+                group: text(request.group),
+                resource: text(request.resource),
+                name: text(request.name),
+                namespace: text(request.namespace),
                 ..Default::default()
             }),
             ..Default::default()

@@ -119,13 +119,13 @@ impl Estate {
         self.check_managed_by(&facts)?;
         let Some(text) = facts.key else { return Err(self.unannotated(facts.name, None)) };
         if text != key.as_str() {
-            let Ok(found) = Key::new(text) else {
+            let Ok(annotated_key) = Key::new(text) else {
                 return Err(self.unannotated(facts.name, Some(text)));
             };
             return Err(Refusal::KeyCollision {
                 secret: facts.name.to_owned(),
                 key: key.clone(),
-                found,
+                found: annotated_key,
                 place: self.place.clone(),
             });
         }
@@ -230,6 +230,6 @@ impl<'s> Facts<'s> {
     }
 
     fn is_foreign(&self, estate: &EstateLabel) -> bool {
-        self.estate.is_some_and(|found| found != estate.as_str())
+        self.estate.is_some_and(|label| label != estate.as_str())
     }
 }

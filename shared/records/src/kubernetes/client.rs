@@ -45,9 +45,11 @@ fn tls(config: &Config) -> Result<ClientConfig, Error> {
         return Ok(tls);
     }
     let roots = match &config.root_cert {
-        Some(all) => {
+        Some(certificates) => {
             let mut roots = RootCertStore::empty();
-            roots.add_parsable_certificates(all.iter().map(|der| CertificateDer::from_slice(der)));
+            roots.add_parsable_certificates(
+                certificates.iter().map(|der| CertificateDer::from_slice(der)),
+            );
             Arc::new(roots)
         }
         None => system_roots().map_err(|problem| {

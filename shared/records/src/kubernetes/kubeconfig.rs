@@ -23,25 +23,25 @@ pub(super) fn client_config(
     let context = kubeconfig
         .contexts
         .into_iter()
-        .find(|named| named.name == name)
-        .and_then(|named| named.context);
+        .find(|entry| entry.name == name)
+        .and_then(|entry| entry.context);
     let context = context.ok_or_else(|| KubeconfigError::LoadContext(name.to_owned()))?;
     let cluster = kubeconfig
         .clusters
         .into_iter()
-        .find(|named| named.name == context.cluster)
-        .and_then(|named| named.cluster);
+        .find(|entry| entry.name == context.cluster)
+        .and_then(|entry| entry.cluster);
     let cluster = cluster.ok_or(KubeconfigError::LoadClusterOfContext(context.cluster))?;
     let mut users = kubeconfig.auth_infos.into_iter();
     // As in kubectl, a context without a user is anonymous.
-    let user = users.find(|named| Some(&named.name) == context.user.as_ref());
+    let user = users.find(|entry| Some(&entry.name) == context.user.as_ref());
 
     let server = cluster.server.as_deref().ok_or(KubeconfigError::MissingClusterUrl)?;
     let mut config = Config::new(server.parse().map_err(KubeconfigError::ParseClusterUrl)?);
     let described = ExecAuthCluster::try_from(&cluster)?;
     let authority = described.certificate_authority_data.as_deref();
     config.root_cert = authority.map(|pem| certificates(pem, &cluster)).transpose()?;
-    config.auth_info = user.and_then(|named| named.auth_info).unwrap_or_default();
+    config.auth_info = user.and_then(|entry| entry.auth_info).unwrap_or_default();
     if let Some(exec) = config.auth_info.exec.as_mut().filter(|exec| exec.provide_cluster_info) {
         exec.cluster = Some(described);
     }

@@ -32,7 +32,7 @@ pub(super) async fn all_secrets(
     keep: impl Fn(Secret) -> Option<Secret>,
 ) -> Result<Listing, StoreError> {
     for _ in 0..MAX_LISTING_ATTEMPTS {
-        match from_the_start(requests, page_size, &keep).await {
+        match list_from_start(requests, page_size, &keep).await {
             Ok(listing) => return Ok(listing),
             Err(PageFailure::Gone) => {}
             Err(PageFailure::Store(error)) => return Err(error),
@@ -41,7 +41,7 @@ pub(super) async fn all_secrets(
     Err(untrusted(requests, ListingProblem::AlwaysGone { starts: MAX_LISTING_ATTEMPTS }))
 }
 
-async fn from_the_start(
+async fn list_from_start(
     requests: &Requests,
     page_size: u32,
     keep: &impl Fn(Secret) -> Option<Secret>,
@@ -50,12 +50,12 @@ async fn from_the_start(
     let mut progress = Progress::default();
     loop {
         let page = requests.page(page_size, progress.token()).await?;
-        let more = progress
+        let has_more = progress
             .take(&page.metadata, page.items.len())
             .map_err(|problem| PageFailure::Store(untrusted(requests, problem)))?;
         listing.count += page.items.len();
         listing.kept.extend(page.items.into_iter().filter_map(keep));
-        if !more {
+        if !has_more {
             return Ok(listing);
         }
     }
@@ -149,8 +149,8 @@ mod tests {
         let early = [(page("a", Some(3), "7"), 2), (page("", Some(1), "7"), 2)];
         assert_eq!(outcome(&early), Err(ListingProblem::EndsEarly { remaining: 1 }));
         assert_eq!(outcome(&[(page("a", None, "7"), 0)]), Err(ListingProblem::EmptyPage));
-        let same = [(page("a", None, "7"), 2), (page("a", None, "7"), 2)];
-        assert_eq!(outcome(&same), Err(ListingProblem::SameToken));
+        let repeated_token = [(page("a", None, "7"), 2), (page("a", None, "7"), 2)];
+        assert_eq!(outcome(&repeated_token), Err(ListingProblem::SameToken));
         let moves = [(page("a", None, "7"), 2), (page("", None, "8"), 2)];
         assert_eq!(outcome(&moves), Err(ListingProblem::VersionMoves));
     }

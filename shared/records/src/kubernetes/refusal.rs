@@ -286,10 +286,10 @@ impl fmt::Display for ListingProblem {
     }
 }
 
-fn found_label(label: &str, found: Option<&str>) -> String {
-    match found {
+fn found_label(label: &str, value: Option<&str>) -> String {
+    match value {
         None => format!("its label {label} is missing"),
-        Some(found) => format!("its label {label} is {found:?}"),
+        Some(value) => format!("its label {label} is {value:?}"),
     }
 }
 

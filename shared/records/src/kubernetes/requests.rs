@@ -214,14 +214,14 @@ impl Requests {
                 Refusal::NamespaceTerminating { place }.into()
             }
             403 => {
-                let asked = AccessRequest {
+                let request = AccessRequest {
                     verb,
                     group: "",
                     resource: "secrets",
                     name: "",
                     namespace: &place.namespace,
                 };
-                match review(&self.cluster, asked, self.time_out).await {
+                match review(&self.cluster, request, self.time_out).await {
                     Ok(review) if review.allowed => {
                         Refusal::AdmissionDenied { verb, answer: status.message.clone(), place }
                             .into()
@@ -292,8 +292,9 @@ pub(super) fn is_of_kind(status: &Status, kind: &str) -> bool {
 /// when it loses a race to update a ResourceQuota. For a create, only the reason `AlreadyExists`
 /// means that the name is taken.
 fn is_admission_conflict(verb: &str, status: &Status) -> bool {
-    let of_quota = status.details.as_ref().is_some_and(|details| details.kind == "resourcequotas");
-    status.code == 409 && (of_quota || (verb == "create" && status.reason != "AlreadyExists"))
+    let is_about_quota =
+        status.details.as_ref().is_some_and(|details| details.kind == "resourcequotas");
+    status.code == 409 && (is_about_quota || (verb == "create" && status.reason != "AlreadyExists"))
 }
 
 /// Whether the error is temporary, so that a retry may succeed.
@@ -302,8 +303,8 @@ fn is_retryable(status: &Status) -> bool {
 }
 
 fn pause(status: &Status, attempt: u32) -> Duration {
-    let asked = status.details.as_ref().map_or(0, |details| details.retry_after_seconds);
-    Duration::from_secs(u64::from(asked)).clamp(back_off(attempt), MAX_RETRY_DELAY)
+    let retry_after = status.details.as_ref().map_or(0, |details| details.retry_after_seconds);
+    Duration::from_secs(u64::from(retry_after)).clamp(back_off(attempt), MAX_RETRY_DELAY)
 }
 
 pub(super) fn back_off(attempt: u32) -> Duration {

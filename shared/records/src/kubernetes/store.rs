@@ -118,7 +118,7 @@ impl KubernetesStore {
             Err(Failure::Status(status)) if status.code == 403 => {}
             Err(failure) => return Err(self.requests.explain("get", failure).await),
         }
-        self.used();
+        self.mark_used();
         Ok(())
     }
 
@@ -126,7 +126,7 @@ impl KubernetesStore {
         self.leftovers.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    pub(super) fn used(&self) {
+    pub(super) fn mark_used(&self) {
         self.used.store(true, Ordering::Release);
     }
 
@@ -309,29 +309,29 @@ impl KubernetesStore {
             };
             match sent {
                 Ok(written) => {
-                    self.used();
+                    self.mark_used();
                     let spread = parts::from_annotations(secret).unwrap_or_default();
                     return self.version(&written, spread);
                 }
                 Err(WriteFailure::Refused(error)) => return Err(in_doubt(key, doubt, error)),
                 Err(WriteFailure::Throttled(pause)) => tokio::time::sleep(pause).await,
                 Err(WriteFailure::Lost) => {
-                    let found = match self.get(key).await {
-                        Ok(found) => found,
+                    let current = match self.get(key).await {
+                        Ok(current) => current,
                         Err(error) => return Err(in_doubt(key, doubt, error)),
                     };
                     // If the key is back at the expected version, the conflict is gone and the
                     // write is retried.
-                    if version_of(found.as_ref()) != *expected {
-                        return self.settle(key, body, expected, found, doubt);
+                    if version_of(current.as_ref()) != *expected {
+                        return self.settle(key, body, expected, current, doubt);
                     }
                 }
                 Err(WriteFailure::Doubt(cause)) => {
                     doubt = Some(cause);
-                    if let Ok(found) = self.get(key).await {
-                        let actual = version_of(found.as_ref());
+                    if let Ok(current) = self.get(key).await {
+                        let actual = version_of(current.as_ref());
                         if actual != *expected {
-                            return self.settle(key, body, expected, found, doubt);
+                            return self.settle(key, body, expected, current, doubt);
                         }
                     }
                     tokio::time::sleep(back_off(attempt)).await;
@@ -347,11 +347,11 @@ impl KubernetesStore {
         key: &Key,
         body: &Bytes,
         expected: &Version,
-        found: Option<Record>,
+        current: Option<Record>,
         doubt: Option<Cause>,
     ) -> Result<Version, StoreError> {
-        let actual = version_of(found.as_ref());
-        match (found, doubt) {
+        let actual = version_of(current.as_ref());
+        match (current, doubt) {
             // Bodies are unique, so a matching one means that an earlier attempt succeeded.
             (Some(record), Some(_)) if record.body == *body => Ok(record.version),
             // An earlier attempt may have succeeded and then been overwritten.
@@ -410,7 +410,7 @@ impl RecordStore for KubernetesStore {
                 self.check_namespace().await?;
                 return Ok(None);
             };
-            self.used();
+            self.mark_used();
             match self.record(key, secret).await {
                 Err(StoreError::Corrupt { .. }) if attempt < ATTEMPTS => attempt += 1,
                 read => return read.map(Some),
@@ -457,7 +457,7 @@ impl RecordStore for KubernetesStore {
         for attempt in 1..=ATTEMPTS {
             match self.requests.delete(&name, &seen).await {
                 Ok(left) => {
-                    self.used();
+                    self.mark_used();
                     // A Secret with finalizers is only marked for deletion, which `check_read`
                     // reports.
                     if let Some(left) =
@@ -471,15 +471,15 @@ impl RecordStore for KubernetesStore {
                 Err(WriteFailure::Refused(error)) => return Err(in_doubt(key, doubt, error)),
                 Err(WriteFailure::Throttled(pause)) => tokio::time::sleep(pause).await,
                 Err(WriteFailure::Lost) => {
-                    let found = match self.get(key).await {
-                        Ok(found) => found,
+                    let current = match self.get(key).await {
+                        Ok(current) => current,
                         Err(error) => return Err(in_doubt(key, doubt, error)),
                     };
-                    if found.is_none() && doubt.is_some() {
+                    if current.is_none() && doubt.is_some() {
                         self.remove_parts(key, Some(&seen), None).await;
                         return Ok(());
                     }
-                    let actual = version_of(found.as_ref());
+                    let actual = version_of(current.as_ref());
                     return Err(match doubt {
                         // The Secret that we expected is no longer there, so an earlier attempt may
                         // have deleted it.
@@ -523,7 +523,7 @@ impl RecordStore for KubernetesStore {
             let leftovers = self.leftovers();
             leftovers
                 .iter()
-                .filter(|(_, made)| **made < before)
+                .filter(|(_, created_at)| **created_at < before)
                 .map(|(name, _)| name.clone())
                 .take(MAX_LEFTOVERS_REMOVED)
                 .collect()

@@ -42,13 +42,10 @@ impl SecretVersion {
                 (uid, Some(PartsOf { digest: digest.to_owned(), count: count.parse().ok()? }))
             }
         };
-        let resource_version = resource_version.to_owned();
-        let uid = uid.to_owned();
-        (!resource_version.is_empty() && !uid.is_empty()).then_some(Self {
-            resource_version,
-            uid,
-            parts,
-        })
+        if resource_version.is_empty() || uid.is_empty() {
+            return None;
+        }
+        Some(Self { resource_version: resource_version.to_owned(), uid: uid.to_owned(), parts })
     }
 }
 

@@ -70,12 +70,12 @@ impl Commands {
     /// The command that creates the bucket.
     pub(super) fn create_bucket(&self, region: &str) -> String {
         // S3 rejects us-east-1 as a location constraint.
-        let place = match region {
+        let location_option = match region {
             "us-east-1" => String::new(),
             region => format!("--create-bucket-configuration LocationConstraint={region}"),
         };
         let unowned = Self { owner: None, ..self.clone() };
-        unowned.s3api("create-bucket", &place)
+        unowned.s3api("create-bucket", &location_option)
     }
 
     /// The command that creates a KMS key and prints its ARN.

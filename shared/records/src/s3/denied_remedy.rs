@@ -26,8 +26,8 @@ pub(super) fn bucket_remedy(denial: &Denial, commands: &Commands) -> Remedy {
 
 /// The remedy for a denial on a KMS key.
 pub(super) fn key_remedy(denial: &Denial, commands: &Commands) -> Remedy {
-    let of_bucket = key_of_bucket(commands);
-    let key = denial.resource.as_deref().map_or(of_bucket, quote);
+    let bucket_key = key_of_bucket(commands);
+    let key = denial.resource.as_deref().map_or(bucket_key, quote);
     let policy = commands.kms_quoted(
         "get-key-policy",
         &key,

@@ -40,7 +40,7 @@ pub(crate) struct Request<'a> {
 ///
 /// Callers handle missing keys and conflicts first. Those reach this function only if they are
 /// unexpected for the operation.
-pub(crate) fn named(
+pub(crate) fn to_store_error(
     connection: &S3Connection,
     request: Request<'_>,
     failure: Failure,
@@ -141,11 +141,11 @@ fn cause(
 /// Recognizes KMS errors, whether they come from KMS itself or are relayed by S3 under its own
 /// codes.
 fn key_cause(request: Request<'_>, code: Option<&str>, words: &str) -> Option<RefusalCause> {
-    let of_kms = action(request.operation).starts_with("kms:");
+    let is_kms_action = action(request.operation).starts_with("kms:");
     let code = code?;
     let kms_code = match code.strip_prefix("KMS.") {
         Some(code) => code,
-        None if of_kms => code,
+        None if is_kms_action => code,
         // S3 uses one code for denials on the bucket and on the key. The action in the message
         // distinguishes them.
         None if code == "AccessDenied" => {
@@ -163,7 +163,7 @@ fn key_cause(request: Request<'_>, code: Option<&str>, words: &str) -> Option<Re
         "KeyUnavailableException" => unusable(KeyProblem::InvalidState { state: None }),
         "AccessDeniedException" | "AccessDenied" => {
             RefusalCause::KeyDenied(denial::parse(words).unwrap_or_else(|| Denial {
-                action: of_kms.then(|| action(request.operation)),
+                action: is_kms_action.then(|| action(request.operation)),
                 ..Denial::default()
             }))
         }
@@ -308,8 +308,8 @@ impl Answer {
     fn from_failure(failure: Failure) -> Self {
         let is_transient = failure.meaning.is_retryable() && failure.status != Some(501);
         let advice = if is_transient { ADVICE } else { "" };
-        if let Some(said) = service_message(&failure) {
-            return Self { said: format!("{said}{advice}"), source: None };
+        if let Some(message) = service_message(&failure) {
+            return Self { said: format!("{message}{advice}"), source: None };
         }
         // A connector's own message is only the kind of its source.
         let source = match failure.source.downcast::<ConnectorError>() {

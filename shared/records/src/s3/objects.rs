@@ -125,9 +125,9 @@ impl Objects {
         let header = format!("bytes={}-{}", range.start, range.start + length.saturating_sub(1));
         let output = self.get_object(name).range(header).send().await?;
         // A server may ignore the header and send the whole object.
-        let wanted = if output.content_range().is_some() { 0..length } else { range };
+        let body_range = if output.content_range().is_some() { 0..length } else { range };
         let body = output.body.collect().await.map_err(Failure::unreadable)?.into_bytes();
-        Ok(slice(&body, wanted))
+        Ok(slice(&body, body_range))
     }
 
     fn get_object(&self, name: &str) -> GetObjectFluentBuilder {
@@ -326,7 +326,7 @@ impl Objects {
         is_write: bool,
         failure: Failure,
     ) -> StoreError {
-        failure::named(&self.connection, Request { operation, key, is_write }, failure)
+        failure::to_store_error(&self.connection, Request { operation, key, is_write }, failure)
     }
 
     /// Extends the timeout in proportion to the size of the upload.

@@ -45,16 +45,16 @@ pub(super) struct Turn<'a> {
 
 impl Pace {
     pub(super) fn new(most: Option<NonZeroUsize>) -> Self {
-        let most = most.map_or_else(
-            || PER_CORE * std::thread::available_parallelism().map_or(1, NonZeroUsize::get),
-            NonZeroUsize::get,
-        );
+        let most = match most {
+            Some(most) => most.get(),
+            None => PER_CORE * std::thread::available_parallelism().map_or(1, NonZeroUsize::get),
+        };
         let state = State { allowed: most, issued: most, good_answers: 0, epoch: 0 };
         Self { most, permits: Semaphore::new(most), state: Mutex::new(state) }
     }
 
     /// The upper bound of the limit.
-    pub(super) fn most(&self) -> usize {
+    pub(super) fn max_in_flight(&self) -> usize {
         self.most
     }
 

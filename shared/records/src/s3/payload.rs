@@ -54,12 +54,12 @@ impl Payload<'_> {
         };
         let file = tokio::fs::File::open(path).await.map_err(unreadable_file)?;
         let mut file = BufReader::with_capacity(BUFFER, file);
-        let mut own = Vec::new();
+        let mut contents = Vec::new();
         while let Some(piece) = stored.try_next().await.map_err(Failure::unreadable)? {
-            own.clear();
+            contents.clear();
             let mut next = (&mut file).take(piece.len() as u64);
-            next.read_to_end(&mut own).await.map_err(unreadable_file)?;
-            if own != piece {
+            next.read_to_end(&mut contents).await.map_err(unreadable_file)?;
+            if contents != piece {
                 return Ok(false);
             }
         }

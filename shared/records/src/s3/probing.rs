@@ -23,10 +23,14 @@ const RACES: usize = 4;
 pub(super) async fn require_conditional_writes(objects: &Objects) -> Result<(), StoreError> {
     let connection = &objects.connection;
     let Some(endpoint) = connection.other_server() else { return Ok(()) };
-    connection.probe_passed().get_or_try_init(|| established(objects, endpoint)).await.map(drop)
+    connection
+        .probe_passed()
+        .get_or_try_init(|| probe_unless_marked(objects, endpoint))
+        .await
+        .map(drop)
 }
 
-async fn established(objects: &Objects, endpoint: &str) -> Result<(), StoreError> {
+async fn probe_unless_marked(objects: &Objects, endpoint: &str) -> Result<(), StoreError> {
     let mark = Key::new(PASSED)?;
     let body = Bytes::from(format!("{endpoint} keeps conditions, as tried by version 1\n"));
     if objects.get(&mark).await?.is_some_and(|present| present.body == body) {
@@ -54,14 +58,14 @@ struct Probe<'a> {
 impl Probe<'_> {
     async fn run(&self) -> Result<(), StoreError> {
         let wrong = Condition::Is(Version::new("00000000000000000000000000000000"));
-        let first = self.done(self.put("1", &Condition::Absent).await)?;
-        self.refused(self.put("2", &Condition::Absent).await, "PUT with If-None-Match: *")?;
-        self.refused(self.put("3", &wrong).await, "PUT with If-Match")?;
+        let first = self.expect_success(self.put("1", &Condition::Absent).await)?;
+        self.expect_refusal(self.put("2", &Condition::Absent).await, "PUT with If-None-Match: *")?;
+        self.expect_refusal(self.put("3", &wrong).await, "PUT with If-Match")?;
         let first = Condition::Is(first);
-        let second = self.done(self.put("4", &first).await)?;
-        self.refused(self.put("5", &first).await, "PUT with If-Match")?;
+        let second = self.expect_success(self.put("4", &first).await)?;
+        self.expect_refusal(self.put("5", &first).await, "PUT with If-Match")?;
         let stale = self.objects.delete_once(&self.name, Some(&first.version())).await;
-        self.refused(stale, "DELETE with If-Match")?;
+        self.expect_refusal(stale, "DELETE with If-Match")?;
         match self.objects.get(&self.key).await? {
             Some(present) if present.body == "4" && present.version == second => {}
             Some(_) => return Err(self.unsuitable_error("a rejected write took effect")),
@@ -75,7 +79,7 @@ impl Probe<'_> {
             ));
         }
         let again = self.objects.delete_once(&self.name, Some(&second)).await;
-        self.refused(again, "DELETE with If-Match of an already deleted object")?;
+        self.expect_refusal(again, "DELETE with If-Match of an already deleted object")?;
         self.race().await
     }
 
@@ -112,7 +116,7 @@ impl Probe<'_> {
             .await
     }
 
-    fn done(&self, result: Result<Version, Failure>) -> Result<Version, StoreError> {
+    fn expect_success(&self, result: Result<Version, Failure>) -> Result<Version, StoreError> {
         result.map_err(|failure| match (failure.status, failure.meaning) {
             (Some(501), _) => self.unsuitable_error("PUT with a condition is not implemented"),
             (_, Meaning::Precondition | Meaning::NoSuchKey) => {
@@ -122,19 +126,23 @@ impl Probe<'_> {
         })
     }
 
-    fn refused<T>(&self, result: Result<T, Failure>, what: &str) -> Result<(), StoreError> {
+    fn expect_refusal<T>(
+        &self,
+        result: Result<T, Failure>,
+        description: &str,
+    ) -> Result<(), StoreError> {
         match result {
-            Ok(_) => Err(self.unsuitable_error(&format!("{what} ignores its condition"))),
+            Ok(_) => Err(self.unsuitable_error(&format!("{description} ignores its condition"))),
             Err(failure)
                 if matches!(failure.meaning, Meaning::Precondition | Meaning::NoSuchKey) =>
             {
                 Ok(())
             }
             Err(failure) if failure.status == Some(501) => {
-                Err(self.unsuitable_error(&format!("{what} is not implemented")))
+                Err(self.unsuitable_error(&format!("{description} is not implemented")))
             }
             Err(failure) => Err(self.failed(
-                if what.starts_with("PUT") { "PutObject" } else { "DeleteObject" },
+                if description.starts_with("PUT") { "PutObject" } else { "DeleteObject" },
                 failure,
             )),
         }
@@ -144,12 +152,12 @@ impl Probe<'_> {
         self.objects.error(operation, Some(&self.key), false, failure)
     }
 
-    fn unsuitable_error(&self, how: &str) -> StoreError {
+    fn unsuitable_error(&self, reason: &str) -> StoreError {
         let connection = &self.objects.connection;
         StoreError::Unsuitable {
             location: connection.location(),
             problem: format!(
-                "the server at {} does not enforce conditional requests: {how}. Concurrent applies \
+                "the server at {} does not enforce conditional requests: {reason}. Concurrent applies \
                  would overwrite each other's records. Use AWS, another server, or a newer version \
                  of this one",
                 connection.other_server().unwrap_or_default()

@@ -104,7 +104,7 @@ impl RecordStore for S3Store {
         // Returning on the first error drops this set, which cancels the remaining reads.
         let mut reads = JoinSet::new();
         loop {
-            while reads.len() < self.connection().pace().most()
+            while reads.len() < self.connection().pace().max_in_flight()
                 && let Some(key) = keys.next()
             {
                 let objects = self.objects.clone();

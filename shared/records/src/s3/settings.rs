@@ -142,19 +142,20 @@ pub(super) fn tags_problem(tags: &BTreeMap<String, String>) -> Option<String> {
     if tags.len() > MAX_TAGS {
         return Some(format!("{} tags are set, but S3 allows at most {MAX_TAGS}", tags.len()));
     }
-    tags.iter().find_map(|(key, value)| {
+    for (key, value) in tags {
         let key_length = key.chars().count();
         let value_length = value.chars().count();
-        (key.is_empty()
+        if key.is_empty()
             || key.starts_with("aws:")
             || key_length > MAX_TAG_KEY_LENGTH
-            || value_length > MAX_TAG_VALUE_LENGTH)
-            .then(|| {
-                format!(
-                    "invalid tag {key:?}: a key must have 1 to {MAX_TAG_KEY_LENGTH} characters and \
+            || value_length > MAX_TAG_VALUE_LENGTH
+        {
+            return Some(format!(
+                "invalid tag {key:?}: a key must have 1 to {MAX_TAG_KEY_LENGTH} characters and \
                      must not start with \"aws:\", and a value can have at most \
                      {MAX_TAG_VALUE_LENGTH} characters"
-                )
-            })
-    })
+            ));
+        }
+    }
+    None
 }

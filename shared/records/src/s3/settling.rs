@@ -37,15 +37,22 @@ pub(super) async fn put<'a>(
             Ok(version) => return Ok(version),
             Err(failure) => failure,
         };
-        attempts.note(&failure);
+        attempts.record_failure(&failure);
         if !needs_read_back(failure.meaning) {
-            return Err(attempts.ended(objects, PUT, key, failure));
+            return Err(attempts.final_error(objects, PUT, key, failure));
         }
         match objects.read_back(&name, Some(body)).await {
             Ok((version, true)) => return Ok(version),
             Ok((actual, false)) => {
                 attempts
-                    .retry_or_fail(objects, PUT, key, condition, found(actual, condition), failure)
+                    .retry_or_fail(
+                        objects,
+                        PUT,
+                        key,
+                        condition,
+                        classify_version(actual, condition),
+                        failure,
+                    )
                     .await?;
             }
             Err(read_failure) => {
@@ -75,14 +82,16 @@ pub(super) async fn delete(
             Ok(()) => return Ok(()),
             Err(failure) => failure,
         };
-        attempts.note(&failure);
+        attempts.record_failure(&failure);
         if !needs_read_back(failure.meaning) {
-            return Err(attempts.ended(objects, DELETE, key, failure));
+            return Err(attempts.final_error(objects, DELETE, key, failure));
         }
         match objects.read_back(&name, None).await {
             Ok((actual, _)) => {
-                let found = found(actual, &condition);
-                attempts.retry_or_fail(objects, DELETE, key, &condition, found, failure).await?;
+                let key_state = classify_version(actual, &condition);
+                attempts
+                    .retry_or_fail(objects, DELETE, key, &condition, key_state, failure)
+                    .await?;
             }
             Err(read_failure) => {
                 attempts
@@ -98,7 +107,7 @@ fn needs_read_back(meaning: Meaning) -> bool {
     matches!(meaning, Meaning::Precondition | Meaning::NoSuchKey) || meaning.is_retryable()
 }
 
-fn found(actual: Version, condition: &Condition) -> KeyState {
+fn classify_version(actual: Version, condition: &Condition) -> KeyState {
     if actual == condition.version() { KeyState::Expected } else { KeyState::Other(actual) }
 }
 
@@ -125,7 +134,7 @@ impl Attempts {
         Self { doubt: false, retries: objects.retries(), spurious_conflicts: 0 }
     }
 
-    fn note(&mut self, failure: &Failure) {
+    fn record_failure(&mut self, failure: &Failure) {
         self.doubt |= failure.meaning.leaves_doubt();
     }
 
@@ -136,10 +145,10 @@ impl Attempts {
         operation: &'static str,
         key: &Key,
         condition: &Condition,
-        found: KeyState,
+        key_state: KeyState,
         failure: Failure,
     ) -> Result<(), StoreError> {
-        match found {
+        match key_state {
             // Our write may have succeeded and then been overwritten.
             KeyState::Other(_) if self.doubt => {
                 Err(self.unanswered(objects, operation, key, failure))
@@ -185,12 +194,12 @@ impl Attempts {
                 tokio::time::sleep(wait).await;
                 Ok(())
             }
-            None => Err(self.ended(objects, operation, key, failure)),
+            None => Err(self.final_error(objects, operation, key, failure)),
         }
     }
 
     /// Builds the error for a write that will not be retried.
-    fn ended(
+    fn final_error(
         &self,
         objects: &Objects,
         operation: &'static str,

@@ -26,8 +26,8 @@ async fn records_in_a_directory() {
     assert_sound(
         &records(|| async { Arc::new(created(&root).await) as Arc<dyn RecordStore> }).await,
     );
-    let left: Vec<_> = std::fs::read_dir(root.join("staging")).unwrap().collect();
-    assert!(left.is_empty(), "{left:?}");
+    let leftovers: Vec<_> = std::fs::read_dir(root.join("staging")).unwrap().collect();
+    assert!(leftovers.is_empty(), "{leftovers:?}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 4)]

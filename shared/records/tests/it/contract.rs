@@ -168,10 +168,10 @@ fn a_waiver_names_a_setting_of_this_store() {
 
 #[test]
 fn a_refusal_says_what_it_protects_and_how_to_mend_it() {
-    let one = refusal(with(failed(Setting::Versioning)), &Waivers::none());
-    assert_eq!(one.headline(), "The store s3://records failed the versioning check");
-    assert_eq!(one.closing(), None);
-    let text = one.to_string();
+    let single_failure = refusal(with(failed(Setting::Versioning)), &Waivers::none());
+    assert_eq!(single_failure.headline(), "The store s3://records failed the versioning check");
+    assert_eq!(single_failure.closing(), None);
+    let text = single_failure.to_string();
     assert!(
         text.contains(Setting::Versioning.protects()) && text.contains("\n  aws mend"),
         "{text}"

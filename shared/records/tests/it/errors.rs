@@ -44,15 +44,15 @@ fn settings_refused(change: impl FnOnce(&mut S3Settings)) -> StoreError {
 }
 
 fn store_errors() -> Vec<StoreError> {
-    let mut all: Vec<_> = ["", "a\0b", "/a", "a//b", "a/../b"].map(no_key).into();
-    all.push(no_key(&"k".repeat(MAX_KEY_LENGTH + 1)));
-    all.push(for_a_store_at_hand(KeyFault::PathTooLong));
-    all.push(for_a_store_at_hand(KeyFault::SegmentTooLong {
+    let mut errors: Vec<_> = ["", "a\0b", "/a", "a//b", "a/../b"].map(no_key).into();
+    errors.push(no_key(&"k".repeat(MAX_KEY_LENGTH + 1)));
+    errors.push(for_a_store_at_hand(KeyFault::PathTooLong));
+    errors.push(for_a_store_at_hand(KeyFault::SegmentTooLong {
         segment: "prod".to_owned(),
         length: 307,
         limit: 255,
     }));
-    all.extend([
+    errors.extend([
         StoreError::Conflict {
             key: key("prod/r"),
             expected: Version::absent(),
@@ -75,7 +75,7 @@ fn store_errors() -> Vec<StoreError> {
             source: "InternalError".into(),
         },
     ]);
-    all.extend(
+    errors.extend(
         [
             io::ErrorKind::PermissionDenied,
             io::ErrorKind::StorageFull,
@@ -90,7 +90,7 @@ fn store_errors() -> Vec<StoreError> {
     };
     let many: Vec<String> = (0..11).map(|number| number.to_string()).collect();
     let many = tags(&many.iter().map(String::as_str).collect::<Vec<_>>());
-    all.extend([
+    errors.extend([
         settings_refused(|settings| settings.bucket = String::new()),
         settings_refused(|settings| settings.bucket = "mfzwi23gnjvgw.mrap".to_owned()),
         settings_refused(|settings| settings.bucket = "fast--euc1-az1--x-s3".to_owned()),
@@ -99,7 +99,7 @@ fn store_errors() -> Vec<StoreError> {
         settings_refused(|settings| settings.tags = many),
         settings_refused(|settings| settings.tags = tags(&["aws:x"])),
     ]);
-    all
+    errors
 }
 
 /// The errors that connecting to a cluster can produce.
@@ -121,7 +121,7 @@ async fn cluster_errors() -> Vec<Box<dyn Error>> {
     };
     let failing = "{exec: {apiVersion: client.authentication.k8s.io/v1, interactiveMode: Never, command: \"false\"}}";
     let no_key = "{client-certificate-data: bm90aGluZw==, client-key-data: bm90aGluZw==}";
-    let mut all: Vec<Box<dyn Error>> = Vec::new();
+    let mut errors: Vec<Box<dyn Error>> = Vec::new();
     for access in [
         at(folder.path().join("missing"), None),
         at(kubeconfig("a", "{token: a}"), Some("nowhere")),
@@ -130,19 +130,19 @@ async fn cluster_errors() -> Vec<Box<dyn Error>> {
         ClusterAccess::InCluster { server: None },
         ClusterAccess::InCluster { server: Some("no address".to_owned()) },
     ] {
-        all.push(Cluster::connect(&access).await.unwrap_err().into());
+        errors.push(Cluster::connect(&access).await.unwrap_err().into());
     }
     let proxied = at(kubeconfig("d", "{token: a}"), None);
     let invalid = Cluster::connect_through(&proxied, |_| Err("it is invalid".to_owned()));
-    all.push(invalid.await.unwrap_err().into());
-    all.push("production".parse::<ManagedCluster>().unwrap_err().into());
-    all
+    errors.push(invalid.await.unwrap_err().into());
+    errors.push("production".parse::<ManagedCluster>().unwrap_err().into());
+    errors
 }
 
 fn contract_errors() -> Vec<Box<dyn Error>> {
     let not_listed =
         || ContractError::NotListed { location: "s3://b".to_owned(), key: key("prod/estate") };
-    let of_bucket = StoreKind::S3.settings();
+    let bucket_settings = StoreKind::S3.settings();
     vec![
         not_listed().into(),
         ContractError::SentinelKept {
@@ -151,21 +151,21 @@ fn contract_errors() -> Vec<Box<dyn Error>> {
             cause: Box::new(StoreError::Unanswered { key: key("prod/estate"), source: None }),
         }
         .into(),
-        Waivers::parse(["versioned"], &of_bucket).unwrap_err().into(),
-        Waivers::parse(["read_isolation"], &of_bucket).unwrap_err().into(),
+        Waivers::parse(["versioned"], &bucket_settings).unwrap_err().into(),
+        Waivers::parse(["read_isolation"], &bucket_settings).unwrap_err().into(),
         Waivers::parse(["versioning"], &[]).unwrap_err().into(),
     ]
 }
 
 #[tokio::test]
 async fn every_error_is_on_the_page_and_the_page_says_nothing_else() {
-    let mut all: Vec<Box<dyn Error>> = store_errors().into_iter().map(Into::into).collect();
-    all.extend(faulty_server_errors().await.into_iter().map(Into::into));
-    all.extend(cluster_errors().await);
-    all.extend(contract_errors());
+    let mut errors: Vec<Box<dyn Error>> = store_errors().into_iter().map(Into::into).collect();
+    errors.extend(faulty_server_errors().await.into_iter().map(Into::into));
+    errors.extend(cluster_errors().await);
+    errors.extend(contract_errors());
     let rows = table("Errors of all stores");
     let mut seen = vec![false; rows.len()];
-    for error in all {
+    for error in errors {
         let message = error.to_string().replace('\n', " ");
         let row = rows
             .iter()

@@ -54,7 +54,7 @@ pub(crate) fn matches_template(template: &str, text: &str) -> bool {
         let Some(at) = left
             .char_indices()
             .nth(1)
-            .and_then(|(one, _)| left[one..].find(piece).map(|at| one + at))
+            .and_then(|(skipped, _)| left[skipped..].find(piece).map(|at| skipped + at))
         else {
             return false;
         };

@@ -196,7 +196,7 @@ async fn what_a_living_process_is_writing_is_not_swept() {
     let other = created(folder.path()).await;
     other.put_if_absent(&key("r/a"), body(1)).await.unwrap();
     drop(store);
-    let left: Vec<_> =
+    let leftovers: Vec<_> =
         std::fs::read_dir(&staging).unwrap().map(|entry| entry.unwrap().file_name()).collect();
-    assert_eq!(left, ["1-2"]);
+    assert_eq!(leftovers, ["1-2"]);
 }

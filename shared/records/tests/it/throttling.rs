@@ -51,8 +51,8 @@ async fn a_read_of_everything_is_complete_although_every_third_answer_asks_for_p
         assert_eq!(record.body, format!("{{\"number\":{number}}}"));
     }
     // Only the throttled requests were retried.
-    let asked = answered.load(Ordering::SeqCst);
-    assert!((RECORDS + RECORDS / 3..RECORDS * 2).contains(&asked), "{asked} reads");
+    let request_count = answered.load(Ordering::SeqCst);
+    assert!((RECORDS + RECORDS / 3..RECORDS * 2).contains(&request_count), "{request_count} reads");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -221,11 +221,11 @@ async fn every_request_names_the_owner_and_every_write_the_tags() {
         }
     })
     .await;
-    let own = BTreeMap::from([
+    let own_tags = BTreeMap::from([
         ("kind".to_owned(), "record".to_owned()),
         ("estate".to_owned(), "prod".to_owned()),
     ]);
-    let store = S3Store::with_tags(store.connection().clone(), own).unwrap();
+    let store = S3Store::with_tags(store.connection().clone(), own_tags).unwrap();
     let version = store.put_if_absent(&key("r/a"), body("1")).await.unwrap();
     let version = store.put_if_version(&key("r/a"), body("2"), &version).await.unwrap();
     assert_eq!(store.list("r/").await.unwrap().len(), 1);

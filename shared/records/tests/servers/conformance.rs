@@ -11,9 +11,9 @@ use crate::server::{Server, connection, is_soak};
 /// Asserts that the only violations are a server's known faults: SeaweedFS treats `\` as `/`. Keys
 /// of estates contain no backslash.
 #[track_caller]
-fn assert_breaks_only(report: &Report, known: &[&str]) {
+fn assert_breaks_only(report: &Report, known_violations: &[&str]) {
     let violated: Vec<_> = report.violations().map(|(property, _)| property).collect();
-    assert_eq!(violated, known, "\n{report}");
+    assert_eq!(violated, known_violations, "\n{report}");
 }
 
 /// Pagination is tested on only one server, because that is enough to show that the store follows

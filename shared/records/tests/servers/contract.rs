@@ -45,8 +45,8 @@ fn paste_all(server: Server, finding: &Finding) {
 /// Creates a KMS key and makes it the bucket's default.
 async fn name_key(settings: &S3Settings) -> String {
     let connection = connection(settings.clone());
-    let made = connection.kms().create_key().send().await.unwrap();
-    let key = made.key_metadata().and_then(|metadata| metadata.arn()).unwrap().to_owned();
+    let created = connection.kms().create_key().send().await.unwrap();
+    let key = created.key_metadata().and_then(|metadata| metadata.arn()).unwrap().to_owned();
     let default = aws_sdk_s3::types::ServerSideEncryptionByDefault::builder()
         .sse_algorithm(aws_sdk_s3::types::ServerSideEncryption::AwsKms)
         .kms_master_key_id(&key)
@@ -242,11 +242,11 @@ async fn rules_count_in_every_form_that_a_server_keeps() {
             "put-bucket-lifecycle-configuration",
             &format!("--lifecycle-configuration '{rules}'"),
         );
-        let found = finding(&contract, Setting::Lifecycle).await;
-        assert_eq!((found.outcome, found.waivable), (outcome, waivable), "{rule}: {found:#?}");
-        assert!(found.found.contains(text), "{rule}: {}", found.found);
+        let result = finding(&contract, Setting::Lifecycle).await;
+        assert_eq!((result.outcome, result.waivable), (outcome, waivable), "{rule}: {result:#?}");
+        assert!(result.found.contains(text), "{rule}: {}", result.found);
         if outcome != Outcome::Passed {
-            paste_all(server, &found);
+            paste_all(server, &result);
             let mended = finding(&contract, Setting::Lifecycle).await;
             assert_eq!(mended.outcome, Outcome::Passed, "{rule}: {mended:#?}");
         }
@@ -289,10 +289,10 @@ async fn what_was_suspended_or_half_set_fails_until_it_is_mended() {
         (Setting::Versioning, "is suspended"),
         (Setting::PublicAccessBlock, "does not have RestrictPublicBuckets."),
     ] {
-        let found = finding(&contract, setting).await;
-        assert_eq!((found.outcome, found.waivable), (Outcome::Failed, true), "{found:#?}");
-        assert!(found.found.contains(text), "{}", found.found);
-        paste_all(server, &found);
+        let result = finding(&contract, setting).await;
+        assert_eq!((result.outcome, result.waivable), (Outcome::Failed, true), "{result:#?}");
+        assert!(result.found.contains(text), "{}", result.found);
+        paste_all(server, &result);
         assert_eq!(finding(&contract, setting).await.outcome, Outcome::Passed);
     }
 }
@@ -357,12 +357,12 @@ async fn a_key_without_its_material_fails_and_one_that_kms_does_not_rotate_passe
             "put-bucket-encryption",
             &format!("--server-side-encryption-configuration '{encryption}'"),
         );
-        let found = finding(&contract, Setting::EncryptionKey).await;
-        assert_eq!(found.outcome, outcome, "{made}: {found:#?}");
-        assert!(found.found.contains(text), "{made}: {}", found.found);
+        let result = finding(&contract, Setting::EncryptionKey).await;
+        assert_eq!(result.outcome, outcome, "{made}: {result:#?}");
+        assert!(result.found.contains(text), "{made}: {}", result.found);
         if outcome == Outcome::Failed {
-            assert!(!found.waivable, "{found:#?}");
-            paste_all(server, &found);
+            assert!(!result.waivable, "{result:#?}");
+            paste_all(server, &result);
         }
     }
 }

@@ -76,9 +76,9 @@ async fn response_timeout(direct: &S3Store) -> Duration {
     let key = Key::new("shared").unwrap();
     let mut slowest = Duration::ZERO;
     for _ in 0..5 {
-        let asked = Instant::now();
+        let sent_at = Instant::now();
         direct.get(&key).await.unwrap();
-        slowest = slowest.max(asked.elapsed());
+        slowest = slowest.max(sent_at.elapsed());
     }
     (slowest * 10).max(Duration::from_millis(700))
 }
@@ -109,17 +109,24 @@ async fn round(seed: u64) {
     let record = direct.get(&Key::new("shared").unwrap()).await.unwrap().unwrap();
     let text = std::str::from_utf8(&record.body).unwrap();
     let lines: Vec<_> = text.lines().map(str::to_owned).collect();
-    let there: HashSet<_> = lines.iter().cloned().collect();
-    assert_eq!(lines.len(), there.len(), "seed {seed}: something was written twice: {lines:?}");
-    let mut known = HashSet::new();
+    let stored_lines: HashSet<_> = lines.iter().cloned().collect();
+    assert_eq!(
+        lines.len(),
+        stored_lines.len(),
+        "seed {seed}: something was written twice: {lines:?}"
+    );
+    let mut known_lines = HashSet::new();
     for account in &accounts {
         for line in &account.done {
-            assert!(there.contains(line), "seed {seed}: {line} was acknowledged and is lost");
+            assert!(
+                stored_lines.contains(line),
+                "seed {seed}: {line} was acknowledged and is lost"
+            );
         }
-        known.extend(account.done.iter().chain(&account.in_doubt).cloned());
+        known_lines.extend(account.done.iter().chain(&account.in_doubt).cloned());
     }
     assert!(
-        there.is_subset(&known),
+        stored_lines.is_subset(&known_lines),
         "seed {seed}: a write was kept that its writer was told was not"
     );
     let sure: usize = accounts.iter().map(|account| account.done.len()).sum();

@@ -49,8 +49,8 @@ async fn localstack_refuses_reads_for_a_key_that_is_disabled_or_will_be_deleted(
     settings.kms_endpoint = Some(Server::LocalStack.endpoint());
     let connection = connection(settings.clone());
     let kms = connection.kms();
-    let made = kms.create_key().send().await.unwrap();
-    let arn = made.key_metadata().and_then(|metadata| metadata.arn()).unwrap().to_owned();
+    let created = kms.create_key().send().await.unwrap();
+    let arn = created.key_metadata().and_then(|metadata| metadata.arn()).unwrap().to_owned();
     encrypted_with(&settings, &arn).await;
     // LocalStack has no conditional deletes, so it cannot hold records. Artifacts do not need them.
     let store = S3Artifacts::new(connection.clone()).unwrap();
@@ -166,10 +166,10 @@ async fn a_session_that_has_ended_has_expired() {
         "aws iam put-role-policy --role-name {role} --policy-name all --policy-document '{may}'"
     ));
     let sdk = sdk_of("test", "test");
-    let mut of_sts = settings.clone();
-    of_sts.sts_endpoint = Some(server.endpoint());
+    let mut sts_settings = settings.clone();
+    sts_settings.sts_endpoint = Some(server.endpoint());
     // Shorter than AWS allows, so that the session expires during the test.
-    let assumed = S3Connection::new(of_sts, &sdk)
+    let assumed = S3Connection::new(sts_settings, &sdk)
         .unwrap()
         .sts()
         .assume_role()
@@ -179,11 +179,11 @@ async fn a_session_that_has_ended_has_expired() {
         .send()
         .await
         .unwrap();
-    let given = assumed.credentials().unwrap();
+    let credentials = assumed.credentials().unwrap();
     let session = Credentials::new(
-        given.access_key_id(),
-        given.secret_access_key(),
-        Some(given.session_token().to_owned()),
+        credentials.access_key_id(),
+        credentials.secret_access_key(),
+        Some(credentials.session_token().to_owned()),
         None,
         "session",
     );

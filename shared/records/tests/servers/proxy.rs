@@ -163,9 +163,9 @@ impl Shared {
             }
         }
         let seen = {
-            let mut all = self.seen.lock().unwrap();
-            let seen = ProxiedRequest { number: all.len(), method, target, headers };
-            all.push(seen.clone());
+            let mut requests = self.seen.lock().unwrap();
+            let seen = ProxiedRequest { number: requests.len(), method, target, headers };
+            requests.push(seen.clone());
             seen
         };
         let under_way = self.under_way.fetch_add(1, Ordering::SeqCst) + 1;
@@ -183,7 +183,7 @@ impl Shared {
         client: &mut TcpStream,
     ) -> Option<()> {
         let fate = (self.choose)(seen);
-        let without = if let Fault::Without(header) = fate { header } else { "" };
+        let dropped_header = if let Fault::Without(header) = fate { header } else { "" };
         match fate {
             Fault::CutBefore => return None,
             Fault::Swallowed => std::future::pending().await,
@@ -191,7 +191,7 @@ impl Shared {
             Fault::Delayed(time) => tokio::time::sleep(time).await,
             _ => {}
         }
-        let answer = self.forward(seen, first, body, without).await?;
+        let answer = self.forward(seen, first, body, dropped_header).await?;
         match fate {
             Fault::AnswerLost => None,
             Fault::AnswerCut => client.write_all(answer.get(..answer.len() / 2)?).await.ok(),
@@ -204,12 +204,12 @@ impl Shared {
         seen: &ProxiedRequest,
         first: &str,
         body: &[u8],
-        without: &str,
+        dropped_header: &str,
     ) -> Option<Vec<u8>> {
         let mut server = TcpStream::connect(&self.upstream).await.ok()?;
         let mut head = format!("{first}\r\n");
         for (name, value) in &seen.headers {
-            if !["connection", "expect", without].contains(&name.as_str()) {
+            if !["connection", "expect", dropped_header].contains(&name.as_str()) {
                 head.push_str(&format!("{name}: {value}\r\n"));
             }
         }

@@ -61,8 +61,8 @@ fn executions(store: &Arc<dyn RecordStore>, script: &Arc<Script>, first: u64) ->
 /// Waits until the only execution of a store is over.
 async fn over(store: &Arc<dyn RecordStore>) {
     let ended = || async {
-        let all = store.get_all("").await.unwrap();
-        String::from_utf8_lossy(&all[0].1.body).contains("\"ended\"")
+        let records = store.get_all("").await.unwrap();
+        String::from_utf8_lossy(&records[0].1.body).contains("\"ended\"")
     };
     let ends = async {
         while !ended().await {

@@ -287,8 +287,8 @@ impl KillableRuntime {
 #[tokio::test]
 async fn a_run_waits_as_long_as_its_input_says_or_a_day_if_an_earlier_release_stored_it() {
     const DAY: i64 = 24 * 60 * 60;
-    for (given, expected) in [(Some(2 * DAY), 2 * DAY), (None, DAY)] {
-        let waits = json!({"answer": "approval_required", "wait_seconds": given});
+    for (wait_seconds, expected) in [(Some(2 * DAY), 2 * DAY), (None, DAY)] {
+        let waits = json!({"answer": "approval_required", "wait_seconds": wait_seconds});
         let script = Script::new(&[
             ("FetchFunction", &[answers("success")]),
             ("PlanFunction", &[Behaviour::Answers(waits)]),
@@ -325,8 +325,8 @@ fn a_run_that_waits_waits_for_the_next_process_too() {
         // The function's response is stored a moment later.
         let waits = async {
             let written = || async {
-                let all = store.get_all("").await.unwrap();
-                String::from_utf8_lossy(&all[0].1.body).contains("\"returned\":true")
+                let records = store.get_all("").await.unwrap();
+                String::from_utf8_lossy(&records[0].1.body).contains("\"returned\":true")
             };
             while !written().await {
                 tokio::time::sleep(Duration::from_millis(5)).await;
@@ -409,30 +409,30 @@ async fn a_process_that_stops_leaves_what_changes_nothing_and_waits_for_the_rest
     first.executions.start("r2", &other).await.unwrap();
     let second = process(&store, &script, stopped_clock());
     assert_eq!(second.executions.resume().await.unwrap(), 2);
-    let both = async {
+    let both_done = async {
         while second.visited.all().iter().filter(|state| *state == "Done").count() < 2 {
             second.visited.changed.notified().await;
         }
     };
-    tokio::time::timeout(TIMEOUT, both).await.unwrap();
+    tokio::time::timeout(TIMEOUT, both_done).await.unwrap();
     // A graceful stop does not count as a crash.
     assert_eq!(script.times("FetchFunction"), 3);
 }
 
 #[test]
 fn what_the_interpreter_does_not_know_is_refused_when_it_is_read() {
-    let with = |state: Value| json!({"StartAt": "A", "States": {"A": state}}).to_string();
+    let with_state = |state: Value| json!({"StartAt": "A", "States": {"A": state}}).to_string();
     for (text, says) in [
-        (with(json!({"Type": "Parallel"})), "unsupported state type \"Parallel\""),
-        (with(json!({"Type": "Map", "Next": "A"})), "missing field"),
-        (with(json!({"Type": "Succeed", "Output": {}})), "unknown field `Output`"),
-        (with(json!({"Type": "Pass", "Parameters": {}, "Next": "B"})), "not defined"),
+        (with_state(json!({"Type": "Parallel"})), "unsupported state type \"Parallel\""),
+        (with_state(json!({"Type": "Map", "Next": "A"})), "missing field"),
+        (with_state(json!({"Type": "Succeed", "Output": {}})), "unknown field `Output`"),
+        (with_state(json!({"Type": "Pass", "Parameters": {}, "Next": "B"})), "not defined"),
         (
-            with(json!({"Type": "Pass", "Parameters": {"a.$": "$.b[0]"}, "Next": "A"})),
+            with_state(json!({"Type": "Pass", "Parameters": {"a.$": "$.b[0]"}, "Next": "A"})),
             "invalid path",
         ),
         (
-            with(json!({
+            with_state(json!({
                 "Type": "Task", "Resource": "arn:aws:states:::sqs:sendMessage", "Parameters": {},
                 "TimeoutSeconds": 1, "Next": "A",
             })),

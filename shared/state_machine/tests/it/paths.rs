@@ -402,11 +402,11 @@ async fn every_state_is_visited_and_every_end_is_reported() {
     }
     let definition = definition();
     // Only a stack enters the generated copies for protected estates.
-    let all: BTreeSet<String> = definition
+    let states: BTreeSet<String> = definition
         .states()
         .into_iter()
         .filter(|name| !name.starts_with("Protected"))
         .map(str::to_owned)
         .collect();
-    assert_eq!(visited, all);
+    assert_eq!(visited, states);
 }

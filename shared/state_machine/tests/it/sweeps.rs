@@ -85,7 +85,13 @@ impl Resources for Fleet {
         let run = payload["run"]["run"].as_str().unwrap_or("sweep").to_owned();
         *self.invoked.lock().unwrap().entry((function.clone(), run.clone())).or_default() += 1;
         if function != "PlanFunction" {
-            let answer = json!({"answer": "success", "run": payload["run"], "estates": self.runs, "drifted": 0, "not_checked": 0});
+            let answer = json!({
+                "answer": "success",
+                "run": payload["run"],
+                "estates": self.runs,
+                "drifted": 0,
+                "not_checked": 0,
+            });
             return Ok(answer);
         }
         if self.hangs.lock().unwrap().as_ref() == Some(&run) {

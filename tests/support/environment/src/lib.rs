@@ -54,7 +54,9 @@ impl Counter {
 impl Random for Counter {
     fn fill(&self, bytes: &mut [u8]) {
         let next = self.0.fetch_add(1, Ordering::SeqCst).to_be_bytes();
-        bytes.iter_mut().zip(next.iter().rev().cycle()).for_each(|(byte, next)| *byte = *next);
+        for (byte, next) in bytes.iter_mut().zip(next.iter().rev().cycle()) {
+            *byte = *next;
+        }
     }
 }
 

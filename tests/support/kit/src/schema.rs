@@ -7,9 +7,9 @@ use values::schema::{Attribute, Block, Schema};
 
 /// The attributes of a block, by name.
 pub fn attributes<'a>(
-    named: impl IntoIterator<Item = (&'a str, Attribute)>,
+    entries: impl IntoIterator<Item = (&'a str, Attribute)>,
 ) -> BTreeMap<Arc<str>, Attribute> {
-    named.into_iter().map(|(name, attribute)| (Arc::from(name), attribute)).collect()
+    entries.into_iter().map(|(name, attribute)| (Arc::from(name), attribute)).collect()
 }
 
 /// The schema of one block.
@@ -18,6 +18,6 @@ pub fn typed(block: Block) -> TypedSchema {
 }
 
 /// The schema of a block that has only attributes.
-pub fn flat<'a>(named: impl IntoIterator<Item = (&'a str, Attribute)>) -> TypedSchema {
-    typed(Block { attributes: attributes(named), ..Block::default() })
+pub fn flat<'a>(entries: impl IntoIterator<Item = (&'a str, Attribute)>) -> TypedSchema {
+    typed(Block { attributes: attributes(entries), ..Block::default() })
 }

@@ -44,13 +44,17 @@ pub(crate) struct Act {
 impl Act {
     pub(crate) fn from_config(config: &Value) -> Act {
         let text = |name: &str| Some(config.attribute(name)?.as_str()?.to_owned());
-        let is = |name: &str| config.attribute(name).and_then(|v| v.as_bool()) == Some(true);
+        let is =
+            |name: &str| config.attribute(name).and_then(|value| value.as_bool()) == Some(true);
         let messages = config.attribute("messages");
         let messages = messages.as_ref().and_then(Value::as_slice).unwrap_or_default();
-        let slow = config.attribute("slow_ms").and_then(|v| v.as_number()?.to_u64());
+        let slow = config.attribute("slow_ms").and_then(|value| value.as_number()?.to_u64());
         Act {
             name: text("name"),
-            messages: messages.iter().filter_map(|m| Some(m.as_str()?.to_owned())).collect(),
+            messages: messages
+                .iter()
+                .filter_map(|message| Some(message.as_str()?.to_owned()))
+                .collect(),
             slow: Duration::from_millis(slow.unwrap_or_default()),
             defer: is("defer"),
             die: is("die"),

@@ -36,8 +36,9 @@ fn account() -> Option<String> {
 pub(crate) fn provider_arguments() -> BTreeMap<Arc<str>, Attribute> {
     let string = || plain(Type::String).optional();
     let token = Attribute { sensitive: true, ..string() };
-    let all = [("role", string()), ("region", string()), ("endpoint", string()), ("token", token)];
-    if is_enabled() { attributes(all) } else { BTreeMap::new() }
+    let arguments =
+        [("role", string()), ("region", string()), ("endpoint", string()), ("token", token)];
+    if is_enabled() { attributes(arguments) } else { BTreeMap::new() }
 }
 
 pub(crate) fn data_sources() -> impl Iterator<Item = &'static str> {

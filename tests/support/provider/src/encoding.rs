@@ -58,7 +58,7 @@ pub(crate) fn path_to_wire(path: &Path) -> wire::AttributePath {
                 PathStep::Element(_) => return None,
             })
         })
-        .map(|s| Step { selector: Some(s) })
+        .map(|selector| Step { selector: Some(selector) })
         .collect();
     wire::AttributePath { steps }
 }

@@ -72,11 +72,11 @@ pub(crate) fn call(request: &wire::call_function::Request) -> wire::call_functio
 
 fn described(arguments: &[Value]) -> String {
     let Some(value) = arguments.first() else { return String::new() };
-    let what = match value {
+    let description = match value {
         value if value.is_null() => "null",
         value if !value.is_known() => "unknown",
         value if !value.is_wholly_known() => "partly known",
         _ => "known",
     };
-    format!("{what} {}", value.ty().friendly_name())
+    format!("{description} {}", value.ty().friendly_name())
 }

@@ -51,7 +51,7 @@ pub(crate) fn validate(config: &Value) -> Vec<wire::Diagnostic> {
 }
 
 /// The results to send. They may exceed the requested limit, which the client has to enforce.
-pub(crate) fn found(
+pub(crate) fn find_objects(
     world: &World,
     config: &Value,
     with_objects: bool,

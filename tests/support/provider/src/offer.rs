@@ -50,14 +50,16 @@ pub(crate) fn schemas(protocol: u8) -> wire::get_provider_schema::Response {
 /// The schemas for protocol 5, in which `write_only` is a different field.
 pub(crate) fn schemas_of_protocol_5()
 -> Result<tfplugin5::get_provider_schema::Response, prost::DecodeError> {
-    let given = schemas(5);
-    let mut all = tfplugin5::get_provider_schema::Response::decode(&*given.encode_to_vec())?;
-    for (ty, schema) in &mut all.resource_schemas {
-        let own = schema.block.iter_mut().flat_map(|block| &mut block.attributes);
-        let given = given.resource_schemas[ty].block.iter().flat_map(|block| &block.attributes);
-        own.zip(given).for_each(|(own, given)| own.write_only = given.write_only);
+    let source = schemas(5);
+    let mut response = tfplugin5::get_provider_schema::Response::decode(&*source.encode_to_vec())?;
+    for (ty, schema) in &mut response.resource_schemas {
+        let targets = schema.block.iter_mut().flat_map(|block| &mut block.attributes);
+        let sources = source.resource_schemas[ty].block.iter().flat_map(|block| &block.attributes);
+        for (target, original) in targets.zip(sources) {
+            target.write_only = original.write_only;
+        }
     }
-    Ok(all)
+    Ok(response)
 }
 
 pub(crate) fn identities() -> wire::get_resource_identity_schemas::Response {
@@ -70,12 +72,12 @@ pub(crate) fn identities() -> wire::get_resource_identity_schemas::Response {
         };
         wire::ResourceIdentitySchema { version, identity_attributes: vec![attribute] }
     };
-    let all = [
+    let identities = [
         (thing::TYPE.into(), by(thing::identifying(), 0)),
         (unruly::TYPE.into(), by("id", unruly::IDENTITY_VERSION)),
     ];
     wire::get_resource_identity_schemas::Response {
-        identity_schemas: all.into(),
+        identity_schemas: identities.into(),
         diagnostics: Vec::new(),
     }
 }

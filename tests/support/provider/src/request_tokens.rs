@@ -31,7 +31,7 @@ pub(crate) fn from_meta(meta: &Value) -> Option<String> {
 }
 
 /// The request token in an import ID, if it has one.
-pub(crate) fn of_import(id: &str) -> Option<&str> {
+pub(crate) fn from_import_id(id: &str) -> Option<&str> {
     if !are_known() {
         return None;
     }

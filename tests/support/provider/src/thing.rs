@@ -64,19 +64,20 @@ pub(crate) fn identity_type() -> Type {
 }
 
 pub(crate) fn identity(object: &Value) -> Option<Value> {
-    let known = object.attribute(identifying()).filter(|v| v.is_known() && !v.is_null())?;
-    Some(Value::object([(identifying(), known)]))
+    let identifier =
+        object.attribute(identifying()).filter(|value| value.is_known() && !value.is_null())?;
+    Some(Value::object([(identifying(), identifier)]))
 }
 
 /// The ID of the object with this identity. Empty if there is none.
 pub(crate) fn identified(world: &World, identity: &Value, ty: &Type) -> io::Result<String> {
-    let given = text(identity, identifying()).unwrap_or_default();
+    let identifier = text(identity, identifying()).unwrap_or_default();
     if identifying() == "id" {
-        return Ok(given.to_string());
+        return Ok(identifier.to_string());
     }
     for id in world.ids(TYPE)? {
         let object = world.read(TYPE, &id, ty)?;
-        if object.and_then(|object| text(&object, "name")).is_some_and(|name| name == given) {
+        if object.and_then(|object| text(&object, "name")).is_some_and(|name| name == identifier) {
             return Ok(id);
         }
     }
@@ -92,7 +93,7 @@ fn fails(object: &Value, call: &str) -> bool {
 }
 
 pub(crate) fn is_set(object: &Value, name: &str) -> bool {
-    object.attribute(name).and_then(|v| v.as_bool()) == Some(true)
+    object.attribute(name).and_then(|value| value.as_bool()) == Some(true)
 }
 
 /// Sleeps for the object's `slow_ms`. Fails if a stop request interrupts that.
@@ -121,7 +122,7 @@ pub(crate) fn with(
     changes: impl IntoIterator<Item = (&'static str, Value)>,
 ) -> Value {
     let mut map: BTreeMap<Arc<str>, Value> = object.as_map().cloned().unwrap_or_default();
-    map.extend(changes.into_iter().map(|(k, v)| (Arc::from(k), v)));
+    map.extend(changes.into_iter().map(|(name, value)| (Arc::from(name), value)));
     Value::object(map)
 }
 
@@ -257,7 +258,8 @@ pub(crate) async fn update(
     let current = world
         .read(TYPE, &id, ty)?
         .ok_or_else(|| Failure::with("The object to update is gone", Value::null(ty.clone())))?;
-    let revision = current.attribute("revision").and_then(|r| r.as_number()?.to_i64());
+    let revision =
+        current.attribute("revision").and_then(|revision| revision.as_number()?.to_i64());
     let object = with(planned, [("revision", Value::number(revision.unwrap_or(0) + 1))]);
     world.write(TYPE, &id, &object, ty)?;
     settle(world, &object, "update", stop).await
@@ -348,7 +350,9 @@ pub(crate) fn look_up(world: &World, config: &Value, ty: &Type) -> Result<Value,
         {
             let names = ["name", "id", "size", "tags", "revision", "zone"];
             return Ok(Value::object(
-                names.into_iter().filter_map(|n| Some((n, with_time(&object.attribute(n)?)))),
+                names
+                    .into_iter()
+                    .filter_map(|name| Some((name, with_time(&object.attribute(name)?)))),
             ));
         }
     }

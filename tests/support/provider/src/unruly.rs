@@ -77,8 +77,11 @@ fn identity(id: Option<Value>) -> Result<Identity, Status> {
     Ok(Some(wire::ResourceIdentityData { identity_data: encode(&identity, &identity.ty())? }))
 }
 
-fn check_identity(object: &Value, given: &Identity) -> Result<Vec<wire::Diagnostic>, Status> {
-    let wrong = is_set(object, "identified") && *given != identity(object.attribute("id"))?;
+fn check_identity(
+    object: &Value,
+    identity_sent: &Identity,
+) -> Result<Vec<wire::Diagnostic>, Status> {
+    let wrong = is_set(object, "identified") && *identity_sent != identity(object.attribute("id"))?;
     Ok(wrong.then(|| error("Not given its identity")).into_iter().collect())
 }
 
@@ -147,9 +150,13 @@ pub(crate) fn apply(
     let planned = decode(request.planned_state.as_ref(), &OBJECT)?;
     let mut diagnostics = check_identity(&prior, &request.planned_identity)?;
     let rule = if planned.is_null() { broken(&prior, "delete") } else { broken(&planned, "apply") };
-    diagnostics.extend(rule.starts_with("fails").then(|| error("It fails")));
+    if rule.starts_with("fails") {
+        diagnostics.push(error("It fails"));
+    }
     let handed = String::from_utf8_lossy(&request.planned_private);
-    diagnostics.extend((rule == "tells").then(|| error(format!("Handed {handed}"))));
+    if rule == "tells" {
+        diagnostics.push(error(format!("Handed {handed}")));
+    }
     let state = match &*rule {
         "kept" | "fails" | "tells" => prior,
         "fails_with_null" => Value::null(OBJECT.clone()),

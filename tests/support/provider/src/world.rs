@@ -188,7 +188,7 @@ impl World {
         for entry in entries {
             let path = entry?.path();
             if path.extension().is_some_and(|e| e == "json") {
-                ids.extend(path.file_stem().map(|s| s.to_string_lossy().into_owned()));
+                ids.extend(path.file_stem().map(|stem| stem.to_string_lossy().into_owned()));
             }
         }
         ids.sort();

@@ -83,8 +83,8 @@ impl Bucket {
         let Some(name) = in_path.or_else(|| query("name")) else {
             return self.list(&query("prefix").unwrap_or_default());
         };
-        let conflicts =
-            query("ifGenerationMatch").is_some_and(|wanted| wanted != self.generation(&name));
+        let conflicts = query("ifGenerationMatch")
+            .is_some_and(|generation| generation != self.generation(&name));
         let (status, body) = match (head.method.as_str(), self.objects.get(&name)) {
             ("GET" | "DELETE", None) => (404, Bytes::new()),
             _ if conflicts => (412, Bytes::new()),

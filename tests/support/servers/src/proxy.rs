@@ -120,8 +120,8 @@ async fn lead(mut stream: impl AsyncRead + AsyncWrite + Unpin, state: &Mutex<Sta
     }
     let text = String::from_utf8_lossy(&head).into_owned();
     let mut lines = text.lines();
-    let asked = lines.next()?.strip_suffix(" HTTP/1.1")?;
-    let (method, target) = asked.split_once(' ')?;
+    let request_line = lines.next()?.strip_suffix(" HTTP/1.1")?;
+    let (method, target) = request_line.split_once(' ')?;
     let authorization = lines.find_map(|line| {
         let (name, value) = line.split_once(':')?;
         name.eq_ignore_ascii_case("proxy-authorization").then(|| value.trim().to_owned())
@@ -135,9 +135,9 @@ async fn lead(mut stream: impl AsyncRead + AsyncWrite + Unpin, state: &Mutex<Sta
     };
     let really = {
         let mut state = state.lock().unwrap();
-        let wanted = state.wants.is_some() && state.wants != authorization;
-        state.visits.push(ProxyVisit { asked: asked.to_owned(), authorization });
-        if wanted {
+        let is_unauthorized = state.wants.is_some() && state.wants != authorization;
+        state.visits.push(ProxyVisit { asked: request_line.to_owned(), authorization });
+        if is_unauthorized {
             Err("407 Proxy Authentication Required")
         } else {
             state.leads.get(&host).cloned().ok_or("502 Bad Gateway")
@@ -151,10 +151,10 @@ async fn lead(mut stream: impl AsyncRead + AsyncWrite + Unpin, state: &Mutex<Sta
             return None;
         }
     };
-    let mut there = TcpStream::connect(really).await.ok()?;
+    let mut upstream = TcpStream::connect(really).await.ok()?;
     match method {
         "CONNECT" => stream.write_all(b"HTTP/1.1 200 Connection established\r\n\r\n").await.ok()?,
-        _ => there.write_all(&head).await.ok()?,
+        _ => upstream.write_all(&head).await.ok()?,
     }
-    copy_bidirectional(&mut stream, &mut there).await.ok().map(drop)
+    copy_bidirectional(&mut stream, &mut upstream).await.ok().map(drop)
 }

@@ -82,7 +82,10 @@ fn serve_on(
                     let builder = hyper::server::conn::http1::Builder::new();
                     // Connection errors are ignored, because tests cause them on purpose.
                     match acceptor {
-                        None => drop(builder.serve_connection(TokioIo::new(stream), service).await),
+                        None => {
+                            let stream = TokioIo::new(stream);
+                            drop(builder.serve_connection(stream, service).await);
+                        }
                         Some(acceptor) => {
                             if let Ok(stream) = acceptor.accept(stream).await {
                                 let stream = TokioIo::new(stream);
@@ -179,9 +182,9 @@ pub(crate) fn decoded(text: &str) -> String {
 
 /// A parameter of a query, decoded.
 pub(crate) fn parameter(query: &str, name: &str) -> Option<String> {
-    let mut found = query
+    let mut matching = query
         .split('&')
         .map(|pair| pair.split_once('=').unwrap_or((pair, "")))
-        .filter(|(found, _)| *found == name);
-    found.next().map(|(_, value)| decoded(&value.replace('+', " ")))
+        .filter(|(key, _)| *key == name);
+    matching.next().map(|(_, value)| decoded(&value.replace('+', " ")))
 }

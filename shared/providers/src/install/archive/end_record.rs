@@ -79,6 +79,7 @@ fn zip64_record(tail: &[u8], tail_start: u64, end: usize) -> Option<usize> {
     let recorded = locator.number(8).ok()?.checked_sub(tail_start);
     let recorded = recorded.and_then(|offset| usize::try_from(offset).ok());
     let after_prefix = locator_at.checked_sub(ZIP64_END_LENGTH);
-    let is_record = |at: &usize| tail.get(*at..).is_some_and(|r| r.starts_with(ZIP64_END));
+    let is_record =
+        |at: &usize| tail.get(*at..).is_some_and(|record| record.starts_with(ZIP64_END));
     recorded.into_iter().chain(after_prefix).find(is_record)
 }

@@ -44,13 +44,13 @@ impl Entry {
     fn copy(&self, mut content: impl Read, to: &mut impl Write) -> Result<(), UnpackError> {
         let mut buffer = vec![0; self.size.clamp(1, BUFFER) as usize];
         let mut crc = Crc::new();
-        let mut left = self.size;
+        let mut remaining = self.size;
         loop {
             let length = content.read(&mut buffer).map_err(ZipError::Io)?;
             if length == 0 {
-                return self.require(left == 0 && crc.sum() == self.crc);
+                return self.require(remaining == 0 && crc.sum() == self.crc);
             }
-            left = left.checked_sub(length as u64).ok_or_else(|| self.mismatch())?;
+            remaining = remaining.checked_sub(length as u64).ok_or_else(|| self.mismatch())?;
             crc.update(&buffer[..length]);
             to.write_all(&buffer[..length])?;
         }

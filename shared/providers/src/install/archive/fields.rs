@@ -57,13 +57,13 @@ pub(super) fn widen<const N: usize>(
 }
 
 /// The content of the extra field with this ID.
-pub(super) fn extra_field(extra: &[u8], wanted: u16) -> Option<&[u8]> {
+pub(super) fn extra_field(extra: &[u8], wanted_id: u16) -> Option<&[u8]> {
     let mut extra = Fields(extra);
     loop {
         let id = extra.u16().ok()?;
         let length = extra.u16().ok()?;
         let content = extra.bytes(length.into()).ok()?;
-        if id == wanted {
+        if id == wanted_id {
             return Some(content);
         }
     }

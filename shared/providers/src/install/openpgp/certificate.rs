@@ -28,20 +28,20 @@ impl Certificate {
         let mut bytes = Vec::new();
         Dearmor::new(block.as_bytes()).read_to_end(&mut bytes).map_err(|_| invalid())?;
 
-        let mut all = Vec::new();
+        let mut certificates = Vec::new();
         // An unreadable packet, such as an encryption subkey of a newer kind, does not invalidate
         // the rest.
         for packet in PacketParser::new(bytes.as_slice()).flatten() {
-            match (packet, all.last_mut()) {
+            match (packet, certificates.last_mut()) {
                 (Packet::PublicKey(primary), _) => {
-                    all.push(Certificate { primary, subkeys: vec![], signatures: vec![] });
+                    certificates.push(Certificate { primary, subkeys: vec![], signatures: vec![] });
                 }
                 (Packet::PublicSubkey(subkey), Some(last)) => last.subkeys.push(subkey),
                 (Packet::Signature(signature), Some(last)) => last.signatures.push(signature),
                 _ => {}
             }
         }
-        if all.is_empty() { Err(invalid()) } else { Ok(all) }
+        if certificates.is_empty() { Err(invalid()) } else { Ok(certificates) }
     }
 
     /// Checks that the primary key is strong enough and not revoked. Its subkeys depend on both.

@@ -35,8 +35,8 @@ const UNDERSTOOD: [SubpacketType; 18] = [
     SubpacketType::Features,
 ];
 
-fn unsupported(what: String) -> Result<(), SignatureError> {
-    Err(SignatureError::Unsupported(what))
+fn unsupported(feature: String) -> Result<(), SignatureError> {
+    Err(SignatureError::Unsupported(feature))
 }
 
 pub(super) fn check_key(key: &impl KeyDetails) -> Result<(), SignatureError> {

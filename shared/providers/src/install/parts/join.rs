@@ -42,11 +42,11 @@ pub(in crate::install) async fn join(
             running.try_next().await?;
         }
         let writer = writer.clone();
-        let own = part.clone();
+        let owned_part = part.clone();
         running.push(async move {
-            let frame = source.read(frame_start..frame_start + own.frame_size).await?;
+            let frame = source.read(frame_start..frame_start + owned_part.frame_size).await?;
             let _core = cores.acquire().await;
-            blocking(move || Ok(writer.write_part(&own, &frame, start))).await?
+            blocking(move || Ok(writer.write_part(&owned_part, &frame, start))).await?
         });
         frame_start += part.frame_size;
         start += part.size as u64;
@@ -71,7 +71,7 @@ impl Writer {
         let mut files = Vec::new();
         let mut start = 0;
         for ListedEntry { name, mode, size } in entries {
-            let destination = Destination::named(name, mode)?;
+            let destination = Destination::from_name(name, mode)?;
             if let Some(file) = package.add(&destination)? {
                 file.set_len(size)?;
                 files.push((package.directory.join(destination.relative), start..start + size));
@@ -106,13 +106,13 @@ impl Writer {
         transfer: fn(&File, &mut [u8], u64) -> io::Result<()>,
     ) -> io::Result<()> {
         let end = start + content.len() as u64;
-        let first = self.files.partition_point(|(_, place)| place.end <= start);
-        for (path, place) in self.files[first..].iter().take_while(|(_, place)| place.start < end) {
-            let from = place.start.max(start);
-            let to = place.end.min(end);
+        let first = self.files.partition_point(|(_, range)| range.end <= start);
+        for (path, range) in self.files[first..].iter().take_while(|(_, range)| range.start < end) {
+            let from = range.start.max(start);
+            let to = range.end.min(end);
             let bytes = &mut content[(from - start) as usize..(to - start) as usize];
             let file = File::options().read(true).write(true).open(path)?;
-            transfer(&file, bytes, from - place.start)?;
+            transfer(&file, bytes, from - range.start)?;
         }
         Ok(())
     }

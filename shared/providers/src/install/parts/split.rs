@@ -32,9 +32,9 @@ pub(in crate::install) async fn split(
         Ok((entries.iter().map(ListedEntry::from_entry).collect(), digests, frames.parts))
     });
     let ((entries, digests, parts), archive_hash) = read.await?;
-    let found = Checksums::from_entries(&digests, archive_hash);
-    let checksums = found.all().iter().map(ToString::to_string).collect();
-    Ok(PartList { files_hash: found.files.to_string(), checksums, entries, parts })
+    let computed = Checksums::from_entries(&digests, archive_hash);
+    let checksums = computed.all().iter().map(ToString::to_string).collect();
+    Ok(PartList { files_hash: computed.files.to_string(), checksums, entries, parts })
 }
 
 /// Writes a frame whenever a part is full, and on a flush.

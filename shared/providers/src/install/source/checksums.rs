@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 ///
 /// # Errors
 /// If the list has no valid checksum for it.
-pub(super) fn of_archive(document: &[u8], name: &str) -> Result<PackageHash, SourceError> {
+pub(super) fn find_archive_hash(document: &[u8], name: &str) -> Result<PackageHash, SourceError> {
     let lines = lines(document);
     let (digest, _) =
         lines.into_iter().flatten().find(|(_, file)| *file == name).ok_or_else(|| {

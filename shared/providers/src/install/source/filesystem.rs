@@ -1,7 +1,7 @@
 //! Mirrors in a directory.
 
 use super::PackageLocation;
-use crate::install::layout::of_archive_name;
+use crate::install::layout::parse_archive_name;
 use crate::install::platform::Platform;
 use crate::install::version::Version;
 use std::collections::BTreeSet;
@@ -26,7 +26,9 @@ pub(in crate::install) fn package(
     platform: &Platform,
 ) -> io::Result<Option<PackageLocation>> {
     let fitting =
-        packages(root, provider)?.into_iter().filter(|(v, p, _)| v == version && p == platform);
+        packages(root, provider)?.into_iter().filter(|(package_version, package_platform, _)| {
+            package_version == version && package_platform == platform
+        });
     Ok(fitting
         .map(|(.., location)| location)
         .min_by_key(|location| matches!(location, PackageLocation::Packed(_))))
@@ -48,7 +50,7 @@ fn packages(
     }
     let mut packages = Vec::new();
     for (name, path) in found {
-        if let Some((version, platform)) = of_archive_name(&name, provider)
+        if let Some((version, platform)) = parse_archive_name(&name, provider)
             && path.is_file()
         {
             packages.push((version, platform, PackageLocation::Packed(path)));
@@ -69,7 +71,7 @@ fn packages(
 
 /// The names and paths of a folder's entries, sorted.
 fn entries(folder: &Path) -> io::Result<BTreeSet<(String, PathBuf)>> {
-    let named =
+    let name_and_path =
         |entry: std::fs::DirEntry| (entry.file_name().to_string_lossy().into_owned(), entry.path());
-    std::fs::read_dir(folder)?.map(|entry| entry.map(named)).collect()
+    std::fs::read_dir(folder)?.map(|entry| entry.map(name_and_path)).collect()
 }

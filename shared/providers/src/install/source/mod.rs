@@ -80,13 +80,15 @@ pub(super) struct Available {
 pub(super) fn describe(kind: &InstallationKind, provider: &ProviderAddress) -> String {
     match kind {
         InstallationKind::FilesystemMirror(root) => root.display().to_string(),
-        InstallationKind::NetworkMirror(url) => format!("provider mirror at {}", shown(url)),
+        InstallationKind::NetworkMirror(url) => {
+            format!("provider mirror at {}", display_address(url))
+        }
         InstallationKind::Direct => format!("registry {}", provider.host),
     }
 }
 
 /// Formats a configured URL for display, without credentials.
-fn shown(address: &str) -> String {
+fn display_address(address: &str) -> String {
     match address.parse::<Url>() {
         Ok(url) if url.has_host() => https::shown(&url),
         // In an unparsable URL, any credentials come before the last `@`.
@@ -109,7 +111,7 @@ pub(super) async fn versions(
         }
         InstallationKind::NetworkMirror(url) => {
             let network = network.ok_or_else(|| SourceError::NoNetwork {
-                way: format!("from the network mirror {}", shown(url)),
+                way: format!("from the network mirror {}", display_address(url)),
             })?;
             network_mirror::versions(network, url, provider).await
         }

@@ -1,6 +1,8 @@
 //! The protocol of provider mirrors on the network.
 
-use super::{Available, Expected, Network, PackageLocation, RESPONSE_LIMIT, SourceError, shown};
+use super::{
+    Available, Expected, Network, PackageLocation, RESPONSE_LIMIT, SourceError, display_address,
+};
 use crate::install::hash::PackageHash;
 use crate::install::platform::Platform;
 use crate::install::version::Version;
@@ -62,10 +64,10 @@ pub(super) async fn package(
     };
     let Some(archive) = index.archives.get(&platform.to_string()) else { return Ok(None) };
     let source_name = source_name(mirror, provider);
-    let invalid = |what: &str, text: &str| {
+    let invalid = |field: &str, text: &str| {
         SourceError::query(
             &source_name,
-            format!("provider mirror returned invalid {what} {text:?}"),
+            format!("provider mirror returned invalid {field} {text:?}"),
         )
     };
     let url = from.join(&archive.url).map_err(|_| invalid("URL", &archive.url))?;
@@ -135,5 +137,5 @@ async fn get_json<T: DeserializeOwned>(
 }
 
 fn source_name(mirror: &str, provider: &ProviderAddress) -> String {
-    format!("provider mirror {} for {provider}", shown(mirror))
+    format!("provider mirror {} for {provider}", display_address(mirror))
 }

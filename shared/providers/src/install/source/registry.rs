@@ -124,9 +124,9 @@ pub(super) async fn package(
             download.os, download.arch
         )));
     }
-    let address = |what: &str, text: &str| {
+    let address = |field: &str, text: &str| {
         from.join(text).ok().filter(|url| matches!(url.scheme(), "http" | "https")).ok_or_else(
-            || registry.query(format!("registry response includes invalid {what} {text:?}")),
+            || registry.query(format!("registry response includes invalid {field} {text:?}")),
         )
     };
     let url = address("download URL", &download.download_url)?;
@@ -147,7 +147,7 @@ pub(super) async fn package(
         let keys = keys.iter().map(|key| &*key.ascii_armor);
         Some(openpgp::verify_detached(&document, &signature, keys, network.now)?)
     };
-    let signed = checksums::of_archive(&document, &download.filename)?;
+    let signed = checksums::find_archive_hash(&document, &download.filename)?;
     if signed != archive {
         return Err(SourceError::Checksums(format!(
             "checksum list has unexpected SHA-256 hash {signed} (expected {archive})"
@@ -203,9 +203,10 @@ impl<'a> Registry<'a> {
     }
 
     /// Fetches a file that the registry links to, without the registry's credentials.
-    async fn file(&self, what: &str, url: &Url) -> Result<Bytes, SourceError> {
-        let failed =
-            |why: String| self.query(format!("failed to retrieve {what} for provider: {why}"));
+    async fn file(&self, description: &str, url: &Url) -> Result<Bytes, SourceError> {
+        let failed = |reason: String| {
+            self.query(format!("failed to retrieve {description} for provider: {reason}"))
+        };
         let answer = self.network.services.get(url, None, RESPONSE_LIMIT).await;
         let answer = answer.map_err(|error| failed(error.to_string()))?;
         match answer.status {

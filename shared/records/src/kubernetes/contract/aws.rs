@@ -28,7 +28,8 @@ impl ProviderCredentials for AwsCredentials {
         address: &ManagedClusterAddress,
     ) -> Result<Vec<(String, String)>, ProviderFailure> {
         let failed = |error: &dyn std::error::Error| ProviderFailure(error.to_string());
-        let none = |what: &str| ProviderFailure(format!("the AWS configuration has no {what}"));
+        let none =
+            |setting: &str| ProviderFailure(format!("the AWS configuration has no {setting}"));
         let region = address.signing_region.as_deref().ok_or_else(|| {
             ProviderFailure("the cloud provider does not accept AWS signatures".to_owned())
         })?;

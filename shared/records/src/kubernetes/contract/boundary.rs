@@ -42,8 +42,8 @@ pub(super) async fn finding(store: &KubernetesStore, access: Access) -> Finding 
     let policy = match answer(store.requests.time_out, policies.get(POLICY_NAME)).await {
         Ok(policy) => policy,
         Err(Failure::Status(status)) if status.code == 404 => {
-            let found = format!("There is no admission policy {POLICY_NAME}.");
-            return Finding::warned(setting, found, install_policy(store));
+            let message = format!("There is no admission policy {POLICY_NAME}.");
+            return Finding::warned(setting, message, install_policy(store));
         }
         Err(failure) => {
             let remedy = allow_reading_policies(store).await;
@@ -59,7 +59,7 @@ pub(super) async fn finding(store: &KubernetesStore, access: Access) -> Finding 
             return unanswered(setting, "the admission policy's bindings", failure, remedy);
         }
     };
-    let failed = |found: String| Finding::failed(setting, found, install_policy(store));
+    let failed = |message: String| Finding::failed(setting, message, install_policy(store));
     if let Some(fault) = difference_from_shipped(&policy) {
         return failed(format!(
             "The admission policy {POLICY_NAME} differs from the one that Plumbline ships: {fault}."
@@ -97,17 +97,17 @@ pub(super) async fn finding(store: &KubernetesStore, access: Access) -> Finding 
     }
     let seen = policy.status.as_ref().and_then(|status| status.observed_generation);
     if seen != policy.metadata.generation || seen.is_none() {
-        let found = format!(
+        let message = format!(
             "The API server has not type-checked the current version of the admission policy \
              {POLICY_NAME} yet, so its expressions may be invalid."
         );
-        return Finding::not_checked(setting, found);
+        return Finding::not_checked(setting, message);
     }
-    let found = format!(
+    let message = format!(
         "The admission policy {POLICY_NAME} restricts each estate in {} to its own records.",
         store.requests.place
     );
-    Finding::passed(setting, found)
+    Finding::passed(setting, message)
 }
 
 async fn allow_reading_policies(store: &KubernetesStore) -> Remedy {
@@ -177,8 +177,8 @@ fn covers_secrets(spec: &ValidatingAdmissionPolicySpec) -> bool {
     {
         return false;
     }
-    let has = |list: &Option<Vec<String>>, wanted: &str| {
-        list.iter().flatten().any(|found| found == wanted || found == "*")
+    let has = |list: &Option<Vec<String>>, wanted_item: &str| {
+        list.iter().flatten().any(|item| item == wanted_item || item == "*")
     };
     constraints.resource_rules.iter().flatten().any(|rule| {
         rule.resource_names.iter().flatten().count() == 0
@@ -233,14 +233,17 @@ fn selects(selector: &LabelSelector, labels: &BTreeMap<String, String>) -> bool 
     let by_label =
         selector.match_labels.iter().flatten().all(|(name, value)| labels.get(name) == Some(value));
     let by_expression = selector.match_expressions.iter().flatten().all(|requirement| {
-        let found = labels.get(&requirement.key);
-        let among =
-            || found.is_some_and(|value| requirement.values.iter().flatten().any(|v| v == value));
+        let label_value = labels.get(&requirement.key);
+        let among = || {
+            label_value.is_some_and(|value| {
+                requirement.values.iter().flatten().any(|listed| listed == value)
+            })
+        };
         match requirement.operator.as_str() {
             "In" => among(),
             "NotIn" => !among(),
-            "Exists" => found.is_some(),
-            "DoesNotExist" => found.is_none(),
+            "Exists" => label_value.is_some(),
+            "DoesNotExist" => label_value.is_none(),
             _ => false,
         }
     });
@@ -263,26 +266,26 @@ async fn check_own_writes(store: &KubernetesStore) -> Option<Finding> {
     let setting = Setting::EstateBoundary;
     let place = &store.requests.place;
     let estate = store.estate.label.as_str();
-    let asked = AccessRequest {
+    let request = AccessRequest {
         verb: VERB,
         group: GROUP,
         resource: RESOURCE,
         name: estate,
         namespace: &place.namespace,
     };
-    let remedy = async || permission::of_estate(store, (GROUP, RESOURCE, VERB)).await;
-    match review(&store.requests.cluster, asked, store.requests.time_out).await {
+    let remedy = async || permission::grant_estate_access(store, (GROUP, RESOURCE, VERB)).await;
+    match review(&store.requests.cluster, request, store.requests.time_out).await {
         Ok(review) if review.allowed => None,
         Ok(_) => {
-            let found = format!(
+            let message = format!(
                 "This identity is not allowed to use estate {estate} in {place}, so the admission \
                  policy would deny all of its writes."
             );
-            Some(Finding::failed(setting, found, remedy().await).never_waived())
+            Some(Finding::failed(setting, message, remedy().await).never_waived())
         }
         Err(Failure::Status(status)) if is_denial(&status) => {
-            let found = format!("Could not check access to the estate: {}.", status.message);
-            Some(Finding::unreadable(setting, found, remedy().await))
+            let message = format!("Could not check access to the estate: {}.", status.message);
+            Some(Finding::unreadable(setting, message, remedy().await))
         }
         Err(failure) => Some(unanswered(setting, "access to the estate", failure, remedy().await)),
     }

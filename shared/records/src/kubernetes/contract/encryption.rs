@@ -20,51 +20,51 @@ static API_SERVERS: LazyLock<ListParams> =
 
 pub(super) async fn finding(
     store: &KubernetesStore,
-    named: Option<&ManagedCluster>,
+    managed_cluster: Option<&ManagedCluster>,
     provider: Option<&dyn ProviderApi>,
 ) -> Finding {
     let setting = Setting::EncryptionAtRest;
     let pods: Api<Pod> = Api::namespaced(store.requests.cluster.client.clone(), "kube-system");
     // An explicitly configured cluster takes precedence over detection.
-    if let Some(named) = named {
-        return managed::finding(store, named, true, provider).await;
+    if let Some(managed_cluster) = managed_cluster {
+        return managed::finding(store, managed_cluster, true, provider).await;
     }
     let listed = answer(store.requests.time_out, pods.list(&API_SERVERS)).await;
     match &listed {
-        Ok(pods) if !pods.items.is_empty() => return of_pods(store, &pods.items),
+        Ok(pods) if !pods.items.is_empty() => return judge_pods(store, &pods.items),
         _ => {}
     }
     let exec = store.requests.cluster.exec_plugin();
     if let Some(inferred) = exec.and_then(ManagedCluster::infer) {
         return managed::finding(store, &inferred, false, provider).await;
     }
-    let why = match listed {
+    let reason = match listed {
         Ok(_) => "kube-system has no API server Pod".to_owned(),
         Err(Failure::Status(status)) => format!("the API server's Pods: {}", status.message),
         Err(Failure::Credentials(cause)) => cause,
         Err(Failure::NoAnswer(cause)) => cause.to_string(),
     };
-    let found = format!(
-        "Could not determine whether Secrets are encrypted at rest ({why}). For a managed cluster, set \
+    let message = format!(
+        "Could not determine whether Secrets are encrypted at rest ({reason}). For a managed cluster, set \
          managed_cluster = \"eks:REGION/CLUSTER\", \"gke:PROJECT/LOCATION/CLUSTER\" or \
          \"aks:SUBSCRIPTION/RESOURCE_GROUP/CLUSTER\"."
     );
-    Finding::not_checked(setting, found)
+    Finding::not_checked(setting, message)
 }
 
-fn of_pods(store: &KubernetesStore, pods: &[Pod]) -> Finding {
+fn judge_pods(store: &KubernetesStore, pods: &[Pod]) -> Finding {
     let setting = Setting::EncryptionAtRest;
-    let without: Vec<_> = pods.iter().filter(|pod| !encrypts(pod)).collect();
-    if without.is_empty() {
-        let found = format!(
+    let unencrypted: Vec<_> = pods.iter().filter(|pod| !encrypts(pod)).collect();
+    if unencrypted.is_empty() {
+        let message = format!(
             "All {} API servers run with {OPTION}; check in that file that it covers Secrets.",
             pods.len()
         );
-        return Finding::passed(setting, found);
+        return Finding::passed(setting, message);
     }
     let name = |pod: &&Pod| pod.metadata.name.clone().unwrap_or_default();
-    let names: Vec<_> = without.iter().map(name).collect();
-    let found = format!(
+    let names: Vec<_> = unencrypted.iter().map(name).collect();
+    let message = format!(
         "These API servers run without {OPTION}: {}. Secrets are stored unencrypted in etcd.",
         names.join(", ")
     );
@@ -74,7 +74,7 @@ fn of_pods(store: &KubernetesStore, pods: &[Pod]) -> Finding {
          each API server with it, and rewrite every Secret.",
         format!("{kubectl} get secrets -A -o json | {kubectl} replace -f -"),
     );
-    Finding::failed(setting, found, remedy)
+    Finding::failed(setting, message, remedy)
 }
 
 fn encrypts(pod: &Pod) -> bool {

@@ -128,9 +128,12 @@ impl ManagedCluster {
     pub fn infer(exec: &ExecPlugin) -> Option<Self> {
         let command = exec.command.rsplit(['/', '\\']).next().unwrap_or_default();
         let command = command.strip_suffix(".exe").unwrap_or(command);
-        let option = |names: &[&str]| option_of(&exec.arguments, names);
+        let option = |names: &[&str]| find_option(&exec.arguments, names);
         let variable = |name: &str| {
-            exec.variables.iter().find(|(found, _)| found == name).map(|(_, value)| value.as_str())
+            exec.variables
+                .iter()
+                .find(|(variable, _)| variable == name)
+                .map(|(_, value)| value.as_str())
         };
         let cluster = match command {
             "aws" if exec.arguments.iter().any(|word| word == "get-token") => {
@@ -211,7 +214,7 @@ impl ManagedCluster {
 }
 
 /// Finds an option's value, given as `--name=value` or `--name value`.
-fn option_of<'a>(arguments: &'a [String], names: &[&str]) -> Option<&'a str> {
+fn find_option<'a>(arguments: &'a [String], names: &[&str]) -> Option<&'a str> {
     let mut words = arguments.iter();
     while let Some(word) = words.next() {
         if names.contains(&word.as_str()) {
@@ -254,12 +257,12 @@ pub(super) async fn finding(
     let setting = Setting::EncryptionAtRest;
     let place = &store.requests.place;
     let Some(provider) = provider else {
-        let found = format!(
+        let message = format!(
             "Did not check whether {cluster} encrypts Secrets: there are no credentials for its \
              cloud provider. To check, run: {}",
             cluster.describe_command()
         );
-        return Finding::not_checked(setting, found);
+        return Finding::not_checked(setting, message);
     };
     let description = match provider.get(&cluster.address()).await {
         Ok(answer) => describe(cluster, &answer),
@@ -277,25 +280,25 @@ fn judge(
     let setting = Setting::EncryptionAtRest;
     let server = &place.server;
     // A wrong cluster is an error if it was configured, but not if it was only inferred.
-    let mistaken = |found: String| {
+    let mistaken = |message: String| {
         if is_named {
             let remedy = Remedy::command(
                 "Set managed_cluster to the cluster that the kubeconfig points to.",
                 format!("{} cluster-info", place.kubectl_of_cluster()),
             );
-            Finding::failed(setting, found, remedy).never_waived()
+            Finding::failed(setting, message, remedy).never_waived()
         } else {
-            Finding::not_checked(setting, found)
+            Finding::not_checked(setting, message)
         }
     };
     match description {
         Description::NotFound => mistaken(format!("There is no cluster {cluster}.")),
-        Description::Undetermined(why) => {
-            let found = format!(
-                "Could not determine whether {cluster} encrypts Secrets ({why}). To check, run: {}",
+        Description::Undetermined(reason) => {
+            let message = format!(
+                "Could not determine whether {cluster} encrypts Secrets ({reason}). To check, run: {}",
                 cluster.describe_command()
             );
-            Finding::not_checked(setting, found)
+            Finding::not_checked(setting, message)
         }
         Description::Known { endpoints, .. }
             if !endpoints.iter().any(|endpoint| is_same(endpoint, server)) =>
@@ -305,15 +308,15 @@ fn judge(
                 endpoints.join(", ")
             ))
         }
-        Description::Known { encryption: Encryption::Encrypted(how), .. } => {
-            Finding::passed(setting, format!("{cluster} encrypts Secrets {how}."))
+        Description::Known { encryption: Encryption::Encrypted(method), .. } => {
+            Finding::passed(setting, format!("{cluster} encrypts Secrets {method}."))
         }
         Description::Known { encryption: Encryption::DisksOnly, .. } => {
-            let found = format!(
+            let message = format!(
                 "{cluster} does not encrypt Secrets, only the disks that they are stored on."
             );
             let remedy = Remedy::command("Encrypt Secrets with your own key.", cluster.encrypt());
-            Finding::warned(setting, found, remedy)
+            Finding::warned(setting, message, remedy)
         }
     }
 }
@@ -330,9 +333,9 @@ fn describe(cluster: &ManagedCluster, answer: &ProviderAnswer) -> Description {
         }
     }
     let described = match cluster {
-        ManagedCluster::Eks { .. } => of_eks(&answer.body),
-        ManagedCluster::Gke { .. } => of_gke(&answer.body),
-        ManagedCluster::Aks { .. } => of_aks(&answer.body),
+        ManagedCluster::Eks { .. } => parse_eks(&answer.body),
+        ManagedCluster::Gke { .. } => parse_gke(&answer.body),
+        ManagedCluster::Aks { .. } => parse_aks(&answer.body),
     };
     described.unwrap_or_else(|_| {
         Description::Undetermined("the cloud provider's response could not be parsed".to_owned())
@@ -367,7 +370,7 @@ struct EksKey {
     key_arn: Option<String>,
 }
 
-fn of_eks(body: &[u8]) -> Result<Description, serde_json::Error> {
+fn parse_eks(body: &[u8]) -> Result<Description, serde_json::Error> {
     let EksCluster { endpoint, version, encryption_config } =
         serde_json::from_slice::<EksAnswer>(body)?.cluster;
     let configured = encryption_config.unwrap_or_default().into_iter().find_map(|config| {
@@ -377,7 +380,7 @@ fn of_eks(body: &[u8]) -> Result<Description, serde_json::Error> {
     let encryption = match (configured, version) {
         (Some(key), _) => Encryption::Encrypted(format!("with the key {key}")),
         // Since version 1.28, EKS encrypts all API server data.
-        (None, Some(version)) if minor_of(&version).is_some_and(|minor| minor >= 28) => {
+        (None, Some(version)) if parse_minor_version(&version).is_some_and(|minor| minor >= 28) => {
             Encryption::Encrypted("with an AWS-owned key, the default since EKS 1.28".to_owned())
         }
         (None, _) => Encryption::DisksOnly,
@@ -385,7 +388,7 @@ fn of_eks(body: &[u8]) -> Result<Description, serde_json::Error> {
     Ok(Description::Known { endpoints: endpoint.into_iter().collect(), encryption })
 }
 
-fn minor_of(version: &str) -> Option<u32> {
+fn parse_minor_version(version: &str) -> Option<u32> {
     let (major, minor) = version.split_once('.')?;
     (major == "1").then(|| minor.parse().ok())?
 }
@@ -425,12 +428,12 @@ struct GkeEncryption {
     key_name: Option<String>,
 }
 
-fn of_gke(body: &[u8]) -> Result<Description, serde_json::Error> {
+fn parse_gke(body: &[u8]) -> Result<Description, serde_json::Error> {
     let cluster: GkeCluster = serde_json::from_slice(body)?;
     let control = cluster.control_plane_endpoints_config;
     let (dns, ip) = control
         .map_or((None, None), |control| (control.dns_endpoint_config, control.ip_endpoints_config));
-    let of_private = |private: Option<GkePrivate>| {
+    let private_endpoints = |private: Option<GkePrivate>| {
         private
             .into_iter()
             .flat_map(|config| [config.private_endpoint, config.public_endpoint])
@@ -439,8 +442,8 @@ fn of_gke(body: &[u8]) -> Result<Description, serde_json::Error> {
     let endpoints = cluster
         .endpoint
         .into_iter()
-        .chain(of_private(cluster.private_cluster_config))
-        .chain(of_private(ip))
+        .chain(private_endpoints(cluster.private_cluster_config))
+        .chain(private_endpoints(ip))
         .chain(dns.and_then(|config| config.endpoint))
         .collect();
     let encryption = match cluster.database_encryption {
@@ -485,7 +488,7 @@ struct AksKeyVault {
     key_id: Option<String>,
 }
 
-fn of_aks(body: &[u8]) -> Result<Description, serde_json::Error> {
+fn parse_aks(body: &[u8]) -> Result<Description, serde_json::Error> {
     let cluster = serde_json::from_slice::<AksAnswer>(body)?.properties;
     let vault = cluster.security_profile.and_then(|profile| profile.azure_key_vault_kms);
     let encryption = match vault.filter(|vault| vault.enabled) {

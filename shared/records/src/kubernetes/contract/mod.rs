@@ -65,8 +65,8 @@ impl ClusterContract {
         let place = &self.store.requests.place;
         let server = &place.server;
         if self.store.requests.cluster.verifies_tls {
-            let found = format!("The certificate of {server} is verified.");
-            return Finding::passed(setting, found);
+            let message = format!("The certificate of {server} is verified.");
+            return Finding::passed(setting, message);
         }
         let kubectl = place.kubectl_of_cluster();
         if !server.starts_with("https://") {
@@ -114,16 +114,16 @@ impl StoreContract for ClusterContract {
 fn unanswered(setting: Setting, question: &str, failure: Failure, remedy: Remedy) -> Finding {
     match failure {
         Failure::Status(status) if is_denial(&status) => {
-            let found =
+            let message =
                 format!("This identity is not allowed to check {question}: {}.", status.message);
-            Finding::unreadable(setting, found, remedy)
+            Finding::unreadable(setting, message, remedy)
         }
         Failure::Status(status) => {
-            let found = format!(
+            let message = format!(
                 "The API server returned an error when checking {question}: {}.",
                 status.message
             );
-            Finding::not_checked(setting, found)
+            Finding::not_checked(setting, message)
         }
         Failure::Credentials(cause) => Finding::not_checked(
             setting,

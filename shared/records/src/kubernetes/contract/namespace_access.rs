@@ -34,14 +34,14 @@ impl KubernetesStore {
     pub(super) async fn verb_access(&self, access: Access) -> Result<Vec<VerbAccess>, Failure> {
         let mut verbs = Vec::with_capacity(VERBS.len());
         for (verb, needed_from) in VERBS {
-            let asked = AccessRequest {
+            let request = AccessRequest {
                 verb,
                 group: "",
                 resource: "secrets",
                 name: "",
                 namespace: &self.requests.place.namespace,
             };
-            let review = review(&self.requests.cluster, asked, self.requests.time_out).await?;
+            let review = review(&self.requests.cluster, request, self.requests.time_out).await?;
             let required = needed_from <= access;
             verbs.push(VerbAccess {
                 verb,
@@ -60,16 +60,16 @@ pub(super) async fn finding(store: &KubernetesStore, access: Access) -> Finding 
     let verbs = match store.verb_access(access).await {
         Ok(verbs) => verbs,
         Err(failure) => {
-            let remedy = permission::reviews(place);
+            let remedy = permission::grant_access_reviews(place);
             return unanswered(setting, "its permissions in the namespace", failure, remedy);
         }
     };
     let descriptions: Vec<_> = verbs.iter().map(describe).collect();
-    let found = format!("Secrets in {place}: {}.", descriptions.join(", "));
+    let message = format!("Secrets in {place}: {}.", descriptions.join(", "));
     let missing: Vec<_> =
         verbs.iter().filter(|verb| verb.required && !verb.allowed).map(|verb| verb.verb).collect();
     if missing.is_empty() {
-        return Finding::passed(setting, found);
+        return Finding::passed(setting, message);
     }
     let remedy = Permission {
         purpose: "Create a Role with the missing verbs, and bind it to the identity (examples/kubernetes).",
@@ -78,7 +78,7 @@ pub(super) async fn finding(store: &KubernetesStore, access: Access) -> Finding 
         resources: "secrets",
     };
     // The store cannot work without these verbs, so a waiver would not help.
-    Finding::failed(setting, found, remedy.in_namespace(store).await).never_waived()
+    Finding::failed(setting, message, remedy.in_namespace(store).await).never_waived()
 }
 
 fn describe(verb: &VerbAccess) -> String {

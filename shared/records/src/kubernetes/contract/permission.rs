@@ -37,7 +37,8 @@ impl Permission<'_> {
         let Self { purpose, role, verbs, resources } = self;
         let kubectl = store.requests.place.kubectl();
         let allow = format!("create role {role} --verb={verbs} --resource={resources}");
-        Remedy::command(*purpose, added(&kubectl, &allow)).and(bound(store, role).await)
+        Remedy::command(*purpose, reconcile_command(&kubectl, &allow))
+            .and(binding_command(store, role).await)
     }
 
     /// The commands that allow it in the whole cluster.
@@ -47,14 +48,15 @@ impl Permission<'_> {
         let allow = format!("create clusterrole {role} --verb={verbs} --resource={resources}");
         let user = identity(store).await;
         let bind = format!("create clusterrolebinding {role} --clusterrole={role} --user={user}");
-        Remedy::command(*purpose, added(&kubectl, &allow)).and(added(&kubectl, &bind))
+        Remedy::command(*purpose, reconcile_command(&kubectl, &allow))
+            .and(reconcile_command(&kubectl, &bind))
     }
 }
 
 /// The commands that let the identity use the store's estate. They pass a manifest, because
 /// `kubectl create role` accepts only resources that the API server serves, and this one need not
 /// be served.
-pub(super) async fn of_estate(
+pub(super) async fn grant_estate_access(
     store: &KubernetesStore,
     (group, resource, verb): (&str, &str, &str),
 ) -> Remedy {
@@ -74,26 +76,26 @@ pub(super) async fn of_estate(
         "Grant the identity the `use` verb on the estate (examples/kubernetes/applier.yaml).",
         format!("echo '{role}' | {} auth reconcile -f -", place.kubectl()),
     )
-    .and(bound(store, APPLIER).await)
+    .and(binding_command(store, APPLIER).await)
 }
 
 /// The remedy for an identity that cannot review its own permissions, which clusters allow everyone
 /// by default.
-pub(super) fn reviews(place: &Place) -> Remedy {
+pub(super) fn grant_access_reviews(place: &Place) -> Remedy {
     Remedy::command(
         "Allow the identity to create SelfSubjectAccessReviews, as the ClusterRole system:basic-user does.",
         format!("{} get clusterrolebinding system:basic-user -o yaml", place.kubectl_of_cluster()),
     )
 }
 
-async fn bound(store: &KubernetesStore, role: &str) -> String {
+async fn binding_command(store: &KubernetesStore, role: &str) -> String {
     let user = identity(store).await;
     let bind = format!("create rolebinding {role} --role={role} --user={user}");
-    added(&store.requests.place.kubectl(), &bind)
+    reconcile_command(&store.requests.place.kubectl(), &bind)
 }
 
 /// Wraps a `kubectl create` command so that it adds to an existing object instead of failing.
-fn added(kubectl: &str, create: &str) -> String {
+fn reconcile_command(kubectl: &str, create: &str) -> String {
     format!("{kubectl} {create} --dry-run=client -o yaml | {kubectl} auth reconcile -f -")
 }
 

@@ -28,7 +28,7 @@ pub(super) async fn finding(store: &KubernetesStore) -> Finding {
         match group_may_read(store, group).await {
             Ok(false) => {}
             Ok(true) => {
-                let found = format!(
+                let message = format!(
                     "The group {group}, which includes everyone, can list the Secrets in {place}."
                 );
                 let remedy = Remedy::command(
@@ -38,7 +38,7 @@ pub(super) async fn finding(store: &KubernetesStore) -> Finding {
                         place.kubectl_of_cluster()
                     ),
                 );
-                return Finding::failed(setting, found, remedy);
+                return Finding::failed(setting, message, remedy);
             }
             Err(_) => {
                 others_seen = false;
@@ -46,11 +46,11 @@ pub(super) async fn finding(store: &KubernetesStore) -> Finding {
             }
         }
     }
-    let asked =
+    let request =
         AccessRequest { verb: "list", group: "", resource: "secrets", name: "", namespace: "" };
-    match review(&store.requests.cluster, asked, store.requests.time_out).await {
+    match review(&store.requests.cluster, request, store.requests.time_out).await {
         Ok(review) if review.allowed => {
-            let found = format!(
+            let message = format!(
                 "This identity can list the Secrets of every namespace of {}, not only those of {}.",
                 place.server, place.namespace
             );
@@ -58,11 +58,11 @@ pub(super) async fn finding(store: &KubernetesStore) -> Finding {
                 "Bind it to a Role in the namespace instead of a ClusterRole (examples/kubernetes).",
                 format!("{} get clusterrolebindings -o wide", place.kubectl_of_cluster()),
             );
-            return Finding::warned(setting, found, remedy);
+            return Finding::warned(setting, message, remedy);
         }
         Ok(_) => {}
         Err(failure) => {
-            let remedy = permission::reviews(&store.requests.place);
+            let remedy = permission::grant_access_reviews(&store.requests.place);
             return unanswered(setting, "which namespaces' Secrets it can read", failure, remedy);
         }
     }
@@ -80,11 +80,11 @@ pub(super) async fn finding(store: &KubernetesStore) -> Finding {
             if foreign.is_empty() {
                 let beyond =
                     if others_seen { "" } else { " Could not check who else can read it." };
-                let found = format!("{place} holds the records of only one estate.{beyond}");
-                return Finding::passed(setting, capitalised(&found));
+                let message = format!("{place} holds the records of only one estate.{beyond}");
+                return Finding::passed(setting, capitalised(&message));
             }
             let names: Vec<_> = foreign.into_iter().collect();
-            let found = format!(
+            let message = format!(
                 "{place} also holds records of other estates ({}): anyone who can read one estate can read them all.",
                 names.join(", ")
             );
@@ -92,7 +92,7 @@ pub(super) async fn finding(store: &KubernetesStore) -> Finding {
                 "Use separate namespaces for estates that have different readers.",
                 format!("{} create namespace NAMESPACE", place.kubectl_of_cluster()),
             );
-            Finding::warned(setting, capitalised(&found), remedy)
+            Finding::warned(setting, capitalised(&message), remedy)
         }
         Err(StoreError::Kubernetes(refusal)) if refusal.is_authorizers_denial() => {
             let remedy = Permission {
@@ -101,12 +101,12 @@ pub(super) async fn finding(store: &KubernetesStore) -> Finding {
                 verbs: "get,list",
                 resources: "secrets",
             };
-            let found = format!("The Secrets could not be listed: {refusal}.");
-            Finding::unreadable(setting, found, remedy.in_namespace(store).await)
+            let message = format!("The Secrets could not be listed: {refusal}.");
+            Finding::unreadable(setting, message, remedy.in_namespace(store).await)
         }
         Err(error) => {
-            let found = format!("The Secrets could not be listed: {error}.");
-            Finding::not_checked(setting, found)
+            let message = format!("The Secrets could not be listed: {error}.");
+            Finding::not_checked(setting, message)
         }
     }
 }

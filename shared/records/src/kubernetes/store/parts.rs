@@ -91,18 +91,19 @@ pub(super) fn take(
 /// The listed parts that no listed record refers to, with their creation times in seconds since the
 /// Unix epoch.
 pub(super) fn leftovers(survey: &Survey) -> BTreeMap<String, i64> {
-    let mut named = HashSet::new();
+    let mut referenced = HashSet::new();
     for (_, record) in &survey.records {
         let name = record.metadata.name.as_deref().unwrap_or_default();
         match from_annotations(record) {
-            Ok(spread) => named.extend(spread.iter().flat_map(|spread| names(name, spread))),
+            Ok(spread) => referenced.extend(spread.iter().flat_map(|spread| names(name, spread))),
             // Any part could belong to this unreadable record, so none counts as left over.
             Err(_) => return BTreeMap::new(),
         }
     }
-    let unnamed = survey.parts.iter().filter(|(name, _)| !named.contains(*name));
-    let made = |part: &Secret| part.metadata.creation_timestamp.as_ref().map(|at| at.0.as_second());
-    unnamed.filter_map(|(name, part)| Some((name.clone(), made(part)?))).collect()
+    let unnamed = survey.parts.iter().filter(|(name, _)| !referenced.contains(*name));
+    let created_at =
+        |part: &Secret| part.metadata.creation_timestamp.as_ref().map(|at| at.0.as_second());
+    unnamed.filter_map(|(name, part)| Some((name.clone(), created_at(part)?))).collect()
 }
 
 /// Writes all parts but the first. Returns the first part, and the digest and count for the

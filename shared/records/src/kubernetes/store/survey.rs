@@ -32,7 +32,7 @@ impl KubernetesStore {
         let listing = all_secrets(&self.requests, self.page_size, keep).await?;
         match listing.count {
             0 => self.check_namespace().await?,
-            _ => self.used(),
+            _ => self.mark_used(),
         }
         let mut survey = Survey::default();
         let mut names: HashMap<Key, String> = HashMap::new();

@@ -111,7 +111,7 @@ impl BucketPolicy {
     }
 
     /// The command that adds the missing statements and keeps the existing ones.
-    fn completed(&self, commands: &Commands, prefixes: &Prefixes) -> String {
+    fn completion_command(&self, commands: &Commands, prefixes: &Prefixes) -> String {
         let mut document = match self.document.as_object() {
             Some(document) => document.clone(),
             None => {
@@ -148,7 +148,7 @@ pub fn judge_tls_only(policy: &BucketPolicy, prefixes: &Prefixes, commands: &Com
         format!("The policy of bucket {bucket} does not deny requests without TLS."),
         Remedy::command(
             "Add a statement that denies them. This command adds all missing statements and keeps the existing ones.",
-            policy.completed(commands, prefixes),
+            policy.completion_command(commands, prefixes),
         ),
     )
 }
@@ -183,7 +183,7 @@ pub fn judge_conditional_writes(
     } else {
         Remedy::command(
             "Add a statement that denies them. This command adds all missing statements and keeps the existing ones.",
-            policy.completed(commands, prefixes),
+            policy.completion_command(commands, prefixes),
         )
     };
     Finding::warned(
@@ -198,7 +198,7 @@ fn list(value: &Value) -> &[Value] {
     match value {
         Value::Array(several) => several,
         Value::Null => &[],
-        one => std::slice::from_ref(one),
+        single => std::slice::from_ref(single),
     }
 }
 
@@ -241,12 +241,12 @@ fn conditions(statement: &Value) -> Vec<(&'static str, &'static str, String)> {
     const OPERATORS: [&str; 2] = ["bool", "null"];
     const KEYS: [&str; 4] =
         ["aws:securetransport", "s3:if-match", "s3:if-none-match", "s3:objectcreationoperation"];
-    let known = |names: &[&'static str], name: &str| {
+    let known_name = |names: &[&'static str], name: &str| {
         let name = name.to_ascii_lowercase();
-        names.iter().copied().find(|known| *known == name).unwrap_or("other")
+        names.iter().copied().find(|candidate| *candidate == name).unwrap_or("other")
     };
-    let mut found = Vec::new();
-    let Some(operators) = statement["Condition"].as_object() else { return found };
+    let mut conditions = Vec::new();
+    let Some(operators) = statement["Condition"].as_object() else { return conditions };
     for (operator, keys) in operators {
         let Some(keys) = keys.as_object() else { continue };
         for (key, values) in keys {
@@ -255,12 +255,12 @@ fn conditions(statement: &Value) -> Vec<(&'static str, &'static str, String)> {
                     Value::String(text) => text.to_ascii_lowercase(),
                     other => other.to_string(),
                 };
-                found.push((known(&OPERATORS, operator), known(&KEYS, key), value));
+                conditions.push((known_name(&OPERATORS, operator), known_name(&KEYS, key), value));
             }
         }
     }
-    found.sort_unstable();
-    found
+    conditions.sort_unstable();
+    conditions
 }
 
 /// Whether `pattern` matches everything that `covered` matches. In `pattern`, `*` matches any text

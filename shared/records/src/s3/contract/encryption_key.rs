@@ -32,16 +32,16 @@ pub fn judge(
     if let Some(problem) = problem(metadata) {
         return unusable(key, &problem, commands);
     }
-    let named = format!("The bucket {bucket} uses the KMS key {key}, which is enabled");
+    let message = format!("The bucket {bucket} uses the KMS key {key}, which is enabled");
     match rotation {
-        Rotation::On => Finding::passed(Setting::EncryptionKey, format!("{named} and rotated.")),
+        Rotation::On => Finding::passed(Setting::EncryptionKey, format!("{message} and rotated.")),
         Rotation::Unsupported => Finding::passed(
             Setting::EncryptionKey,
-            format!("{named}; KMS does not rotate keys of this type."),
+            format!("{message}; KMS does not rotate keys of this type."),
         ),
         Rotation::Off => Finding::warned(
             Setting::EncryptionKey,
-            format!("{named}, but its rotation is off."),
+            format!("{message}, but its rotation is off."),
             Remedy::command(
                 "Enable yearly key rotation; existing objects stay readable.",
                 commands.kms("enable-key-rotation", metadata.arn().unwrap_or(key)),
@@ -49,35 +49,36 @@ pub fn judge(
         ),
         Rotation::Unknown(reason) => Finding::not_checked(
             Setting::EncryptionKey,
-            format!("{named}; its rotation status could not be read: {reason}."),
+            format!("{message}; its rotation status could not be read: {reason}."),
         ),
     }
 }
 
 /// The finding for a key that cannot be used.
 pub(super) fn unusable(key: &str, problem: &KeyProblem, commands: &Commands) -> Finding {
-    let found = format!("The bucket {} uses the KMS key {key}, which {problem}.", commands.bucket);
-    Finding::failed(Setting::EncryptionKey, found, remedy(Some(key), problem, commands))
+    let message =
+        format!("The bucket {} uses the KMS key {key}, which {problem}.", commands.bucket);
+    Finding::failed(Setting::EncryptionKey, message, remedy(Some(key), problem, commands))
         .never_waived()
 }
 
 /// The finding for a bucket that specifies no KMS key.
-pub(super) fn none_named(bucket: &str, algorithm: Option<&str>) -> Finding {
-    let with = match algorithm {
+pub(super) fn judge_default_encryption(bucket: &str, algorithm: Option<&str>) -> Finding {
+    let keys = match algorithm {
         Some("aws:kms" | "aws:kms:dsse") => "the AWS managed key for S3",
         _ => "S3 managed keys",
     };
     Finding::passed(
         Setting::EncryptionKey,
-        format!("The bucket {bucket} specifies no KMS key; objects are encrypted with {with}."),
+        format!("The bucket {bucket} specifies no KMS key; objects are encrypted with {keys}."),
     )
 }
 
 /// Whether KMS can rotate this type of key automatically.
 pub(super) fn is_rotated_by_kms(metadata: &KeyMetadata) -> bool {
     let symmetric = metadata.key_spec().is_none_or(|spec| spec.as_str() == "SYMMETRIC_DEFAULT");
-    let of_kms = metadata.origin().is_none_or(|origin| *origin == OriginType::AwsKms);
-    symmetric && of_kms
+    let is_kms_material = metadata.origin().is_none_or(|origin| *origin == OriginType::AwsKms);
+    symmetric && is_kms_material
 }
 
 fn problem(metadata: &KeyMetadata) -> Option<KeyProblem> {

@@ -47,7 +47,7 @@ impl Rule {
     #[must_use]
     pub fn read(rule: &LifecycleRule) -> Self {
         let (prefix, narrowed) = match &rule.filter {
-            Some(filter) => filtered(filter),
+            Some(filter) => read_filter(filter),
             None => (legacy_prefix(rule), false),
         };
         let noncurrent = rule.noncurrent_version_expiration.as_ref();
@@ -96,7 +96,7 @@ fn legacy_prefix(rule: &LifecycleRule) -> Option<String> {
     rule.prefix.clone()
 }
 
-fn filtered(filter: &LifecycleRuleFilter) -> (Option<String>, bool) {
+fn read_filter(filter: &LifecycleRuleFilter) -> (Option<String>, bool) {
     let sizes = filter.object_size_greater_than.is_some() || filter.object_size_less_than.is_some();
     let Some(and) = &filter.and else {
         return (filter.prefix.clone(), sizes || filter.tag.is_some());
@@ -149,13 +149,13 @@ pub fn judge(rules: &[Rule], prefixes: &Prefixes, commands: &Commands) -> Findin
     if !uncovered.is_empty() {
         problems.push(format!(
             "No enabled lifecycle rule of bucket {bucket} removes old versions of {}.",
-            places(&uncovered)
+            describe_prefixes(&uncovered)
         ));
     }
     if !kept.is_empty() {
         problems.push(format!(
             "No enabled lifecycle rule of bucket {bucket} expires the artifacts under {}.",
-            places(&kept)
+            describe_prefixes(&kept)
         ));
     }
 
@@ -222,11 +222,11 @@ fn expires_records(rule: &Rule, prefixes: &Prefixes) -> bool {
     !confined && prefixes.records().iter().any(|records| rule.may_expire_under(records))
 }
 
-fn places(prefixes: &[&str]) -> String {
-    let named = |prefix: &&str| {
+fn describe_prefixes(prefixes: &[&str]) -> String {
+    let describe = |prefix: &&str| {
         if prefix.is_empty() { "the whole bucket".to_owned() } else { format!("{prefix:?}") }
     };
-    prefixes.iter().map(named).collect::<Vec<_>>().join(", ")
+    prefixes.iter().map(describe).collect::<Vec<_>>().join(", ")
 }
 
 fn removed(prefixes: &Prefixes) -> &'static str {

@@ -54,7 +54,7 @@ impl BucketContract {
             Ok(status) => status,
             Err(unread) => return unread.finding(Setting::Versioning),
         };
-        let found = match status {
+        let message = match status {
             Some(BucketVersioningStatus::Enabled) => {
                 return Finding::passed(
                     Setting::Versioning,
@@ -67,7 +67,11 @@ impl BucketContract {
         let command = self
             .commands
             .s3api("put-bucket-versioning", "--versioning-configuration Status=Enabled");
-        Finding::failed(Setting::Versioning, found, Remedy::command("Enable versioning.", command))
+        Finding::failed(
+            Setting::Versioning,
+            message,
+            Remedy::command("Enable versioning.", command),
+        )
     }
 
     fn lifecycle(&self, read: Result<Vec<Rule>, Unread>) -> Finding {
@@ -101,7 +105,7 @@ impl BucketContract {
                 .map(|(name, _)| name)
                 .collect()
         });
-        let found = match off {
+        let message = match off {
             None => format!("The bucket {bucket} has no public access block."),
             Some(off) if off.is_empty() => {
                 return Finding::passed(
@@ -123,7 +127,7 @@ impl BucketContract {
         );
         Finding::failed(
             Setting::PublicAccessBlock,
-            found,
+            message,
             Remedy::command("Turn on all four settings.", command),
         )
     }
@@ -133,7 +137,7 @@ impl BucketContract {
         match read {
             Err(unread) => unread.finding(Setting::EncryptionKey),
             Ok(KeyReading::NoneNamed { algorithm }) => {
-                encryption_key::none_named(bucket, algorithm.as_deref())
+                encryption_key::judge_default_encryption(bucket, algorithm.as_deref())
             }
             Ok(KeyReading::Unusable { key, problem }) => {
                 encryption_key::unusable(&key, &problem, &self.commands)

@@ -68,7 +68,7 @@ impl Unread {
             )
             .never_waived(),
             Self::Refused { refusal, action, resource } => {
-                let found = format!("{}. {}", refusal.headline(), refusal.explanation());
+                let message = format!("{}. {}", refusal.headline(), refusal.explanation());
                 // If AWS did not name the denied action, suggest the one that reads this setting.
                 let remedy = match &refusal.cause {
                     RefusalCause::AccessDenied(denial) if denial.action.is_none() => {
@@ -79,7 +79,7 @@ impl Unread {
                     }
                     _ => refusal.remedy.clone(),
                 };
-                Finding::unreadable(setting, found, remedy)
+                Finding::unreadable(setting, message, remedy)
             }
             Self::Failed { problem, remedy } => {
                 Finding::unreadable(setting, problem.clone(), remedy.clone())
@@ -263,10 +263,12 @@ impl<'a> Reader<'a> {
                     return Rotation::Unsupported;
                 }
                 let request = read_request("GetKeyRotationStatus");
-                Rotation::Unknown(match failure::named(self.connection, request, failure) {
-                    StoreError::Refused(refusal) => refusal.headline(),
-                    other => other.to_string(),
-                })
+                Rotation::Unknown(
+                    match failure::to_store_error(self.connection, request, failure) {
+                        StoreError::Refused(refusal) => refusal.headline(),
+                        other => other.to_string(),
+                    },
+                )
             }
         }
     }
@@ -283,7 +285,7 @@ impl<'a> Reader<'a> {
     }
 
     fn unread(&self, operation: &'static str, action: &'static str, failure: Failure) -> Unread {
-        self.unread_of(operation, action, self.commands.bucket_arn(), failure)
+        self.unread_resource(operation, action, self.commands.bucket_arn(), failure)
     }
 
     fn unread_key(
@@ -293,10 +295,10 @@ impl<'a> Reader<'a> {
         key: &str,
         failure: Failure,
     ) -> Unread {
-        self.unread_of(operation, action, key.to_owned(), failure)
+        self.unread_resource(operation, action, key.to_owned(), failure)
     }
 
-    fn unread_of(
+    fn unread_resource(
         &self,
         operation: &'static str,
         action: &'static str,
@@ -316,7 +318,7 @@ impl<'a> Reader<'a> {
             return Unread::Unsupported { operation, location };
         }
         let request = read_request(operation);
-        match failure::named(self.connection, request, failure) {
+        match failure::to_store_error(self.connection, request, failure) {
             StoreError::Refused(refusal) => Unread::Refused { refusal, action, resource },
             other => Unread::Failed {
                 problem: format!("{other}."),

@@ -84,8 +84,8 @@ async fn converse(
     mut stream: TcpStream,
     answer: &(dyn Fn(&BucketRequest) -> Answer + Send + Sync),
 ) {
-    while let Some(asked) = read(&mut stream).await {
-        let Answer { status, headers, body } = answer(&asked);
+    while let Some(request) = read(&mut stream).await {
+        let Answer { status, headers, body } = answer(&request);
         let mut text = format!(
             "HTTP/1.1 {status} Answer\r\ncontent-length: {}\r\nx-amz-request-id: 4442587FB7D0A2F9\r\n",
             body.len()
@@ -94,7 +94,7 @@ async fn converse(
             text.push_str(&format!("{name}: {value}\r\n"));
         }
         text.push_str("\r\n");
-        if asked.method != "HEAD" {
+        if request.method != "HEAD" {
             text.push_str(&body);
         }
         if stream.write_all(text.as_bytes()).await.is_err() {

@@ -263,7 +263,7 @@ async fn a_denial_in_words_that_nobody_knows_is_a_denial_all_the_same() {
 #[tokio::test]
 async fn a_wrong_owner_says_what_is_pinned_and_not_who_owns_it() {
     // Like S3, compare the header with the owner, and name neither in the response.
-    let url = serve(|asked| match asked.headers.get("x-amz-expected-bucket-owner") {
+    let url = serve(|request| match request.headers.get("x-amz-expected-bucket-owner") {
         Some(owner) if owner != "444455556666" => Answer::s3(403, "AccessDenied", "Access Denied"),
         _ => Answer::ok("<ListBucketResult><IsTruncated>false</IsTruncated></ListBucketResult>"),
     })
@@ -289,8 +289,8 @@ async fn a_wrong_owner_says_what_is_pinned_and_not_who_owns_it() {
 
 #[tokio::test]
 async fn once_the_owner_has_passed_a_denial_is_one_of_the_identity() {
-    let url = serve(|asked| {
-        if asked.target.contains("list-type") {
+    let url = serve(|request| {
+        if request.target.contains("list-type") {
             Answer::ok("<ListBucketResult><IsTruncated>false</IsTruncated></ListBucketResult>")
         } else {
             Answer::s3(403, "AccessDenied", "Access Denied")

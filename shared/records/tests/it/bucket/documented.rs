@@ -22,26 +22,26 @@ const NONCURRENT: &str = "<NoncurrentVersionExpiration><NoncurrentDays>30</Noncu
 
 /// The findings of a compliant bucket in which one part of the configuration gets this response.
 async fn with(part: &'static str, answer: Answer) -> Vec<Finding> {
-    findings(move |asked| if asked.is_for(part) { answer.clone() } else { good(asked) }).await
+    findings(move |request| if request.is_for(part) { answer.clone() } else { good(request) }).await
 }
 
 /// The findings of a compliant bucket with a KMS key, given these responses from KMS.
 async fn with_key(described: Answer, rotated: Answer) -> Vec<Finding> {
-    findings(move |asked| {
-        if asked.is_for("encryption") {
+    findings(move |request| {
+        if request.is_for("encryption") {
             encryption()
-        } else if asked.is_kms("DescribeKey") {
+        } else if request.is_kms("DescribeKey") {
             described.clone()
-        } else if asked.is_kms("GetKeyRotationStatus") {
+        } else if request.is_kms("GetKeyRotationStatus") {
             rotated.clone()
         } else {
-            good(asked)
+            good(request)
         }
     })
     .await
 }
 
-async fn of_prefixes(
+async fn findings_for_prefixes(
     prefixes: Prefixes,
     answer: impl Fn(&BucketRequest) -> Answer + Send + Sync + 'static,
 ) -> Vec<Finding> {
@@ -58,7 +58,7 @@ async fn every_finding_is_on_the_page_and_the_page_says_nothing_else() {
     let none = Answer::s3(404, "NoSuchBucketPolicy", "The bucket policy does not exist");
     let absent = |code| Answer::s3(404, code, "It does not exist");
     let denied = Answer::s3(403, "AccessDenied", "Access Denied");
-    let mut all = vec![
+    let mut reports = vec![
         findings(good).await,
         with("versioning", Answer::ok("<VersioningConfiguration/>")).await,
         with(
@@ -100,43 +100,44 @@ async fn every_finding_is_on_the_page_and_the_page_says_nothing_else() {
     for state in
         ["Disabled", "PendingDeletion", "PendingImport", "Unavailable", "Creating", "Other"]
     {
-        all.push(with_key(metadata(state), rotation(true)).await);
+        reports.push(with_key(metadata(state), rotation(true)).await);
     }
     // Three layouts: artifacts under their own prefix, artifacts without any records, and artifacts
     // inside the records' prefix.
     let apart = Prefixes::new(["team-a/"], ["artifacts/"]);
-    all.push(of_prefixes(apart, good).await);
+    reports.push(findings_for_prefixes(apart, good).await);
     let alone = Prefixes::new(Vec::<String>::new(), ["artifacts/"]);
-    all.push(of_prefixes(alone, good).await);
+    reports.push(findings_for_prefixes(alone, good).await);
     let among = Prefixes::new([""], ["artifacts/"]);
-    all.push(
-        of_prefixes(among, |asked| {
-            if asked.is_for("policy") {
+    reports.push(
+        findings_for_prefixes(among, |request| {
+            if request.is_for("policy") {
                 statements(json!([]))
-            } else if asked.is_for("lifecycle") {
+            } else if request.is_for("lifecycle") {
                 lifecycle(&format!(
                     "<Prefix></Prefix>{NONCURRENT}</Rule><Rule><ID>artifacts</ID><Status>Enabled</Status><Prefix>artifacts/\
                      </Prefix><Expiration><Days>7</Days></Expiration>"
                 ))
             } else {
-                good(asked)
+                good(request)
             }
         })
         .await,
     );
     // A server whose KMS is not configured.
     let url =
-        serve(|asked| if asked.is_for("encryption") { encryption() } else { good(asked) }).await;
+        serve(|request| if request.is_for("encryption") { encryption() } else { good(request) })
+            .await;
     let mut elsewhere = settings(&url);
     elsewhere.kms_endpoint = None;
     let contract = BucketContract::new(
         S3Connection::new(elsewhere, &sdk()).unwrap(),
         Prefixes::new(["team-a/"], Vec::<String>::new()),
     );
-    all.push(contract.check(Access::Write).await);
+    reports.push(contract.check(Access::Write).await);
 
     let mut page = FindingTable::below("S3 check results");
-    for finding in all.iter().flatten() {
+    for finding in reports.iter().flatten() {
         page.take(finding);
     }
     page.finish();
@@ -158,11 +159,11 @@ async fn denied(words: &str) -> ServiceRefusal {
 }
 
 async fn refusals() -> Vec<ServiceRefusal> {
-    let mut all = Vec::new();
+    let mut all_refusals = Vec::new();
     for (action, resource) in [("kms:Decrypt", KEY), ("s3:ListBucket", "arn:aws:s3:::records")] {
         let start =
             format!("User: {ROLE} is not authorized to perform: {action} on resource: {resource}");
-        all.push(denied(&start).await);
+        all_refusals.push(denied(&start).await);
         for policy in [
             "identity-based policy",
             "resource-based policy",
@@ -172,17 +173,18 @@ async fn refusals() -> Vec<ServiceRefusal> {
             "resource control policy",
             "VPC endpoint policy",
         ] {
-            all.push(
+            all_refusals.push(
                 denied(&format!("{start} because no {policy} allows the {action} action")).await,
             );
-            all.push(denied(&format!("{start} with an explicit deny in a {policy}")).await);
+            all_refusals
+                .push(denied(&format!("{start} with an explicit deny in a {policy}")).await);
         }
         let arn = "arn:aws:iam::111122223333:policy/frozen";
-        let named = format!("{start} with an explicit deny in an identity-based policy: {arn}");
-        all.push(denied(&named).await);
+        let message = format!("{start} with an explicit deny in an identity-based policy: {arn}");
+        all_refusals.push(denied(&message).await);
     }
-    all.push(denied("Access Denied").await);
-    all.push(
+    all_refusals.push(denied("Access Denied").await);
+    all_refusals.push(
         denied(&format!(
             "User: {ROLE} is not authorized to perform: kms:GenerateDataKey on this resource \
              because the resource does not exist in this Region, no resource-based policies allow \
@@ -197,7 +199,7 @@ async fn refusals() -> Vec<ServiceRefusal> {
         ("KMS.KMSInvalidStateException", "words that nobody knows".to_owned()),
         ("KMS.NotFoundException", format!("Key '{KEY}' does not exist")),
     ] {
-        all.push(read(400, code, &words).await);
+        all_refusals.push(read(400, code, &words).await);
     }
     for (status, code) in [
         (503, "SlowDown"),
@@ -206,17 +208,17 @@ async fn refusals() -> Vec<ServiceRefusal> {
         (403, "InvalidAccessKeyId"),
         (301, "PermanentRedirect"),
     ] {
-        all.push(read(status, code, "As it is").await);
+        all_refusals.push(read(status, code, "As it is").await);
     }
     let url = serve(|_| Answer::s3(403, "AccessDenied", "Access Denied")).await;
     let mut pinned = settings(&url);
     pinned.expected_bucket_owner = Some("111122223333".to_owned());
     let store = S3Store::new(S3Connection::new(pinned, &sdk()).unwrap()).unwrap();
-    all.push(refused(store.list("network/").await));
-    all.push(no_credentials(&url).await);
-    all.push(expired_session(&url).await);
-    all.push(no_region());
-    all
+    all_refusals.push(refused(store.list("network/").await));
+    all_refusals.push(no_credentials(&url).await);
+    all_refusals.push(expired_session(&url).await);
+    all_refusals.push(no_region());
+    all_refusals
 }
 
 /// The row for a refusal in the table of causes. The columns are cause, trigger, message and

@@ -42,17 +42,17 @@ pub(super) fn rotation(on: bool) -> Answer {
 
 /// The finding for these responses from KMS.
 async fn finding(described: Answer, rotated: Answer) -> Finding {
-    let url = serve(move |asked| {
-        if asked.is_for("encryption") {
+    let url = serve(move |request| {
+        if request.is_for("encryption") {
             encryption()
-        } else if asked.is_kms("DescribeKey") {
-            assert!(asked.body.contains(KEY), "{asked:?}");
+        } else if request.is_kms("DescribeKey") {
+            assert!(request.body.contains(KEY), "{request:?}");
             assert!(
-                asked.headers["authorization"].contains("/eu-west-1/kms/"),
+                request.headers["authorization"].contains("/eu-west-1/kms/"),
                 "the key's own region"
             );
             described.clone()
-        } else if asked.is_kms("GetKeyRotationStatus") {
+        } else if request.is_kms("GetKeyRotationStatus") {
             rotated.clone()
         } else {
             Answer::s3(404, "NoSuchBucketPolicy", "The bucket policy does not exist")
@@ -79,7 +79,7 @@ async fn an_enabled_key_passes_and_is_warned_of_where_it_is_not_rotated() {
 
 #[tokio::test]
 async fn a_key_in_another_state_fails_and_is_never_waived() {
-    for (state, found, command) in [
+    for (state, text, command) in [
         ("Disabled", "is disabled", "aws kms enable-key "),
         ("PendingDeletion", "will be deleted on 2030-01-01", "aws kms cancel-key-deletion "),
         ("PendingImport", "in state PendingImport", "aws kms describe-key "),
@@ -88,7 +88,7 @@ async fn a_key_in_another_state_fails_and_is_never_waived() {
     ] {
         let finding = finding(metadata(state), rotation(true)).await;
         assert_eq!((finding.outcome, finding.waivable), (Outcome::Failed, false), "{state}");
-        assert!(finding.found.contains(found), "{state}: {}", finding.found);
+        assert!(finding.found.contains(text), "{state}: {}", finding.found);
         let remedy = finding.remedy.unwrap();
         assert!(remedy.commands[0].starts_with(command), "{state}: {remedy:?}");
     }

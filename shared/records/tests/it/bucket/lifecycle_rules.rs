@@ -217,9 +217,9 @@ proptest! {
     fn cover_only_helps(rules in any_rules(), prefixes in any_records()) {
         let prefixes = Prefixes::new(prefixes, Vec::<String>::new());
         let before = judge(&rules, &prefixes);
-        let mut more = rules;
-        more.push(keeps_versions_for("", 1));
-        let after = judge(&more, &prefixes);
+        let mut extended = rules;
+        extended.push(keeps_versions_for("", 1));
+        let after = judge(&extended, &prefixes);
         prop_assert!(after.outcome <= before.outcome);
         prop_assert_eq!(after.outcome == Outcome::Passed, before.waivable || before.outcome == Outcome::Passed);
     }

@@ -34,12 +34,12 @@ enum ServerFault {
 struct Objects(BTreeMap<String, (String, u32)>, u32);
 
 impl Objects {
-    fn answer(&mut self, asked: &BucketRequest, server_fault: ServerFault) -> Answer {
-        let name = asked.target.split('?').next().unwrap().to_owned();
+    fn answer(&mut self, request: &BucketRequest, server_fault: ServerFault) -> Answer {
+        let name = request.target.split('?').next().unwrap().to_owned();
         let refused = Answer::s3(412, "PreconditionFailed", "At least one did not hold");
         let present = self.0.get(&name).map(|(_, version)| format!("\"{version:032x}\""));
-        let names = |header: &str| asked.headers.get(header);
-        let ignores = |header| server_fault == ServerFault::Ignores(leak(&asked.method), header);
+        let names = |header: &str| request.headers.get(header);
+        let ignores = |header| server_fault == ServerFault::Ignores(leak(&request.method), header);
         let holds =
             (names("if-none-match").is_none() || present.is_none() || ignores("if-none-match"))
                 && names("if-match")
@@ -50,11 +50,11 @@ impl Objects {
             u32::from_str_radix(tag.trim_matches('"'), 16).is_ok_and(|version| version > 0)
         });
         let conditional = names("if-match").or(names("if-none-match")).is_some();
-        match asked.method.as_str() {
-            _ if conditional && server_fault == ServerFault::Lacks(leak(&asked.method)) => {
+        match request.method.as_str() {
+            _ if conditional && server_fault == ServerFault::Lacks(leak(&request.method)) => {
                 Answer::s3(501, "NotImplemented", "A header you provided implies functionality")
             }
-            "GET" if asked.target.contains("list-type") => {
+            "GET" if request.target.contains("list-type") => {
                 Answer::ok("<ListBucketResult><IsTruncated>false</IsTruncated></ListBucketResult>")
             }
             "GET" => match self.0.get(&name) {
@@ -66,7 +66,7 @@ impl Objects {
                 let races = server_fault == ServerFault::LosesRaces && is_race;
                 if holds || races || server_fault == ServerFault::WritesAllTheSame && was_once {
                     self.1 += 1;
-                    self.0.insert(name, (asked.body.clone(), self.1));
+                    self.0.insert(name, (request.body.clone(), self.1));
                 }
                 if holds || races { tagged(self.1, String::new()) } else { refused }
             }
@@ -93,7 +93,7 @@ fn tagged(version: u32, body: String) -> Answer {
 
 async fn tried(server_fault: ServerFault) -> StoreError {
     let objects = Mutex::new(Objects::default());
-    let url = serve(move |asked| objects.lock().unwrap().answer(asked, server_fault)).await;
+    let url = serve(move |request| objects.lock().unwrap().answer(request, server_fault)).await;
     let store = S3Store::new(connection(&url)).unwrap();
     store.put_if_absent(&key("a"), Bytes::from_static(b"1")).await.unwrap_err()
 }
@@ -116,11 +116,11 @@ const SERVER_FAULTS: [(ServerFault, &str); 10] = [
 
 /// The store's error for each of these servers.
 pub(crate) async fn faulty_server_errors() -> Vec<StoreError> {
-    let mut all = Vec::new();
+    let mut errors = Vec::new();
     for (server_fault, _) in SERVER_FAULTS {
-        all.push(tried(server_fault).await);
+        errors.push(tried(server_fault).await);
     }
-    all
+    errors
 }
 
 #[tokio::test]

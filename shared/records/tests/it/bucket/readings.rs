@@ -6,23 +6,23 @@ use records::s3::contract::{BucketContract, Prefixes};
 use super::canned::{Answer, BucketRequest, connection, serve};
 
 /// Responds like a bucket that meets the contract.
-pub(super) fn good(asked: &BucketRequest) -> Answer {
-    if asked.is_for("versioning") {
+pub(super) fn good(request: &BucketRequest) -> Answer {
+    if request.is_for("versioning") {
         return Answer::ok(
             "<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>",
         );
     }
-    if asked.is_for("lifecycle") {
+    if request.is_for("lifecycle") {
         return lifecycle(
             "<Filter><Prefix>team-a/</Prefix></Filter><NoncurrentVersionExpiration><NoncurrentDays>30\
              </NoncurrentDays></NoncurrentVersionExpiration><Expiration><ExpiredObjectDeleteMarker>true\
              </ExpiredObjectDeleteMarker></Expiration>",
         );
     }
-    if asked.is_for("publicAccessBlock") {
+    if request.is_for("publicAccessBlock") {
         return block("true");
     }
-    if asked.is_for("encryption") {
+    if request.is_for("encryption") {
         return Answer::ok(
             "<ServerSideEncryptionConfiguration><Rule><ApplyServerSideEncryptionByDefault><SSEAlgorithm>AES256\
              </SSEAlgorithm></ApplyServerSideEncryptionByDefault></Rule></ServerSideEncryptionConfiguration>",
@@ -66,7 +66,8 @@ pub(super) async fn findings(
 /// response.
 async fn finding(setting: Setting, part: &'static str, answer: Answer) -> Finding {
     let findings =
-        findings(move |asked| if asked.is_for(part) { answer.clone() } else { good(asked) }).await;
+        findings(move |request| if request.is_for(part) { answer.clone() } else { good(request) })
+            .await;
     findings.into_iter().find(|finding| finding.setting == setting).unwrap()
 }
 
@@ -82,15 +83,15 @@ async fn a_good_bucket_passes_everything() {
 
 #[tokio::test]
 async fn a_bucket_without_any_configuration_fails_and_says_how_to_set_it() {
-    let findings = findings(|asked| {
-        if asked.is_for("versioning") {
+    let findings = findings(|request| {
+        if request.is_for("versioning") {
             return Answer::ok("<VersioningConfiguration/>");
         }
-        let code = if asked.is_for("lifecycle") {
+        let code = if request.is_for("lifecycle") {
             "NoSuchLifecycleConfiguration"
-        } else if asked.is_for("publicAccessBlock") {
+        } else if request.is_for("publicAccessBlock") {
             "NoSuchPublicAccessBlockConfiguration"
-        } else if asked.is_for("encryption") {
+        } else if request.is_for("encryption") {
             "ServerSideEncryptionConfigurationNotFoundError"
         } else {
             "NoSuchBucketPolicy"
@@ -229,13 +230,13 @@ async fn a_missing_bucket_fails_everything_and_nothing_waives_it() {
 
 #[tokio::test]
 async fn a_bucket_of_artifacts_alone_needs_no_versions_and_no_conditions() {
-    let url = serve(|asked| {
-        if asked.is_for("versioning") {
+    let url = serve(|request| {
+        if request.is_for("versioning") {
             Answer::ok("<VersioningConfiguration/>")
-        } else if asked.is_for("lifecycle") {
+        } else if request.is_for("lifecycle") {
             lifecycle("<Prefix></Prefix><Expiration><Days>7</Days></Expiration>")
         } else {
-            good(asked)
+            good(request)
         }
     })
     .await;

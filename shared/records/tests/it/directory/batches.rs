@@ -48,8 +48,8 @@ async fn each_change_succeeds_or_fails_by_itself() {
     let contested = key("r/contested");
     let blocked = key("blocked/a");
     let mut changes = Vec::new();
-    for (number, own) in keys.iter().enumerate() {
-        changes.push(pending(store.put_if_absent(own, BODY)));
+    for (number, distinct_key) in keys.iter().enumerate() {
+        changes.push(pending(store.put_if_absent(distinct_key, BODY)));
         changes.push(pending(store.put_if_absent(&contested, number.to_string().into())));
         changes.push(pending(store.put_if_absent(&blocked, BODY)));
     }
@@ -91,8 +91,9 @@ async fn folders_are_emptied_and_created_again() {
     let results = together(folder.path(), changes).await;
 
     assert!(results.iter().all(Result::is_ok), "{results:?}");
-    let left: Vec<_> = store.list("").await.unwrap().into_iter().map(|entry| entry.key).collect();
-    assert_eq!(left, [new, first]);
+    let remaining: Vec<_> =
+        store.list("").await.unwrap().into_iter().map(|entry| entry.key).collect();
+    assert_eq!(remaining, [new, first]);
     assert!(!folder.path().join("records/x").exists());
 }
 

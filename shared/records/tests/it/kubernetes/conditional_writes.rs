@@ -87,16 +87,16 @@ async fn a_writer_that_was_overtaken_conflicts_with_what_is_there() {
     let theirs = json!({ "body": "dGhlaXJz" });
     server.world.fail([Fault::OvertakenBy(theirs.clone())]);
     let lost = store.put_if_version(&key("prod/a"), Bytes::from_static(b"mine"), &seen).await;
-    let there = store.get(&key("prod/a")).await.unwrap().unwrap();
-    assert_eq!(there.body, "theirs");
+    let stored = store.get(&key("prod/a")).await.unwrap().unwrap();
+    assert_eq!(stored.body, "theirs");
     match lost.unwrap_err() {
         StoreError::Conflict { expected, actual, .. } => {
-            assert_eq!((expected, actual), (seen, there.version.clone()));
+            assert_eq!((expected, actual), (seen, stored.version.clone()));
         }
         other => panic!("{other}"),
     }
     server.world.fail([Fault::OvertakenBy(theirs)]);
-    let lost = store.delete(&key("prod/a"), &there.version).await;
+    let lost = store.delete(&key("prod/a"), &stored.version).await;
     assert!(lost.unwrap_err().is_conflict());
     assert!(store.get(&key("prod/a")).await.unwrap().is_some());
 }
@@ -273,10 +273,10 @@ async fn parts_that_nobody_names_are_swept_once_they_are_old() {
     let part = secrets.iter().find(|secret| name(secret).ends_with("-part-2")).unwrap();
     // The part that a writer leaves if it is killed before it writes its record.
     let digits = "0".repeat(8);
-    let left =
+    let leftover =
         name(part).replacen(&name(part)[name(part).len() - 15..name(part).len() - 7], &digits, 1);
-    assert_ne!(left, name(part));
-    server.world.plant("team", &left, part.clone());
+    assert_ne!(leftover, name(part));
+    server.world.plant("team", &leftover, part.clone());
     let count = || server.world.secrets("team").len();
     let before = count();
 

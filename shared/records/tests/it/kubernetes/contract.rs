@@ -21,8 +21,8 @@ async fn findings(server: &StrictServer, access: Access) -> Vec<Finding> {
 }
 
 async fn finding(server: &StrictServer, setting: Setting, access: Access) -> Finding {
-    let found = findings(server, access).await;
-    found.into_iter().find(|finding| finding.setting == setting).unwrap()
+    let all_findings = findings(server, access).await;
+    all_findings.into_iter().find(|finding| finding.setting == setting).unwrap()
 }
 
 /// Installs the shipped policy and binding, as already observed by the server.
@@ -47,18 +47,18 @@ async fn every_setting_is_found_in_its_order() {
     let server = StrictServer::start().await;
     let contract = ClusterContract::new(Arc::new(store(&server.cluster().await)));
     for access in [Access::Read, Access::Write] {
-        let found: Vec<_> =
+        let settings: Vec<_> =
             contract.check(access).await.iter().map(|finding| finding.setting).collect();
-        assert_eq!(found, contract.settings());
+        assert_eq!(settings, contract.settings());
     }
 }
 
 #[tokio::test]
 async fn a_server_without_tls_fails() {
     let server = StrictServer::start().await;
-    let found = finding(&server, Setting::TlsVerification, Access::Read).await;
-    assert_eq!(found.outcome, Outcome::Failed);
-    assert!(found.waivable && found.found.ends_with("does not use TLS."), "{}", found.found);
+    let result = finding(&server, Setting::TlsVerification, Access::Read).await;
+    assert_eq!(result.outcome, Outcome::Failed);
+    assert!(result.waivable && result.found.ends_with("does not use TLS."), "{}", result.found);
 }
 
 #[tokio::test]
@@ -80,34 +80,34 @@ async fn a_certificate_that_is_not_verified_fails() {
             records::kubernetes::KubernetesOptions::new("team", "prod", super::key("prod"));
         options.request_time_out = std::time::Duration::from_secs(30);
         let store = records::kubernetes::KubernetesStore::new(&cluster, options).unwrap();
-        let found = ClusterContract::new(Arc::new(store)).check(Access::Read).await;
-        assert_eq!(found[0].outcome, outcome, "{}", found[0].found);
+        let results = ClusterContract::new(Arc::new(store)).check(Access::Read).await;
+        assert_eq!(results[0].outcome, outcome, "{}", results[0].found);
         // The server is unreachable, which must not count as a failure of the other settings.
-        assert_eq!(found[1].outcome, Outcome::NotChecked, "{}", found[1].found);
+        assert_eq!(results[1].outcome, Outcome::NotChecked, "{}", results[1].found);
     }
 }
 
 #[tokio::test]
 async fn a_plan_needs_to_read_and_an_apply_to_write() {
     let server = StrictServer::start().await;
-    let found = finding(&server, Setting::NamespaceAccess, Access::Write).await;
-    assert_eq!(found.outcome, Outcome::Passed, "{}", found.found);
+    let result = finding(&server, Setting::NamespaceAccess, Access::Write).await;
+    assert_eq!(result.outcome, Outcome::Passed, "{}", result.found);
     for verb in ["create", "update", "delete"] {
         server.world.deny(verb, "secrets");
     }
-    let found = finding(&server, Setting::NamespaceAccess, Access::Read).await;
-    assert_eq!(found.outcome, Outcome::Passed, "{}", found.found);
-    assert!(found.found.contains("get allowed, list allowed, create denied and not required"));
-    let found = finding(&server, Setting::NamespaceAccess, Access::Write).await;
-    assert_eq!((found.outcome, found.waivable), (Outcome::Failed, false));
-    assert!(found.found.contains("update denied and required"), "{}", found.found);
-    let commands = found.remedy.unwrap().commands;
+    let result = finding(&server, Setting::NamespaceAccess, Access::Read).await;
+    assert_eq!(result.outcome, Outcome::Passed, "{}", result.found);
+    assert!(result.found.contains("get allowed, list allowed, create denied and not required"));
+    let result = finding(&server, Setting::NamespaceAccess, Access::Write).await;
+    assert_eq!((result.outcome, result.waivable), (Outcome::Failed, false));
+    assert!(result.found.contains("update denied and required"), "{}", result.found);
+    let commands = result.remedy.unwrap().commands;
     let role = "create role plumbline-applier --verb=create,update,delete --resource=secrets";
     assert!(commands[0].contains(role), "{commands:?}");
     assert!(commands[1].contains("--role=plumbline-applier --user=tester"), "{commands:?}");
     server.world.deny("list", "secrets");
-    let found = finding(&server, Setting::NamespaceAccess, Access::Read).await;
-    assert_eq!(found.outcome, Outcome::Failed);
+    let result = finding(&server, Setting::NamespaceAccess, Access::Read).await;
+    assert_eq!(result.outcome, Outcome::Failed);
 }
 
 #[tokio::test]
@@ -115,20 +115,20 @@ async fn readers_are_isolated_from_other_estates_and_namespaces() {
     let server = StrictServer::start().await;
     let cluster = server.cluster().await;
     put(&store(&cluster), "prod/a", "body").await;
-    let found = finding(&server, Setting::ReadIsolation, Access::Read).await;
-    assert_eq!(found.outcome, Outcome::Warned);
-    assert!(found.found.contains("every namespace"), "{}", found.found);
+    let result = finding(&server, Setting::ReadIsolation, Access::Read).await;
+    assert_eq!(result.outcome, Outcome::Warned);
+    assert!(result.found.contains("every namespace"), "{}", result.found);
     server.world.deny("list", "all secrets");
-    let found = finding(&server, Setting::ReadIsolation, Access::Read).await;
-    assert_eq!(found.outcome, Outcome::Passed, "{}", found.found);
+    let result = finding(&server, Setting::ReadIsolation, Access::Read).await;
+    assert_eq!(result.outcome, Outcome::Passed, "{}", result.found);
     put(&store_of(&cluster, "team", "test"), "test/a", "body").await;
-    let found = finding(&server, Setting::ReadIsolation, Access::Read).await;
-    assert_eq!(found.outcome, Outcome::Warned);
-    assert!(found.found.contains("(test)"), "{}", found.found);
+    let result = finding(&server, Setting::ReadIsolation, Access::Read).await;
+    assert_eq!(result.outcome, Outcome::Warned);
+    assert!(result.found.contains("(test)"), "{}", result.found);
     server.world.allow_group("system:authenticated");
-    let found = finding(&server, Setting::ReadIsolation, Access::Read).await;
-    assert_eq!((found.outcome, found.waivable), (Outcome::Failed, true));
-    assert!(found.found.contains("system:authenticated"), "{}", found.found);
+    let result = finding(&server, Setting::ReadIsolation, Access::Read).await;
+    assert_eq!((result.outcome, result.waivable), (Outcome::Failed, true));
+    assert!(result.found.contains("system:authenticated"), "{}", result.found);
 }
 
 #[tokio::test]
@@ -136,8 +136,8 @@ async fn who_may_not_list_reads_that_as_a_finding() {
     let server = StrictServer::start().await;
     server.world.deny("list", "secrets");
     server.world.deny("list", "all secrets");
-    let found = finding(&server, Setting::ReadIsolation, Access::Read).await;
-    assert_eq!(found.outcome, Outcome::Unreadable, "{}", found.found);
+    let result = finding(&server, Setting::ReadIsolation, Access::Read).await;
+    assert_eq!(result.outcome, Outcome::Unreadable, "{}", result.found);
 }
 
 #[tokio::test]
@@ -147,45 +147,46 @@ async fn the_api_servers_own_options_tell_of_encryption() {
         let container = json!({ "name": "kube-apiserver", "command": command });
         json!({ "metadata": { "name": name }, "spec": { "containers": [container] } })
     };
-    let with = ["kube-apiserver", "--encryption-provider-config=/etc/kubernetes/encryption.yaml"];
+    let encrypting_command =
+        ["kube-apiserver", "--encryption-provider-config=/etc/kubernetes/encryption.yaml"];
     let separate = ["kube-apiserver", "--encryption-provider-config", "/etc/encryption.yaml"];
     let other = ["kube-apiserver", "--encryption-provider-config-automatic-reload=true"];
     let by_shell = ["sh", "-c", "kube-apiserver --encryption-provider-config=/etc/x 2>&1"];
     let cases = [
-        (vec![pod("a", json!(with)), pod("b", json!(separate))], Outcome::Passed),
+        (vec![pod("a", json!(encrypting_command)), pod("b", json!(separate))], Outcome::Passed),
         (vec![pod("a", json!(by_shell))], Outcome::Passed),
-        (vec![pod("a", json!(with)), pod("b", json!(other))], Outcome::Failed),
+        (vec![pod("a", json!(encrypting_command)), pod("b", json!(other))], Outcome::Failed),
         (vec![pod("a", json!(["kube-apiserver"]))], Outcome::Failed),
         (vec![], Outcome::NotChecked),
     ];
     for (pods, outcome) in cases {
         server.world.put_object(PODS, list(pods));
-        let found = finding(&server, Setting::EncryptionAtRest, Access::Write).await;
-        assert_eq!(found.outcome, outcome, "{}", found.found);
-        assert!(found.waivable);
+        let result = finding(&server, Setting::EncryptionAtRest, Access::Write).await;
+        assert_eq!(result.outcome, outcome, "{}", result.found);
+        assert!(result.waivable);
     }
     server.world.deny("list", "pods");
-    let found = finding(&server, Setting::EncryptionAtRest, Access::Write).await;
-    assert_eq!(found.outcome, Outcome::NotChecked, "{}", found.found);
+    let result = finding(&server, Setting::EncryptionAtRest, Access::Write).await;
+    assert_eq!(result.outcome, Outcome::NotChecked, "{}", result.found);
 }
 
 #[tokio::test]
 async fn the_shipped_policy_is_the_boundary() {
     let server = StrictServer::start().await;
-    let found = finding(&server, Setting::EstateBoundary, Access::Write).await;
-    assert_eq!(found.outcome, Outcome::Warned);
+    let result = finding(&server, Setting::EstateBoundary, Access::Write).await;
+    assert_eq!(result.outcome, Outcome::Warned);
     assert!(
-        found.remedy.unwrap().commands[0]
+        result.remedy.unwrap().commands[0]
             .contains("apply -f examples/kubernetes/estate-boundary.yaml")
     );
     install(&server, |_, _| {});
-    let found = finding(&server, Setting::EstateBoundary, Access::Write).await;
-    assert_eq!(found.outcome, Outcome::Passed, "{}", found.found);
+    let result = finding(&server, Setting::EstateBoundary, Access::Write).await;
+    assert_eq!(result.outcome, Outcome::Passed, "{}", result.found);
     server.world.deny("use", "estates");
-    let found = finding(&server, Setting::EstateBoundary, Access::Write).await;
-    assert_eq!((found.outcome, found.waivable), (Outcome::Failed, false));
-    let found = finding(&server, Setting::EstateBoundary, Access::Read).await;
-    assert_eq!(found.outcome, Outcome::Passed, "{}", found.found);
+    let result = finding(&server, Setting::EstateBoundary, Access::Write).await;
+    assert_eq!((result.outcome, result.waivable), (Outcome::Failed, false));
+    let result = finding(&server, Setting::EstateBoundary, Access::Read).await;
+    assert_eq!(result.outcome, Outcome::Passed, "{}", result.found);
 }
 
 type Change = fn(&mut Value, &mut Value);
@@ -235,9 +236,9 @@ async fn a_boundary_that_only_looks_like_one_fails() {
     ];
     for (text, change) in changes {
         install(&server, change);
-        let found = finding(&server, Setting::EstateBoundary, Access::Write).await;
-        assert_eq!(found.outcome, Outcome::Failed, "{text}: {}", found.found);
-        assert!(found.waivable && found.found.contains(text), "{text}: {}", found.found);
+        let result = finding(&server, Setting::EstateBoundary, Access::Write).await;
+        assert_eq!(result.outcome, Outcome::Failed, "{text}: {}", result.found);
+        assert!(result.waivable && result.found.contains(text), "{text}: {}", result.found);
     }
 }
 
@@ -269,8 +270,8 @@ async fn what_a_boundary_may_differ_in() {
     ];
     for change in changes {
         install(&server, change);
-        let found = finding(&server, Setting::EstateBoundary, Access::Write).await;
-        assert_eq!(found.outcome, Outcome::Passed, "{}", found.found);
+        let result = finding(&server, Setting::EstateBoundary, Access::Write).await;
+        assert_eq!(result.outcome, Outcome::Passed, "{}", result.found);
     }
 }
 
@@ -283,8 +284,8 @@ async fn a_policy_that_nobody_looked_at_yet_is_not_checked() {
     ];
     for change in changes {
         install(&server, change);
-        let found = finding(&server, Setting::EstateBoundary, Access::Write).await;
-        assert_eq!(found.outcome, Outcome::NotChecked, "{}", found.found);
+        let result = finding(&server, Setting::EstateBoundary, Access::Write).await;
+        assert_eq!(result.outcome, Outcome::NotChecked, "{}", result.found);
     }
 }
 
@@ -295,7 +296,12 @@ async fn a_policy_that_may_not_be_read_is_unreadable() {
     for resource in ["validatingadmissionpolicybindings", "validatingadmissionpolicies"] {
         server.world.deny("list", resource);
         server.world.deny("get", resource);
-        let found = finding(&server, Setting::EstateBoundary, Access::Write).await;
-        assert_eq!((found.outcome, found.waivable), (Outcome::Unreadable, true), "{}", found.found);
+        let result = finding(&server, Setting::EstateBoundary, Access::Write).await;
+        assert_eq!(
+            (result.outcome, result.waivable),
+            (Outcome::Unreadable, true),
+            "{}",
+            result.found
+        );
     }
 }

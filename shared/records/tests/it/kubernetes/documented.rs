@@ -82,32 +82,32 @@ async fn managed(server: &StrictServer, provider: Documented) -> Vec<Finding> {
 
 #[tokio::test]
 async fn every_finding_is_on_the_page_and_the_page_says_nothing_else() {
-    let mut all = vec![
+    let mut reports = vec![
         unreachable("https://127.0.0.1:9\n    insecure-skip-tls-verify: true").await,
         unreachable("https://127.0.0.1:9").await,
     ];
 
-    all.push(without_credentials().await);
+    reports.push(without_credentials().await);
 
     // Provoke each finding about read isolation in turn.
     let server = StrictServer::start().await;
     let cluster = server.cluster().await;
-    all.push(check_contract(&server).await);
+    reports.push(check_contract(&server).await);
     server.world.fail([Fault::RefuseWith(500)]);
-    all.push(check_contract(&server).await);
+    reports.push(check_contract(&server).await);
     server.world.deny("list", "all secrets");
-    all.push(check_contract(&server).await);
+    reports.push(check_contract(&server).await);
     put(&store_of(&cluster, "team", "test"), "test/a", "body").await;
-    all.push(check_contract(&server).await);
+    reports.push(check_contract(&server).await);
     server.world.allow_group("system:authenticated");
-    all.push(check_contract(&server).await);
+    reports.push(check_contract(&server).await);
     let denied = StrictServer::start().await;
     for resource in ["secrets", "all secrets", "validatingadmissionpolicies"] {
         for verb in ["get", "list"] {
             denied.world.deny(verb, resource);
         }
     }
-    all.push(check_contract(&denied).await);
+    reports.push(check_contract(&denied).await);
     let ambiguous = StrictServer::start().await;
     ambiguous.world.deny("list", "all secrets");
     put(&store(&ambiguous.cluster().await), "prod/a", "body").await;
@@ -115,44 +115,44 @@ async fn every_finding_is_on_the_page_and_the_page_says_nothing_else() {
     ambiguous
         .world
         .edit("team", &name, |secret| secret["metadata"]["labels"][MANAGED_BY] = json!("Helm"));
-    all.push(check_contract(&ambiguous).await);
+    reports.push(check_contract(&ambiguous).await);
     // Access reviews are denied.
     let silent = StrictServer::start().await;
     silent.world.deny("create", "selfsubjectaccessreviews");
     install(&silent, |_, _| {});
-    all.push(check_contract(&silent).await);
+    reports.push(check_contract(&silent).await);
 
     for command in
         [json!(["kube-apiserver"]), json!(["kube-apiserver", "--encryption-provider-config=/x"])]
     {
         server.world.put_object(PODS, pods(command));
-        all.push(check_contract(&server).await);
+        reports.push(check_contract(&server).await);
     }
 
     let body = |endpoint: &str, encryption: &str| {
         let body = EKS.replace("ENDPOINT", endpoint).replace("ENCRYPTION", encryption);
         body.replace("VERSION", "1.27")
     };
-    let here = server.address.to_string();
+    let address = server.address.to_string();
     for (status, body) in [
-        (200, body(&here, EKS_KEY)),
-        (200, body(&here, "")),
+        (200, body(&address, EKS_KEY)),
+        (200, body(&address, "")),
         (200, body("https://elsewhere.example.com", EKS_KEY)),
         (404, String::new()),
         (403, String::new()),
     ] {
-        all.push(managed(&server, Documented { url: EKS_URL, status, body }).await);
+        reports.push(managed(&server, Documented { url: EKS_URL, status, body }).await);
     }
     let nobody = ClusterContract::new(Arc::new(store(&cluster)))
         .managed_as("gke:acme/europe-west1/prod".parse().unwrap());
-    all.push(nobody.check(Access::Write).await);
+    reports.push(nobody.check(Access::Write).await);
     let down = ClusterContract::new(Arc::new(store(&cluster)))
         .managed_as("eks:us-west-2/devel".parse().unwrap())
         .asking(Arc::new(Unreachable));
-    all.push(down.check(Access::Write).await);
+    reports.push(down.check(Access::Write).await);
 
     install(&server, |_, _| {});
-    all.push(check_contract(&server).await);
+    reports.push(check_contract(&server).await);
     type Change = fn(&mut Value, &mut Value);
     let changes: [Change; 5] = [
         |policy, _| policy["spec"]["failurePolicy"] = json!("Ignore"),
@@ -166,22 +166,22 @@ async fn every_finding_is_on_the_page_and_the_page_says_nothing_else() {
     ];
     for change in changes {
         install(&server, change);
-        all.push(check_contract(&server).await);
+        reports.push(check_contract(&server).await);
     }
     server.world.deny("list", "validatingadmissionpolicybindings");
-    all.push(check_contract(&server).await);
+    reports.push(check_contract(&server).await);
     let useless = StrictServer::start().await;
     install(&useless, |_, _| {});
     useless.world.deny("use", "estates");
-    all.push(check_contract(&useless).await);
+    reports.push(check_contract(&useless).await);
 
     let mut page = FindingTable::below("Kubernetes check results");
-    for finding in all.iter().flatten() {
+    for finding in reports.iter().flatten() {
         page.take(finding);
     }
     page.finish();
-    let found: BTreeSet<_> = all.iter().flatten().map(|finding| finding.setting).collect();
-    assert_eq!(found.len(), Setting::ALL.len() - 6);
+    let settings: BTreeSet<_> = reports.iter().flatten().map(|finding| finding.setting).collect();
+    assert_eq!(settings.len(), Setting::ALL.len() - 6);
 }
 
 fn refusals() -> Vec<Refusal> {
@@ -191,7 +191,7 @@ fn refusals() -> Vec<Refusal> {
         namespace: "team".to_owned(),
     });
     let text = str::to_owned;
-    let mut all = vec![
+    let mut examples = vec![
         Refusal::DuplicateKey {
             key: key("prod/a"),
             right: text("plumbline-1"),
@@ -243,25 +243,25 @@ fn refusals() -> Vec<Refusal> {
         Refusal::EstateNotALabel { estate: text("a/b") },
         Refusal::NamespaceName { namespace: text("../kube-system") },
     ];
-    all.extend([None, Some(text("Helm"))].map(|found| Refusal::Unlabelled {
+    examples.extend([None, Some(text("Helm"))].map(|found| Refusal::Unlabelled {
         secret: text("plumbline-1"),
         label: MANAGED_BY,
         found,
         estate: text("prod"),
         place: place.clone(),
     }));
-    all.extend([None, Some(text("/no/key"))].map(|found| Refusal::Unannotated {
+    examples.extend([None, Some(text("/no/key"))].map(|found| Refusal::Unannotated {
         secret: text("plumbline-1"),
         found,
         place: place.clone(),
     }));
-    all.extend([None, Some(text("plumbline-1"))].map(|secret| Refusal::KeyOutsideEstate {
+    examples.extend([None, Some(text("plumbline-1"))].map(|secret| Refusal::KeyOutsideEstate {
         key: key("prod/a"),
         root: text("test"),
         estate: text("test"),
         secret,
     }));
-    all.extend(
+    examples.extend(
         [
             ListingProblem::RemainderStays { remaining: 3 },
             ListingProblem::EndsEarly { remaining: 1 },
@@ -272,7 +272,7 @@ fn refusals() -> Vec<Refusal> {
         ]
         .map(|problem| Refusal::ListingWithoutEnd { problem, place: place.clone() }),
     );
-    all
+    examples
 }
 
 #[test]

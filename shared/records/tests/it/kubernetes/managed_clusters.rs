@@ -102,9 +102,9 @@ async fn eks_encrypts_with_a_key_or_from_1_28_on() {
     for (version, encryption, outcome, reported) in cases {
         let provider =
             answer(EKS_URL, &server, EKS, [("VERSION", version), ("ENCRYPTION", encryption)]);
-        let found = finding(&server, "eks:us-west-2/devel", provider).await;
-        assert_eq!(found.outcome, outcome, "{}", found.found);
-        assert!(found.found.contains(reported), "{}", found.found);
+        let result = finding(&server, "eks:us-west-2/devel", provider).await;
+        assert_eq!(result.outcome, outcome, "{}", result.found);
+        assert!(result.found.contains(reported), "{}", result.found);
     }
 }
 
@@ -113,13 +113,13 @@ async fn gke_and_aks_encrypt_where_they_are_told_to() {
     let server = StrictServer::start().await;
     for (state, outcome) in [("ENCRYPTED", Outcome::Passed), ("DECRYPTED", Outcome::Warned)] {
         let provider = answer(GKE_URL, &server, GKE, [("STATE", state), ("", "")]);
-        let found = finding(&server, "gke:acme/europe-west1/prod", provider).await;
-        assert_eq!(found.outcome, outcome, "{}", found.found);
+        let result = finding(&server, "gke:acme/europe-west1/prod", provider).await;
+        assert_eq!(result.outcome, outcome, "{}", result.found);
     }
     for (enabled, outcome) in [("true", Outcome::Passed), ("false", Outcome::Warned)] {
         let provider = answer(AKS_URL, &server, AKS, [("ENABLED", enabled), ("", "")]);
-        let found = finding(&server, "aks:s-1/rg1/clustername1", provider).await;
-        assert_eq!(found.outcome, outcome, "{}", found.found);
+        let result = finding(&server, "aks:s-1/rg1/clustername1", provider).await;
+        assert_eq!(result.outcome, outcome, "{}", result.found);
     }
 }
 
@@ -129,13 +129,13 @@ async fn a_cluster_that_is_another_or_none_is_a_mistake_in_the_configuration() {
     let other = EKS.replace("ENDPOINT", "https://A0DC.yl4.us-west-2.eks.amazonaws.com");
     let other = other.replace("ENCRYPTION", EKS_KEY).replace("VERSION", "1.30");
     let provider = Documented { url: EKS_URL, status: 200, body: other };
-    let found = finding(&server, "eks:us-west-2/devel", provider).await;
-    assert_eq!((found.outcome, found.waivable), (Outcome::Failed, false));
-    assert!(found.found.contains("is not the cluster eks:us-west-2/devel"), "{}", found.found);
+    let result = finding(&server, "eks:us-west-2/devel", provider).await;
+    assert_eq!((result.outcome, result.waivable), (Outcome::Failed, false));
+    assert!(result.found.contains("is not the cluster eks:us-west-2/devel"), "{}", result.found);
     let body = r#"{"message":"No cluster found for name: devel."}"#.to_owned();
     let provider = Documented { url: EKS_URL, status: 404, body };
-    let found = finding(&server, "eks:us-west-2/devel", provider).await;
-    assert_eq!((found.outcome, found.waivable), (Outcome::Failed, false));
+    let result = finding(&server, "eks:us-west-2/devel", provider).await;
+    assert_eq!((result.outcome, result.waivable), (Outcome::Failed, false));
 }
 
 #[tokio::test]
@@ -149,17 +149,17 @@ async fn a_provider_that_does_not_tell_is_not_checked() {
     ];
     for (status, body) in cases {
         let provider = Documented { url: EKS_URL, status, body: body.to_owned() };
-        let found = finding(&server, "eks:us-west-2/devel", provider).await;
-        assert_eq!(found.outcome, Outcome::NotChecked, "{}", found.found);
-        assert!(found.found.contains("aws eks describe-cluster --region us-west-2 --name devel"));
+        let result = finding(&server, "eks:us-west-2/devel", provider).await;
+        assert_eq!(result.outcome, Outcome::NotChecked, "{}", result.found);
+        assert!(result.found.contains("aws eks describe-cluster --region us-west-2 --name devel"));
     }
-    let found = finding(&server, "eks:us-west-2/devel", Unreachable).await;
-    assert_eq!(found.outcome, Outcome::NotChecked, "{}", found.found);
+    let result = finding(&server, "eks:us-west-2/devel", Unreachable).await;
+    assert_eq!(result.outcome, Outcome::NotChecked, "{}", result.found);
     let contract = ClusterContract::new(Arc::new(store(&server.cluster().await)))
         .managed_as("gke:acme/europe-west1/prod".parse().unwrap());
-    let found = &contract.check(Access::Write).await[3];
-    assert_eq!(found.outcome, Outcome::NotChecked, "{}", found.found);
-    assert!(found.found.contains("gcloud container clusters describe prod"), "{}", found.found);
+    let result = &contract.check(Access::Write).await[3];
+    assert_eq!(result.outcome, Outcome::NotChecked, "{}", result.found);
+    assert!(result.found.contains("gcloud container clusters describe prod"), "{}", result.found);
 }
 
 #[test]
@@ -217,15 +217,16 @@ async fn an_inferred_cluster_is_believed_where_its_endpoint_matches() {
     std::fs::write(&path, content).unwrap();
     let access = records::kubernetes::ClusterAccess::Kubeconfig { path, context: None };
     let cluster = records::kubernetes::Cluster::connect(&access).await.unwrap();
-    let here = server.address.to_string();
+    let address = server.address.to_string();
     let elsewhere = "https://A0DC.yl4.us-west-2.eks.amazonaws.com";
-    for (endpoint, outcome) in [(here.as_str(), Outcome::Passed), (elsewhere, Outcome::NotChecked)]
+    for (endpoint, outcome) in
+        [(address.as_str(), Outcome::Passed), (elsewhere, Outcome::NotChecked)]
     {
         let body = EKS.replace("ENDPOINT", endpoint).replace("ENCRYPTION", EKS_KEY);
         let provider = Documented { url: EKS_URL, status: 200, body };
         let contract = ClusterContract::new(Arc::new(store(&cluster))).asking(Arc::new(provider));
-        let found = &contract.check(Access::Write).await[3];
-        assert_eq!(found.outcome, outcome, "{}", found.found);
+        let result = &contract.check(Access::Write).await[3];
+        assert_eq!(result.outcome, outcome, "{}", result.found);
     }
 }
 
@@ -239,9 +240,10 @@ async fn a_provider_is_asked_over_http_with_its_credentials() {
         let signing_region = region.map(str::to_owned);
         provider.get(&ManagedClusterAddress { url, signing_region }).await
     };
-    let known = ask("secret-token", "/api/v1/namespaces/team?api-version=1", None).await.unwrap();
-    assert_eq!(known.status, 200);
-    assert!(String::from_utf8(known.body).unwrap().contains("Namespace"));
+    let response =
+        ask("secret-token", "/api/v1/namespaces/team?api-version=1", None).await.unwrap();
+    assert_eq!(response.status, 200);
+    assert!(String::from_utf8(response.body).unwrap().contains("Namespace"));
     assert_eq!(server.world.queries(), ["api-version=1"]);
     assert_eq!(server.world.take_log(), ["GET /api/v1/namespaces/team"]);
     let unknown = ask("secret-token", "/clusters/devel", None).await.unwrap();
@@ -269,7 +271,7 @@ async fn eks_is_asked_with_awss_signature() {
     let header = |name: &str| {
         headers
             .iter()
-            .find(|(found, _)| found == name)
+            .find(|(header, _)| header == name)
             .map(|(_, value)| value.as_str())
             .unwrap_or_default()
     };

@@ -241,12 +241,12 @@ async fn a_missing_or_terminating_namespace_is_reported() {
     let store = store_of(&real.cluster, "going", "prod");
     let version = put(&store, "prod/a", "body").await;
     namespaces.delete("going", &Default::default()).await.unwrap();
-    let found = refusal(store.put_if_absent(&key("prod/b"), "x".into()).await);
-    assert!(matches!(found, Refusal::NamespaceTerminating { .. }), "{found}");
+    let error = refusal(store.put_if_absent(&key("prod/b"), "x".into()).await);
+    assert!(matches!(error, Refusal::NamespaceTerminating { .. }), "{error}");
     store.delete(&key("prod/a"), &version).await.unwrap();
     let fresh = store_of(&real.cluster, "going", "prod");
-    for found in [refusal(fresh.get(&key("prod/a")).await), refusal(fresh.list("").await)] {
-        assert!(matches!(found, Refusal::NamespaceTerminating { .. }), "{found}");
+    for error in [refusal(fresh.get(&key("prod/a")).await), refusal(fresh.list("").await)] {
+        assert!(matches!(error, Refusal::NamespaceTerminating { .. }), "{error}");
     }
 }
 
@@ -269,18 +269,18 @@ async fn edits_of_others_are_refused_and_conflict() {
         }
     };
     edit(json!({ ESTATE: null }), Value::Null).await;
-    for found in [refusal(store.get(&key("prod/a")).await), refusal(store.list("").await)] {
-        assert!(matches!(found, Refusal::Unlabelled { .. }), "{found}");
+    for error in [refusal(store.get(&key("prod/a")).await), refusal(store.list("").await)] {
+        assert!(matches!(error, Refusal::Unlabelled { .. }), "{error}");
     }
     edit(json!({ ESTATE: "other" }), Value::Null).await;
-    let found = refusal(store.put_if_version(&key("prod/a"), "x".into(), &version).await);
-    assert!(matches!(found, Refusal::ForeignEstate { .. }), "{found}");
+    let error = refusal(store.put_if_version(&key("prod/a"), "x".into(), &version).await);
+    assert!(matches!(error, Refusal::ForeignEstate { .. }), "{error}");
     edit(json!({ ESTATE: "prod" }), json!(["example.com/keep"])).await;
     let stale = store.delete(&key("prod/a"), &version).await.unwrap_err();
     assert!(stale.is_conflict(), "{stale}");
     let version = store.get(&key("prod/a")).await.unwrap().unwrap().version;
-    let found = refusal(store.delete(&key("prod/a"), &version).await);
-    assert!(matches!(found, Refusal::BeingDeleted { .. }), "{found}");
+    let error = refusal(store.delete(&key("prod/a"), &version).await);
+    assert!(matches!(error, Refusal::BeingDeleted { .. }), "{error}");
     edit(json!({}), Value::Null).await;
     assert!(store.get(&key("prod/a")).await.unwrap().is_none());
 }
@@ -315,21 +315,33 @@ async fn a_planner_reads_and_is_denied_the_rest_by_the_authorizer() {
     until_allowed(&store).await;
     assert!(store.get(&key("production/a")).await.unwrap().is_none());
     assert!(store.list("").await.unwrap().is_empty());
-    let found = refusal(store.put_if_absent(&key("production/a"), "x".into()).await);
-    assert!(found.is_authorizers_denial(), "{found}");
-    let found = findings(&planner, "planning", Access::Read).await;
-    assert_eq!(finding_for(&found, Setting::NamespaceAccess).outcome, Outcome::Passed, "{found:?}");
-    assert_eq!(finding_for(&found, Setting::ReadIsolation).outcome, Outcome::Passed, "{found:?}");
+    let error = refusal(store.put_if_absent(&key("production/a"), "x".into()).await);
+    assert!(error.is_authorizers_denial(), "{error}");
+    let results = findings(&planner, "planning", Access::Read).await;
     assert_eq!(
-        finding_for(&found, Setting::EstateBoundary).outcome,
-        Outcome::Unreadable,
-        "{found:?}"
+        finding_for(&results, Setting::NamespaceAccess).outcome,
+        Outcome::Passed,
+        "{results:?}"
     );
-    let found = findings(&planner, "planning", Access::Write).await;
-    assert_eq!(finding_for(&found, Setting::NamespaceAccess).outcome, Outcome::Failed, "{found:?}");
+    assert_eq!(
+        finding_for(&results, Setting::ReadIsolation).outcome,
+        Outcome::Passed,
+        "{results:?}"
+    );
+    assert_eq!(
+        finding_for(&results, Setting::EstateBoundary).outcome,
+        Outcome::Unreadable,
+        "{results:?}"
+    );
+    let results = findings(&planner, "planning", Access::Write).await;
+    assert_eq!(
+        finding_for(&results, Setting::NamespaceAccess).outcome,
+        Outcome::Failed,
+        "{results:?}"
+    );
     let stranger = real.connect_as("stranger").await;
-    let found = refusal(store_of(&stranger, "planning", "production").list("").await);
-    assert!(found.is_authorizers_denial(), "{found}");
+    let error = refusal(store_of(&stranger, "planning", "production").list("").await);
+    assert!(error.is_authorizers_denial(), "{error}");
 }
 
 /// The cluster type-checks the shipped policy, and enforces it.
@@ -343,9 +355,9 @@ async fn the_shipped_manifests_keep_the_whole_contract() {
     until_allowed(&store_of(&applier, "applying", "production")).await;
     let _policy = POLICY.lock().await;
     // The policy is not installed yet, and there are no API server Pods.
-    let found = findings(&applier, "applying", Access::Write).await;
-    let encryption = finding_for(&found, Setting::EncryptionAtRest);
-    assert_eq!(encryption.outcome, Outcome::NotChecked, "{found:?}");
+    let results = findings(&applier, "applying", Access::Write).await;
+    let encryption = finding_for(&results, Setting::EncryptionAtRest);
+    assert_eq!(encryption.outcome, Outcome::NotChecked, "{results:?}");
 
     real.install_policy("applying").await;
     let started = std::time::Instant::now();
@@ -358,9 +370,9 @@ async fn the_shipped_manifests_keep_the_whole_contract() {
     let pods: Api<Pod> = Api::namespaced(real.client.clone(), "kube-system");
     pods.create(&PostParams::default(), &serde_json::from_value(pod).unwrap()).await.unwrap();
 
-    let found = findings(&applier, "applying", Access::Write).await;
-    for finding in &found {
-        assert_eq!(finding.outcome, Outcome::Passed, "{found:?}");
+    let results = findings(&applier, "applying", Access::Write).await;
+    for finding in &results {
+        assert_eq!(finding.outcome, Outcome::Passed, "{results:?}");
     }
 
     // An admission policy takes effect a moment after it was made.
@@ -394,7 +406,7 @@ async fn the_shipped_manifests_keep_the_whole_contract() {
     ];
     for (denied, verb) in denied.into_iter().zip(["update", "delete"]) {
         assert!(
-            matches!(&denied, Refusal::AdmissionDenied { verb: named, .. } if *named == verb),
+            matches!(&denied, Refusal::AdmissionDenied { verb: denied_verb, .. } if *denied_verb == verb),
             "{denied}"
         );
     }

@@ -39,12 +39,12 @@ async fn a_second_copy_of_a_key_is_refused() {
     let copy = server.world.secrets("team").remove(0);
     for name in ["a-copy", "z-copy"] {
         server.world.plant("team", name, copy.clone());
-        let found = refusal(store.list("").await);
+        let error = refusal(store.list("").await);
         assert!(
-            matches!(&found, Refusal::DuplicateKey { right: named, .. } if *named == right),
-            "{found}"
+            matches!(&error, Refusal::DuplicateKey { right: right_name, .. } if *right_name == right),
+            "{error}"
         );
-        assert_mends(&found, &format!("kubectl --context strict -n team delete secret {name}"));
+        assert_mends(&error, &format!("kubectl --context strict -n team delete secret {name}"));
         server.world.edit("team", name, |secret| *secret = json!({ "metadata": { "name": name } }));
     }
     assert_eq!(store.list("").await.unwrap().len(), 1);
@@ -58,9 +58,9 @@ async fn a_record_under_another_name_is_refused() {
     server
         .world
         .edit("team", &only(&server), |secret| secret["metadata"]["name"] = json!("renamed"));
-    let found = refusal(store.list("").await);
-    assert!(matches!(&found, Refusal::Misnamed { secret, .. } if secret == "renamed"), "{found}");
-    assert_mends(&found, "-n team delete secret renamed");
+    let error = refusal(store.list("").await);
+    assert!(matches!(&error, Refusal::Misnamed { secret, .. } if secret == "renamed"), "{error}");
+    assert_mends(&error, "-n team delete secret renamed");
 }
 
 #[tokio::test]
@@ -88,19 +88,19 @@ async fn a_key_of_ours_under_a_foreign_label_is_refused_by_every_read_and_write(
     server.world.edit("team", &only(&server), |secret| {
         secret["metadata"]["labels"][ESTATE] = json!("test");
     });
-    let found = [
+    let errors = [
         refusal(store.list("").await),
         refusal(store.get(&key("prod/a")).await),
         refusal(store.put_if_version(&key("prod/a"), "x".into(), &version).await),
         refusal(store.put_if_absent(&key("prod/a"), "x".into()).await),
         refusal(store.delete(&key("prod/a"), &version).await),
     ];
-    for found in found {
+    for error in errors {
         assert!(
-            matches!(&found, Refusal::ForeignEstate { found, .. } if found == "test"),
-            "{found}"
+            matches!(&error, Refusal::ForeignEstate { found, .. } if found == "test"),
+            "{error}"
         );
-        assert_mends(&found, "label --overwrite secret plumbline-");
+        assert_mends(&error, "label --overwrite secret plumbline-");
     }
     // The other estate finds a key of ours under its own label.
     let other = refusal(store_of(&server.cluster().await, "team", "test").list("").await);
@@ -120,25 +120,25 @@ async fn labels_are_never_mended_silently() {
         };
         let before = server.world.secrets("team").remove(0);
         server.world.edit("team", &name, change);
-        let found = [
+        let errors = [
             refusal(store.list("").await),
             refusal(store.get(&key("prod/a")).await),
             refusal(store.put_if_version(&key("prod/a"), "x".into(), &version).await),
         ];
-        for found in found {
+        for error in errors {
             assert!(
-                matches!(&found, Refusal::Unlabelled { label: named, .. } if *named == label),
-                "{found}"
+                matches!(&error, Refusal::Unlabelled { label: missing_label, .. } if *missing_label == label),
+                "{error}"
             );
-            assert_mends(&found, "plumbline.dev/estate=prod");
+            assert_mends(&error, "plumbline.dev/estate=prod");
         }
         server.world.edit("team", &name, |secret| secret["metadata"] = before["metadata"].clone());
     }
     server
         .world
         .edit("team", &name, |secret| secret["metadata"]["labels"][MANAGED_BY] = json!("Helm"));
-    let found = refusal(store.list("").await);
-    assert!(found.to_string().contains("is \"Helm\""), "{found}");
+    let error = refusal(store.list("").await);
+    assert!(error.to_string().contains("is \"Helm\""), "{error}");
 }
 
 #[tokio::test]
@@ -149,9 +149,9 @@ async fn a_record_that_does_not_say_its_key_is_refused() {
     let name = only(&server);
     for annotations in [json!({}), json!({ KEY: "/no/key" })] {
         server.world.edit("team", &name, |secret| secret["metadata"]["annotations"] = annotations);
-        for found in [refusal(store.list("").await), refusal(store.get(&key("prod/a")).await)] {
-            assert!(matches!(found, Refusal::Unannotated { .. }), "{found}");
-            assert_mends(&found, "annotate --overwrite secret");
+        for error in [refusal(store.list("").await), refusal(store.get(&key("prod/a")).await)] {
+            assert!(matches!(error, Refusal::Unannotated { .. }), "{error}");
+            assert_mends(&error, "annotate --overwrite secret");
         }
     }
 }
@@ -164,12 +164,12 @@ async fn a_name_that_holds_another_key_is_refused() {
     server.world.edit("team", &only(&server), |secret| {
         secret["metadata"]["annotations"][KEY] = json!("prod/b")
     });
-    let found = refusal(store.get(&key("prod/a")).await);
+    let error = refusal(store.get(&key("prod/a")).await);
     assert!(
-        matches!(&found, Refusal::KeyCollision { found, .. } if *found == key("prod/b")),
-        "{found}"
+        matches!(&error, Refusal::KeyCollision { found, .. } if *found == key("prod/b")),
+        "{error}"
     );
-    assert_mends(&found, "plumbline.dev/key=prod/a");
+    assert_mends(&error, "plumbline.dev/key=prod/a");
     assert!(matches!(refusal(store.list("").await), Refusal::Misnamed { .. }));
 }
 
@@ -183,12 +183,12 @@ async fn what_finalizers_keep_is_not_taken_for_a_record() {
         secret["metadata"]["finalizers"] = json!(["example.com/keep"])
     });
     let version = store.get(&key("prod/a")).await.unwrap().unwrap().version;
-    let found = refusal(store.delete(&key("prod/a"), &version).await);
-    assert!(matches!(&found, Refusal::BeingDeleted { .. }), "{found}");
-    assert_mends(&found, "-p '{\"metadata\":{\"finalizers\":null}}'");
-    for found in [refusal(store.get(&key("prod/a")).await), refusal(store.list("").await)] {
+    let error = refusal(store.delete(&key("prod/a"), &version).await);
+    assert!(matches!(&error, Refusal::BeingDeleted { .. }), "{error}");
+    assert_mends(&error, "-p '{\"metadata\":{\"finalizers\":null}}'");
+    for error in [refusal(store.get(&key("prod/a")).await), refusal(store.list("").await)] {
         assert!(
-            matches!(&found, Refusal::BeingDeleted { finalizers, .. } if finalizers.len() == 1)
+            matches!(&error, Refusal::BeingDeleted { finalizers, .. } if finalizers.len() == 1)
         );
     }
 }
@@ -214,13 +214,13 @@ async fn a_namespace_that_is_going_is_refused() {
     let server = StrictServer::start().await;
     server.world.put_namespace("going", Phase::Terminating);
     let store = store_of(&server.cluster().await, "going", "prod");
-    let found = [
+    let errors = [
         refusal(store.get(&key("prod/a")).await),
         refusal(store.list("").await),
         refusal(store.put_if_absent(&key("prod/a"), "x".into()).await),
     ];
-    for found in found {
-        assert!(matches!(found, Refusal::NamespaceTerminating { .. }), "{found}");
+    for error in errors {
+        assert!(matches!(error, Refusal::NamespaceTerminating { .. }), "{error}");
     }
 }
 
@@ -230,7 +230,7 @@ async fn a_namespace_is_looked_at_once_and_not_at_all_where_it_is_used() {
     let cluster = server.cluster().await;
     let probes = || {
         let log = server.world.take_log();
-        log.iter().filter(|asked| *asked == "GET /api/v1/namespaces/team").count()
+        log.iter().filter(|request| *request == "GET /api/v1/namespaces/team").count()
     };
     let fresh = store(&cluster);
     for _ in 0..3 {
@@ -259,13 +259,13 @@ async fn the_authorizers_denial_is_told_from_admissions() {
         refusal(store.put_if_version(&key("prod/a"), "x".into(), &version).await),
         refusal(store.delete(&key("prod/a"), &version).await),
     ];
-    for (found, verb) in refused.into_iter().zip(["create", "update", "delete"]) {
+    for (error, verb) in refused.into_iter().zip(["create", "update", "delete"]) {
         assert!(
-            matches!(&found, Refusal::AdmissionDenied { verb: named, .. } if *named == verb),
-            "{found}"
+            matches!(&error, Refusal::AdmissionDenied { verb: denied_verb, .. } if *denied_verb == verb),
+            "{error}"
         );
-        assert!(!found.is_authorizers_denial());
-        assert!(found.to_string().contains("exceeded quota"), "{found}");
+        assert!(!error.is_authorizers_denial());
+        assert!(error.to_string().contains("exceeded quota"), "{error}");
     }
     for verb in ["create", "update", "delete"] {
         server.world.deny(verb, "secrets");
@@ -275,12 +275,12 @@ async fn the_authorizers_denial_is_told_from_admissions() {
         refusal(store.put_if_version(&key("prod/a"), "x".into(), &version).await),
         refusal(store.delete(&key("prod/a"), &version).await),
     ];
-    for (found, verb) in refused.into_iter().zip(["create", "update", "delete"]) {
+    for (error, verb) in refused.into_iter().zip(["create", "update", "delete"]) {
         assert!(
-            matches!(&found, Refusal::NotAuthorized { verb: named, .. } if *named == verb),
-            "{found}"
+            matches!(&error, Refusal::NotAuthorized { verb: denied_verb, .. } if *denied_verb == verb),
+            "{error}"
         );
-        assert!(found.is_authorizers_denial());
+        assert!(error.is_authorizers_denial());
     }
     // A read-only planner can still read.
     assert_eq!(store.list("").await.unwrap().len(), 1);
@@ -296,9 +296,9 @@ async fn credentials_that_are_not_accepted_are_named() {
     std::fs::write(&path, content).unwrap();
     let access = records::kubernetes::ClusterAccess::Kubeconfig { path, context: None };
     let cluster = records::kubernetes::Cluster::connect(&access).await.unwrap();
-    let found = refusal(store(&cluster).get(&key("prod/a")).await);
-    assert!(matches!(found, Refusal::Unauthenticated { .. }), "{found}");
-    assert_mends(&found, "kubectl --context strict auth whoami");
+    let error = refusal(store(&cluster).get(&key("prod/a")).await);
+    assert!(matches!(error, Refusal::Unauthenticated { .. }), "{error}");
+    assert_mends(&error, "kubectl --context strict auth whoami");
 }
 
 /// A credential command's output may contain credentials.

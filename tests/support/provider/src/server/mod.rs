@@ -46,21 +46,21 @@ pub fn serve(args: &[String]) -> io::Result<()> {
 }
 
 async fn run(args: &[String]) -> io::Result<()> {
-    let asked = |flag: &str| args.iter().any(|a| a == flag);
-    if asked("--exit") {
+    let has_flag = |flag: &str| args.iter().any(|a| a == flag);
+    if has_flag("--exit") {
         return Err(io::Error::other("the world is not ready"));
     }
-    if asked("--hang") {
+    if has_flag("--hang") {
         return std::future::pending().await;
     }
-    if asked("--garbage") {
+    if has_flag("--garbage") {
         announce("hello")?;
         return std::future::pending().await;
     }
     let identity = Identity::generate().map_err(io::Error::other)?;
-    let client = if asked("--plain") { None } else { std::env::var("PLUGIN_CLIENT_CERT").ok() };
-    let listener = Listener::bind(asked("--tcp"), &identity, client.as_deref()).await?;
-    let shown = if asked("--other-certificate") {
+    let client = if has_flag("--plain") { None } else { std::env::var("PLUGIN_CLIENT_CERT").ok() };
+    let listener = Listener::bind(has_flag("--tcp"), &identity, client.as_deref()).await?;
+    let shown = if has_flag("--other-certificate") {
         Identity::generate().map_err(io::Error::other)?
     } else {
         identity
@@ -70,9 +70,9 @@ async fn run(args: &[String]) -> io::Result<()> {
         None => String::new(),
     };
     let spoken = std::env::var("TEST_PROVIDER_PROTOCOL");
-    let protocol = if asked("--protocol-4") {
+    let protocol = if has_flag("--protocol-4") {
         4
-    } else if asked("--protocol-5") || spoken.as_deref() == Ok("5") {
+    } else if has_flag("--protocol-5") || spoken.as_deref() == Ok("5") {
         5
     } else {
         6
@@ -81,7 +81,7 @@ async fn run(args: &[String]) -> io::Result<()> {
     let path = (network == "unix").then(|| address.clone());
     announce(&format!("1|{protocol}|{network}|{address}|grpc|{certificate}"))?;
     let shutdown = Arc::new(Notify::new());
-    let requested = if asked("--deaf") { Arc::new(Notify::new()) } else { shutdown.clone() };
+    let requested = if has_flag("--deaf") { Arc::new(Notify::new()) } else { shutdown.clone() };
     let service = Service::new(ParentKiller::from_environment(), protocol);
     let provider = ProviderServer::new(service).max_decoding_message_size(256 << 20);
     let (provider, stdio) = stdio::printing(provider);

@@ -58,7 +58,7 @@ impl Logged<'_> {
     fn end(mut self, phase: &str) -> Result<(), Status> {
         self.call.phase = phase.into();
         self.world.log(&self.call).map_err(internal)?;
-        self.parent_killer.map_or(Ok(()), |p| p.consider(self.world)).map_err(internal)
+        self.parent_killer.map_or(Ok(()), |killer| killer.consider(self.world)).map_err(internal)
     }
 }
 
@@ -220,7 +220,7 @@ impl Provider for Service {
         let request = request.get_ref();
         let config = decode(request.config.as_ref(), self.resource_type(&request.type_name)?)?;
         let mut diagnostics = Vec::new();
-        if config.attribute("name").is_some_and(|n| n.as_str() == Some("")) {
+        if config.attribute("name").is_some_and(|name| name.as_str() == Some("")) {
             diagnostics.push(wire::Diagnostic {
                 detail: "A thing without a name cannot be told from others.".into(),
                 attribute: Some(path_to_wire(&Path::attribute("name"))),
@@ -236,7 +236,7 @@ impl Provider for Service {
     ) -> Answer<wire::upgrade_resource_state::Response> {
         let request = request.get_ref();
         let ty = self.resource_type(&request.type_name)?;
-        let json = request.raw_state.as_ref().map(|r| &*r.json).unwrap_or_default();
+        let json = request.raw_state.as_ref().map(|raw| &*raw.json).unwrap_or_default();
         let upgraded = match &*request.type_name {
             thing::TYPE => thing::upgrade(request.version, json, ty),
             unruly::TYPE => unruly::upgrade(json),
@@ -322,8 +322,8 @@ impl Provider for Service {
         let prior = decode(request.prior_state.as_ref(), ty)?;
         let proposed = decode(request.proposed_new_state.as_ref(), ty)?;
         let config = decode(request.config.as_ref(), ty)?;
-        let named = if proposed.is_null() { &prior } else { &proposed };
-        let mut logged = self.begin("plan", &request.type_name, Service::name_of(named))?;
+        let subject = if proposed.is_null() { &prior } else { &proposed };
+        let mut logged = self.begin("plan", &request.type_name, Service::name_of(subject))?;
         logged.call.module = module(&meta(request.provider_meta.as_ref())?);
         let (planned, replace) = match &*request.type_name {
             _ if proposed.is_null() => (proposed, Vec::new()),
@@ -364,12 +364,12 @@ impl Provider for Service {
         } else {
             "update"
         };
-        let named = if planned.is_null() { &prior } else { &planned };
-        let mut logged = self.begin(action, &request.type_name, Service::name_of(named))?;
+        let subject = if planned.is_null() { &prior } else { &planned };
+        let mut logged = self.begin(action, &request.type_name, Service::name_of(subject))?;
         let config = decode(request.config.as_ref(), ty)?;
         self.log_arguments(action, if planned.is_null() { &prior } else { &config }, ty)?;
         let password = config.attribute("password");
-        logged.call.password = password.and_then(|p| Some(p.as_str()?.to_owned()));
+        logged.call.password = password.and_then(|value| Some(value.as_str()?.to_owned()));
         let meta = meta(request.provider_meta.as_ref())?;
         logged.call.module = module(&meta);
         let token = request_tokens::from_meta(&meta);
@@ -407,12 +407,12 @@ impl Provider for Service {
             id = thing::identified(self.world()?, &identity, ty).map_err(internal)?;
         }
         let logged = self.begin("import", &request.type_name, Some(id.clone()))?;
-        let token = request_tokens::of_import(&id).map(str::to_owned);
+        let token = request_tokens::from_import_id(&id).map(str::to_owned);
         if let Some(token) = &token {
             id = self.world()?.id_with_token(token).map_err(internal)?.unwrap_or_default();
         }
-        let found = self.world()?.read(&request.type_name, &id, ty).map_err(internal)?;
-        let Some(object) = found else {
+        let stored = self.world()?.read(&request.type_name, &id, ty).map_err(internal)?;
+        let Some(object) = stored else {
             if token.is_some() || std::env::var_os("TEST_PROVIDER_IMPORTS_NOTHING").is_some() {
                 // If no object was created with a request token, the result must be empty and not
                 // an error.
@@ -571,9 +571,9 @@ impl Provider for Service {
         let config = decode(request.config.as_ref(), &list::schema().block.implied_type())?;
         let logged = self.begin("list", &request.type_name, None)?;
         let with_objects = request.include_resource_object;
-        let found = list::found(self.world()?, &config, with_objects, &self.thing)?;
+        let objects = list::find_objects(self.world()?, &config, with_objects, &self.thing)?;
         logged.end("finished")?;
-        answer(Box::pin(tokio_stream::iter(found.into_iter().map(Ok))))
+        answer(Box::pin(tokio_stream::iter(objects.into_iter().map(Ok))))
     }
 
     async fn generate_resource_config(
@@ -617,7 +617,7 @@ impl Provider for Service {
         let ty = action::schema().block.implied_type();
         let config = decode(request.get_ref().config.as_ref(), &ty)?;
         let mut diagnostics = Vec::new();
-        if config.attribute("name").is_some_and(|n| n.as_str() == Some("")) {
+        if config.attribute("name").is_some_and(|name| name.as_str() == Some("")) {
             diagnostics.push(wire::Diagnostic {
                 attribute: Some(path_to_wire(&Path::attribute("name"))),
                 ..error("Empty name")
@@ -661,12 +661,12 @@ impl Provider for Service {
         self.log_arguments("invoke", &config, &action::schema().block.implied_type())?;
         let mut logged = self.begin("invoke", &request.action_type, act.name.clone())?;
         let password = config.attribute("password");
-        logged.call.password = password.and_then(|p| Some(p.as_str()?.to_owned()));
+        logged.call.password = password.and_then(|value| Some(value.as_str()?.to_owned()));
         let world = logged.world.clone();
         let mut call = logged.call.clone();
         let parent_killer = self.parent_killer.clone();
         let stop = self.stop();
-        let (say, said) = tokio::sync::mpsc::channel(16);
+        let (say, events) = tokio::sync::mpsc::channel(16);
         tokio::spawn(async move {
             let event = |ty| Ok(wire::invoke_action::Event { r#type: Some(ty) });
             for message in act.messages.clone() {
@@ -692,6 +692,6 @@ impl Provider for Service {
             };
             let _ = say.send(end).await;
         });
-        answer(Box::pin(tokio_stream::wrappers::ReceiverStream::new(said)))
+        answer(Box::pin(tokio_stream::wrappers::ReceiverStream::new(events)))
     }
 }

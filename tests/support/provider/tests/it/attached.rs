@@ -23,7 +23,7 @@ fn started(environment: &[(&str, &str)]) -> (Child, String) {
     let mut line = String::new();
     BufReader::new(child.stdout.take().unwrap()).read_line(&mut line).unwrap();
     let fields: Vec<&str> = line.trim().split('|').collect();
-    let said = format!(
+    let announcement = format!(
         r#"{{"{}":{{"Protocol":"grpc","ProtocolVersion":{},"Pid":{},"Test":true,"Addr":{{"Network":"{}","String":"{}"}}}}}}"#,
         address(),
         fields[1],
@@ -31,13 +31,13 @@ fn started(environment: &[(&str, &str)]) -> (Child, String) {
         fields[2],
         fields[3]
     );
-    (child, said)
+    (child, announcement)
 }
 
 #[tokio::test]
 async fn its_stdio_stream_is_read_so_that_printing_does_not_block_it() {
-    let (mut child, said) = started(&[("TEST_PROVIDER_PRINTS", "20000")]);
-    let running = RunningPlugin::parse(&said).unwrap().remove(&address()).unwrap();
+    let (mut child, announcement) = started(&[("TEST_PROVIDER_PRINTS", "20000")]);
+    let running = RunningPlugin::parse(&announcement).unwrap().remove(&address()).unwrap();
     let provider = host().attach(&address(), &running).await.unwrap();
     let schema = tokio::time::timeout(Duration::from_secs(300), provider.schema()).await;
     child.kill().unwrap();
@@ -47,8 +47,8 @@ async fn its_stdio_stream_is_read_so_that_printing_does_not_block_it() {
 
 #[tokio::test]
 async fn one_that_runs_already_is_used_and_left_running() {
-    let (mut child, said) = started(&[]);
-    let running = RunningPlugin::parse(&said).unwrap().remove(&address()).unwrap();
+    let (mut child, announcement) = started(&[]);
+    let running = RunningPlugin::parse(&announcement).unwrap().remove(&address()).unwrap();
     let host = host();
     let folder = tempfile::tempdir().unwrap();
     let world = World::open(folder.path().join("world")).unwrap();

@@ -33,10 +33,10 @@ async fn a_command_has_our_environment_and_its_own_and_its_output_comes_line_by_
     let script =
         "echo $GIVEN; test -n \"$PATH\" && pwd; echo err >&2; cat; printf 'no end'; exit 3";
     let (end, lines) = run(&host, &shell(&folder, script)).await;
-    let here = folder.path().canonicalize().unwrap().display().to_string();
+    let directory = folder.path().canonicalize().unwrap().display().to_string();
     assert_eq!(
         (end, lines),
-        (Ok(CommandEnd::Exited(3)), vec!["given".into(), here, "err".into(), "no end".into()])
+        (Ok(CommandEnd::Exited(3)), vec!["given".into(), directory, "err".into(), "no end".into()])
     );
     let killed = run(&host, &shell(&folder, "kill -9 $$")).await.0;
     assert_eq!(killed, Ok(CommandEnd::Signalled(9)));

@@ -15,12 +15,12 @@ fn descriptors(proto: &str) -> prost_types::FileDescriptorSet {
 
 fn check(kept: &str, made: &Path) {
     let kept = repository().join(kept);
-    let made = std::fs::read_to_string(made).unwrap();
+    let generated = std::fs::read_to_string(made).unwrap();
     if std::env::var_os("UPDATE_GENERATED").is_some() {
-        std::fs::write(&kept, &made).unwrap();
+        std::fs::write(&kept, &generated).unwrap();
     }
     let kept_text = std::fs::read_to_string(&kept).unwrap_or_default();
-    assert!(kept_text == made, "{} is not what its definition gives", kept.display());
+    assert!(kept_text == generated, "{} is not what its definition gives", kept.display());
 }
 
 #[test]
@@ -43,7 +43,7 @@ fn messages_of_protocol_5() {
     let mut config = tonic_prost_build::configure().build_client(false).build_server(false);
     for file in set.file.iter_mut().filter(|f| f.package() == "tfplugin5") {
         file.service.clear();
-        for name in file.message_type.iter().map(|m| m.name()).chain(["StringKind"]) {
+        for name in file.message_type.iter().map(|message| message.name()).chain(["StringKind"]) {
             if !own.contains(&name) {
                 config = config.extern_path(
                     format!(".tfplugin5.{name}"),
@@ -92,8 +92,8 @@ fn both_protocols_are_the_same_on_the_wire() {
             let name = format!("{prefix}{}", m.name());
             for f in &m.field {
                 let ty = f.type_name().replace("tfplugin5", "tfplugin6");
-                let what = format!("{} {:?} {:?} {ty}", f.name(), f.r#type(), f.label());
-                out.insert(format!("{name} {}", f.number()), what);
+                let description = format!("{} {:?} {:?} {ty}", f.name(), f.r#type(), f.label());
+                out.insert(format!("{name} {}", f.number()), description);
             }
             fields(&format!("{name}."), &m.nested_type, out);
         }

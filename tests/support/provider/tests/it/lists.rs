@@ -20,7 +20,7 @@ async fn listed(
     include_resource: bool,
     limit: usize,
 ) -> Result<Vec<ListedObject>, ProviderError> {
-    let mut found = Vec::new();
+    let mut objects = Vec::new();
     let request = ListRequest {
         ty: THING.into(),
         config,
@@ -28,14 +28,14 @@ async fn listed(
         limit: i64::try_from(limit).unwrap(),
     };
     let mut take = |object| {
-        found.push(object);
-        if found.len() < limit { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
+        objects.push(object);
+        if objects.len() < limit { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
     };
-    scene.provider.list(request, &mut take).await.map(|()| found)
+    scene.provider.list(request, &mut take).await.map(|()| objects)
 }
 
-fn names(found: &[ListedObject]) -> Vec<&str> {
-    found.iter().map(|object| &*object.display_name).collect()
+fn names(objects: &[ListedObject]) -> Vec<&str> {
+    objects.iter().map(|object| &*object.display_name).collect()
 }
 
 #[tokio::test]
@@ -47,16 +47,16 @@ async fn things_are_listed_in_both_protocols() {
         }
         let schema = scene.provider.schema().await.unwrap().value.unwrap();
         assert!(schema.lists.contains_key(THING));
-        let found = listed(&scene, config("a", None), false, 100).await.unwrap();
-        assert_eq!(names(&found), ["Thing apple", "Thing avocado"]);
-        assert!(found.iter().all(|object| object.identity.is_some() && object.object.is_none()));
-        let found = listed(&scene, config("", None), true, 2).await.unwrap();
-        assert_eq!(names(&found), ["Thing apple", "Thing avocado"], "no more than is wanted");
-        let object = found[0].object.as_ref().unwrap();
+        let objects = listed(&scene, config("a", None), false, 100).await.unwrap();
+        assert_eq!(names(&objects), ["Thing apple", "Thing avocado"]);
+        assert!(objects.iter().all(|object| object.identity.is_some() && object.object.is_none()));
+        let objects = listed(&scene, config("", None), true, 2).await.unwrap();
+        assert_eq!(names(&objects), ["Thing apple", "Thing avocado"], "no more than is wanted");
+        let object = objects[0].object.as_ref().unwrap();
         assert_eq!(object.attribute("name"), Some(Value::string("apple")));
-        let found = listed(&scene, config("a", Some("list")), true, 100).await.unwrap();
-        assert_eq!(found.len(), 2);
-        assert!(found[1].identity.is_none() && found[1].diagnostics[0].is_error());
+        let objects = listed(&scene, config("a", Some("list")), true, 100).await.unwrap();
+        assert_eq!(objects.len(), 2);
+        assert!(objects[1].identity.is_none() && objects[1].diagnostics[0].is_error());
         // The connection still works afterwards.
         assert_eq!(scene.read(object).await, *object);
     }

@@ -135,7 +135,7 @@ async fn all_end_at_once() {
     let host = host();
     let providers = [start(&host, &[]).await.unwrap(), start(&host, &[]).await.unwrap()];
     host.kill_all().await;
-    assert!(providers.iter().all(|p| !runs(p.process_id().unwrap())));
+    assert!(providers.iter().all(|provider| !runs(provider.process_id().unwrap())));
 }
 
 #[tokio::test]

@@ -79,14 +79,14 @@ impl State {
             Some(token) => Bound::Excluded(token),
             None => Bound::Included(prefix.clone()),
         };
-        let mut found = self
+        let mut matching = self
             .objects
             .range((from, Bound::Unbounded))
             .take_while(|(key, _)| key.starts_with(&prefix))
             .peekable();
         let mut contents = String::new();
         let mut last = "";
-        for (key, object) in found.by_ref().take(PAGE) {
+        for (key, object) in matching.by_ref().take(PAGE) {
             let _ = write!(
                 contents,
                 "<Contents><Key>{}</Key><ETag>&quot;{}&quot;</ETag><Size>{}</Size></Contents>",
@@ -96,7 +96,7 @@ impl State {
             );
             last = key;
         }
-        let next = match found.peek() {
+        let next = match matching.peek() {
             None => "<IsTruncated>false</IsTruncated>".to_owned(),
             Some(_) => format!(
                 "<IsTruncated>true</IsTruncated><NextContinuationToken>{last}</NextContinuationToken>"

@@ -32,7 +32,7 @@ impl ClusterServer {
         let world = Arc::new(World::default());
         world.put_namespace("team", Phase::Active);
         let served = Arc::clone(&world);
-        let address = wire::serve(move |head, body| served.outcome(&asked(head, &body)));
+        let address = wire::serve(move |head, body| served.outcome(&parse_request(head, &body)));
         Self { world, address, folder: tempfile::tempdir().unwrap() }
     }
 
@@ -51,7 +51,7 @@ impl ClusterServer {
     }
 }
 
-fn asked(head: &Parts, body: &Bytes) -> ClusterRequest {
+fn parse_request(head: &Parts, body: &Bytes) -> ClusterRequest {
     let token = head.headers.get("authorization").and_then(|value| value.to_str().ok());
     ClusterRequest {
         method: head.method.to_string(),

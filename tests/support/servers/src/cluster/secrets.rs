@@ -17,19 +17,28 @@ const MODIFIED: &str =
     "the object has been modified; please apply your changes to the latest version and try again";
 
 impl State {
-    pub(super) fn secrets_of(&mut self, namespace: &str, asked: &ClusterRequest) -> Answer {
-        match asked.method.as_str() {
-            "GET" => self.list(namespace, asked),
-            "POST" => self.create(namespace, &asked.body),
+    pub(super) fn secret_collection(
+        &mut self,
+        namespace: &str,
+        request: &ClusterRequest,
+    ) -> Answer {
+        match request.method.as_str() {
+            "GET" => self.list(namespace, request),
+            "POST" => self.create(namespace, &request.body),
             _ => bad_request("no such method"),
         }
     }
 
-    pub(super) fn secret(&mut self, namespace: &str, name: &str, asked: &ClusterRequest) -> Answer {
-        match asked.method.as_str() {
+    pub(super) fn secret(
+        &mut self,
+        namespace: &str,
+        name: &str,
+        request: &ClusterRequest,
+    ) -> Answer {
+        match request.method.as_str() {
             "GET" => self.get(namespace, name),
-            "PUT" => self.replace(namespace, name, &asked.body),
-            "DELETE" => self.delete(namespace, name, &asked.body),
+            "PUT" => self.replace(namespace, name, &request.body),
+            "DELETE" => self.delete(namespace, name, &request.body),
             _ => bad_request("no such method"),
         }
     }
@@ -145,25 +154,25 @@ impl State {
         (200, json!({ "kind": "Status", "apiVersion": "v1", "metadata": {}, "status": "Success" }))
     }
 
-    fn list(&mut self, namespace: &str, asked: &ClusterRequest) -> Answer {
+    fn list(&mut self, namespace: &str, request: &ClusterRequest) -> Answer {
         if self.is_denied("list", "secrets") {
             return forbidden("list", "secrets", namespace);
         }
         for refused in ["resourceVersion", "labelSelector", "fieldSelector"] {
             // Only Terraform's states may be selected. The selector is not applied.
-            if asked.parameter(refused).is_some_and(|value| value != "tfstate=true") {
+            if request.parameter(refused).is_some_and(|value| value != "tfstate=true") {
                 return bad_request(&format!("{refused} hides what must be seen"));
             }
         }
         let limit: usize =
-            asked.parameter("limit").and_then(|limit| limit.parse().ok()).unwrap_or(usize::MAX);
+            request.parameter("limit").and_then(|limit| limit.parse().ok()).unwrap_or(usize::MAX);
         let mut fault = None;
-        let continued = asked.parameter("continue");
+        let continued = request.parameter("continue");
         let (mut version, mut left) = match &continued {
             Some(token) => {
-                let of_pages =
+                let page_faults =
                     [Fault::Gone, Fault::EmptyPage, Fault::SameToken, Fault::VersionMoves];
-                if self.faults.front().is_some_and(|fault| of_pages.contains(fault)) {
+                if self.faults.front().is_some_and(|fault| page_faults.contains(fault)) {
                     fault = self.faults.pop_front();
                 }
                 if fault == Some(Fault::Gone) {
@@ -220,7 +229,7 @@ fn fault_of(name: &str, namespace: &str, secret: &Value) -> Option<Answer> {
     if name.is_empty() || name.len() > 253 || !name.bytes().all(in_name) {
         return Some(invalid(name, "metadata.name", "must be a lowercase RFC 1123 subdomain"));
     }
-    if secret["metadata"]["namespace"].as_str().is_some_and(|found| found != namespace) {
+    if secret["metadata"]["namespace"].as_str().is_some_and(|declared| declared != namespace) {
         return Some(bad_request("the namespace of the object does not match the one on the URL"));
     }
     for (label, value) in secret["metadata"]["labels"].as_object().into_iter().flatten() {

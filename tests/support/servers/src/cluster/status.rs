@@ -26,8 +26,8 @@ pub(super) fn already_exists(name: &str) -> Answer {
     failure(409, "AlreadyExists", &message, json!({ "name": name, "kind": "secrets" }))
 }
 
-pub(super) fn conflict(name: &str, why: &str) -> Answer {
-    let message = format!("Operation cannot be fulfilled on secrets \"{name}\": {why}");
+pub(super) fn conflict(name: &str, reason: &str) -> Answer {
+    let message = format!("Operation cannot be fulfilled on secrets \"{name}\": {reason}");
     failure(409, "Conflict", &message, json!({ "name": name, "kind": "secrets" }))
 }
 

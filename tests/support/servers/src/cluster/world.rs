@@ -180,21 +180,23 @@ impl World {
     /// Returns and clears the log of requests, each as `METHOD path`.
     pub fn take_log(&self) -> Vec<String> {
         let log = std::mem::take(&mut self.state().log);
-        log.into_iter().map(|asked| format!("{} {}", asked.method, asked.path)).collect()
+        log.into_iter().map(|request| format!("{} {}", request.method, request.path)).collect()
     }
 
     /// The queries of every request so far.
     pub fn queries(&self) -> Vec<String> {
-        self.state().log.iter().map(|asked| asked.query.clone()).collect()
+        self.state().log.iter().map(|request| request.query.clone()).collect()
     }
 
-    pub(super) fn outcome(&self, asked: &ClusterRequest) -> Outcome {
+    pub(super) fn outcome(&self, request: &ClusterRequest) -> Outcome {
         let mut state = self.state();
-        state.log.push(asked.clone());
-        if asked.token != "Bearer secret-token" && !asked.token.starts_with("Bearer k8s-aws-v1.") {
+        state.log.push(request.clone());
+        if request.token != "Bearer secret-token"
+            && !request.token.starts_with("Bearer k8s-aws-v1.")
+        {
             return to_outcome(unauthorized());
         }
-        let is_write = asked.path.contains("/secrets") && asked.method != "GET";
+        let is_write = request.path.contains("/secrets") && request.method != "GET";
         let fault = match state.faults.front() {
             Some(Fault::RefuseWith(_)) => state.faults.pop_front(),
             Some(
@@ -213,10 +215,10 @@ impl World {
             }
             Some(Fault::CutBefore) => return Outcome::Cut,
             Some(Fault::QuotaConflict) => return to_outcome(quota_conflict()),
-            Some(Fault::OvertakenBy(change)) => state.overtake(asked, change),
+            Some(Fault::OvertakenBy(change)) => state.overtake(request, change),
             _ => {}
         }
-        let answer = state.respond(asked);
+        let answer = state.respond(request);
         match fault {
             Some(Fault::LoseAnswer) => Outcome::Cut,
             Some(Fault::WithholdAnswer) => Outcome::Silent,
@@ -227,22 +229,24 @@ impl World {
 }
 
 impl State {
-    fn respond(&mut self, asked: &ClusterRequest) -> Answer {
-        let words: Vec<&str> = asked.path.trim_matches('/').split('/').collect();
+    fn respond(&mut self, request: &ClusterRequest) -> Answer {
+        let words: Vec<&str> = request.path.trim_matches('/').split('/').collect();
         match words.as_slice() {
-            ["api", "v1", "namespaces", name] if asked.method == "GET" => self.namespace(name),
-            ["api", "v1", "namespaces", namespace, "secrets"] => self.secrets_of(namespace, asked),
+            ["api", "v1", "namespaces", name] if request.method == "GET" => self.namespace(name),
+            ["api", "v1", "namespaces", namespace, "secrets"] => {
+                self.secret_collection(namespace, request)
+            }
             ["api", "v1", "namespaces", namespace, "secrets", name] => {
-                self.secret(namespace, name, asked)
+                self.secret(namespace, name, request)
             }
             ["apis", "coordination.k8s.io", "v1", "namespaces", _, "leases", ..] => {
-                self.lease(asked)
+                self.lease(request)
             }
             ["apis", "authorization.k8s.io", "v1", "selfsubjectaccessreviews"] => {
                 if self.is_denied("create", "selfsubjectaccessreviews") {
                     forbidden("create", "selfsubjectaccessreviews", "")
                 } else {
-                    self.review(&asked.body)
+                    self.review(&request.body)
                 }
             }
             [
@@ -253,43 +257,43 @@ impl State {
                 _,
                 "localsubjectaccessreviews",
             ] => {
-                let groups = asked.body["spec"]["groups"].as_array();
+                let groups = request.body["spec"]["groups"].as_array();
                 let allowed = groups
                     .into_iter()
                     .flatten()
                     .filter_map(Value::as_str)
                     .into_iter()
                     .any(|group| self.groups.contains(group));
-                let mut answer = asked.body.clone();
+                let mut answer = request.body.clone();
                 answer["status"] = json!({ "allowed": allowed });
                 (201, answer)
             }
             ["apis", "authentication.k8s.io", "v1", "selfsubjectreviews"] => {
-                let mut answer = asked.body.clone();
+                let mut answer = request.body.clone();
                 answer["status"] = json!({ "userInfo": { "username": "tester" } });
                 (201, answer)
             }
-            _ => self.other(asked, &words),
+            _ => self.other(request, &words),
         }
     }
 
     /// Reads a Lease, or writes it if it has the version in the request.
-    fn lease(&mut self, asked: &ClusterRequest) -> Answer {
-        let name = asked.body["metadata"]["name"].as_str().unwrap_or_default();
-        let path = match asked.method.as_str() {
-            "POST" => format!("{}/{name}", asked.path),
-            _ => asked.path.clone(),
+    fn lease(&mut self, request: &ClusterRequest) -> Answer {
+        let name = request.body["metadata"]["name"].as_str().unwrap_or_default();
+        let path = match request.method.as_str() {
+            "POST" => format!("{}/{name}", request.path),
+            _ => request.path.clone(),
         };
         let present = self.objects.get(&path).cloned();
-        if asked.method == "GET" {
+        if request.method == "GET" {
             return present.map_or_else(|| not_found("leases", name), |lease| (200, lease));
         }
         let version = |lease: &Value| lease["metadata"]["resourceVersion"].clone();
-        if version(&present.unwrap_or_default()) != version(&asked.body) {
+        if version(&present.unwrap_or_default()) != version(&request.body) {
             return conflict(name, "the object has been modified");
         }
         self.revision += 1;
-        let mut lease = asked.body.clone();
+        let mut lease = request.body.clone();
         lease["metadata"]["resourceVersion"] = json!(self.revision.to_string());
         self.objects.insert(path, lease.clone());
         (200, lease)
@@ -314,8 +318,8 @@ impl State {
     }
 
     fn review(&self, body: &Value) -> Answer {
-        let asked = &body["spec"]["resourceAttributes"];
-        let text = |name: &str| asked[name].as_str().unwrap_or_default().to_owned();
+        let attributes = &body["spec"]["resourceAttributes"];
+        let text = |name: &str| attributes[name].as_str().unwrap_or_default().to_owned();
         let verb = text("verb");
         let resource = text("resource");
         let namespace = text("namespace");
@@ -328,9 +332,10 @@ impl State {
         (201, answer)
     }
 
-    fn other(&self, asked: &ClusterRequest, words: &[&str]) -> Answer {
-        let known = ["pods", "validatingadmissionpolicies", "validatingadmissionpolicybindings"];
-        let Some(resource) = words.iter().rev().find(|word| known.contains(word)) else {
+    fn other(&self, request: &ClusterRequest, words: &[&str]) -> Answer {
+        let known_resources =
+            ["pods", "validatingadmissionpolicies", "validatingadmissionpolicybindings"];
+        let Some(resource) = words.iter().rev().find(|word| known_resources.contains(word)) else {
             return no_such_path();
         };
         let is_list = words.last() == Some(resource);
@@ -338,7 +343,7 @@ impl State {
         if self.is_denied(verb, resource) {
             return forbidden(verb, resource, "");
         }
-        match self.objects.get(&asked.path) {
+        match self.objects.get(&request.path) {
             Some(object) => (200, object.clone()),
             None if is_list => {
                 (200, json!({ "kind": "List", "apiVersion": "v1", "metadata": {}, "items": [] }))
@@ -352,10 +357,10 @@ impl State {
     }
 
     /// Simulates another client's write just before this request.
-    fn overtake(&mut self, asked: &ClusterRequest, change: &Value) {
-        let name = asked.path.rsplit('/').next().unwrap_or_default().to_owned();
-        let found = self.secrets.iter_mut().find(|((_, found), _)| *found == name);
-        if let Some((_, secret)) = found {
+    fn overtake(&mut self, request: &ClusterRequest, change: &Value) {
+        let name = request.path.rsplit('/').next().unwrap_or_default().to_owned();
+        let entry = self.secrets.iter_mut().find(|((_, secret_name), _)| *secret_name == name);
+        if let Some((_, secret)) = entry {
             self.revision += 1;
             secret["data"] = change.clone();
             secret["metadata"]["resourceVersion"] = json!(self.revision.to_string());

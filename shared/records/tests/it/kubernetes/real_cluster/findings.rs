@@ -25,12 +25,12 @@ async fn becomes(
 ) -> Finding {
     let started = Instant::now();
     loop {
-        let found =
+        let finding =
             finding_for(&findings(cluster, namespace, Access::Write).await, setting).clone();
-        if found.outcome == outcome {
-            return found;
+        if finding.outcome == outcome {
+            return finding;
         }
-        assert!(started.elapsed() < Duration::from_secs(60), "{found:#?}");
+        assert!(started.elapsed() < Duration::from_secs(60), "{finding:#?}");
         tokio::time::sleep(Duration::from_millis(100)).await;
     }
 }
@@ -83,9 +83,9 @@ async fn a_certificate_that_is_not_verified_fails() {
             cluster.insert("insecure-skip-tls-verify".to_owned(), json!(true));
         })
         .await;
-    let found = findings(&unverified, "default", Access::Read).await;
-    let found = finding_for(&found, Setting::TlsVerification);
-    assert_eq!((found.outcome, found.waivable), (Outcome::Failed, true), "{found:#?}");
+    let results = findings(&unverified, "default", Access::Read).await;
+    let finding = finding_for(&results, Setting::TlsVerification);
+    assert_eq!((finding.outcome, finding.waivable), (Outcome::Failed, true), "{finding:#?}");
     assert_eq!(
         finding_for(
             &findings(&real.cluster, "default", Access::Read).await,
@@ -110,11 +110,11 @@ async fn a_boundary_that_is_missing_or_only_looks_like_one_is_found() {
 
     // An estate that the identity may not use.
     let other = ClusterContract::new(Arc::new(store_of(&applier, "bounded", "other")));
-    let found = other.check(Access::Write).await;
-    let found = finding_for(&found, Setting::EstateBoundary);
-    assert_eq!((found.outcome, found.waivable), (Outcome::Failed, false), "{found:#?}");
-    let found = other.check(Access::Read).await;
-    assert_eq!(finding_for(&found, Setting::EstateBoundary).outcome, Outcome::Passed);
+    let results = other.check(Access::Write).await;
+    let finding = finding_for(&results, Setting::EstateBoundary);
+    assert_eq!((finding.outcome, finding.waivable), (Outcome::Failed, false), "{finding:#?}");
+    let results = other.check(Access::Read).await;
+    assert_eq!(finding_for(&results, Setting::EstateBoundary).outcome, Outcome::Passed);
 
     let policies: Api<ValidatingAdmissionPolicy> = Api::all(real.client.clone());
     let bindings: Api<ValidatingAdmissionPolicyBinding> = Api::all(real.client.clone());
@@ -128,20 +128,20 @@ async fn a_boundary_that_is_missing_or_only_looks_like_one_is_found() {
     ] {
         let change = json!({ "spec": change });
         policies.patch(POLICY_NAME, &params, &Patch::Merge(&change)).await.unwrap();
-        let found = becomes(&applier, "bounded", boundary(Outcome::Failed)).await;
-        assert!(found.waivable && found.found.contains(text), "{found:#?}");
+        let finding = becomes(&applier, "bounded", boundary(Outcome::Failed)).await;
+        assert!(finding.waivable && finding.found.contains(text), "{finding:#?}");
     }
     real.install_policy("bounded").await;
     let change = json!({ "spec": { "validationActions": ["Warn"] } });
     bindings.patch(BINDING_NAME, &params, &Patch::Merge(&change)).await.unwrap();
-    let found = becomes(&applier, "bounded", boundary(Outcome::Failed)).await;
-    assert!(found.found.contains("No binding enforces the admission policy"), "{found:#?}");
+    let finding = becomes(&applier, "bounded", boundary(Outcome::Failed)).await;
+    assert!(finding.found.contains("No binding enforces the admission policy"), "{finding:#?}");
     bindings.delete(BINDING_NAME, &Default::default()).await.unwrap();
-    let found = becomes(&applier, "bounded", boundary(Outcome::Failed)).await;
-    assert!(found.found.contains("has no binding"), "{found:#?}");
+    let finding = becomes(&applier, "bounded", boundary(Outcome::Failed)).await;
+    assert!(finding.found.contains("has no binding"), "{finding:#?}");
     policies.delete(POLICY_NAME, &Default::default()).await.unwrap();
-    let found = becomes(&applier, "bounded", boundary(Outcome::Warned)).await;
-    assert!(found.found.contains("There is no admission policy"), "{found:#?}");
+    let finding = becomes(&applier, "bounded", boundary(Outcome::Warned)).await;
+    assert!(finding.found.contains("There is no admission policy"), "{finding:#?}");
 
     // Add an API server without encryption to the one with encryption that another test started.
     let pod = json!({
@@ -151,8 +151,8 @@ async fn a_boundary_that_is_missing_or_only_looks_like_one_is_found() {
     });
     let pods: Api<Pod> = Api::namespaced(real.client.clone(), "kube-system");
     pods.create(&PostParams::default(), &serde_json::from_value(pod).unwrap()).await.unwrap();
-    let found = becomes(&applier, "bounded", (Setting::EncryptionAtRest, Outcome::Failed)).await;
-    assert!(found.waivable && found.found.contains("kube-apiserver-2"), "{found:#?}");
+    let finding = becomes(&applier, "bounded", (Setting::EncryptionAtRest, Outcome::Failed)).await;
+    assert!(finding.waivable && finding.found.contains("kube-apiserver-2"), "{finding:#?}");
     let now = kube::api::DeleteParams { grace_period_seconds: Some(0), ..Default::default() };
     pods.delete("kube-apiserver-2", &now).await.unwrap();
 }
@@ -173,8 +173,8 @@ async fn kubectl_remedies_give_an_identity_what_it_lacks() {
         // The identity can now read the policy, but may not use the estate yet.
         (Setting::EstateBoundary, Outcome::Failed),
     ] {
-        let found = becomes(&newcomer, "granting", (setting, outcome)).await;
-        let remedy = found.remedy.unwrap();
+        let finding = becomes(&newcomer, "granting", (setting, outcome)).await;
+        let remedy = finding.remedy.unwrap();
         for command in &remedy.commands {
             assert!(!command.contains("IDENTITY"), "{command}");
             real.paste(command);

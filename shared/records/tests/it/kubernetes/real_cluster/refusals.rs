@@ -75,16 +75,16 @@ async fn copies_and_records_under_other_names_are_refused() {
     let secrets = real.secrets("copies");
     let name = secret.metadata.name.clone().unwrap();
     copy(&secrets, &secret, "a-copy").await;
-    let found = refusal(store.list("").await);
+    let error = refusal(store.list("").await);
     assert!(
-        matches!(&found, Refusal::DuplicateKey { right, other, .. } if *right == name && other == "a-copy"),
-        "{found}"
+        matches!(&error, Refusal::DuplicateKey { right, other, .. } if *right == name && other == "a-copy"),
+        "{error}"
     );
     // The record itself is read by its name.
     assert!(store.get(&key("prod/a")).await.unwrap().is_some());
     secrets.delete(&name, &Default::default()).await.unwrap();
-    let found = refusal(store.list("").await);
-    assert!(matches!(&found, Refusal::Misnamed { secret, .. } if secret == "a-copy"), "{found}");
+    let error = refusal(store.list("").await);
+    assert!(matches!(&error, Refusal::Misnamed { secret, .. } if secret == "a-copy"), "{error}");
 }
 
 #[tokio::test]
@@ -97,21 +97,21 @@ async fn annotations_and_labels_of_others_are_refused() {
     let name = secret.metadata.name.clone().unwrap();
     for wrong in [Value::Null, json!("/no/key")] {
         edit(&secrets, &name, json!({ "annotations": { KEY: wrong } })).await;
-        for found in [refusal(store.get(&key("prod/a")).await), refusal(store.list("").await)] {
-            assert!(matches!(found, Refusal::Unannotated { .. }), "{found}");
+        for error in [refusal(store.get(&key("prod/a")).await), refusal(store.list("").await)] {
+            assert!(matches!(error, Refusal::Unannotated { .. }), "{error}");
         }
     }
     edit(&secrets, &name, json!({ "annotations": { KEY: "prod/b" } })).await;
-    let found = refusal(store.get(&key("prod/a")).await);
+    let error = refusal(store.get(&key("prod/a")).await);
     assert!(
-        matches!(&found, Refusal::KeyCollision { found, .. } if *found == key("prod/b")),
-        "{found}"
+        matches!(&error, Refusal::KeyCollision { found, .. } if *found == key("prod/b")),
+        "{error}"
     );
     edit(&secrets, &name, json!({ "annotations": { KEY: "other/a" } })).await;
-    let found = refusal(store.list("").await);
+    let error = refusal(store.list("").await);
     assert!(
-        matches!(&found, Refusal::KeyOutsideEstate { secret: Some(secret), .. } if *secret == name),
-        "{found}"
+        matches!(&error, Refusal::KeyOutsideEstate { secret: Some(secret), .. } if *secret == name),
+        "{error}"
     );
     edit(
         &secrets,
@@ -119,10 +119,10 @@ async fn annotations_and_labels_of_others_are_refused() {
         json!({ "annotations": { KEY: "prod/a" }, "labels": { MANAGED_BY: "Helm" } }),
     )
     .await;
-    let found = refusal(store.list("").await);
+    let error = refusal(store.list("").await);
     assert!(
-        matches!(&found, Refusal::Unlabelled { found: Some(manager), .. } if manager == "Helm"),
-        "{found}"
+        matches!(&error, Refusal::Unlabelled { found: Some(manager), .. } if manager == "Helm"),
+        "{error}"
     );
 }
 
@@ -133,8 +133,8 @@ async fn a_token_that_is_not_accepted_is_named() {
     let nobody = real
         .connect_with("nobody", |config| config["users"][0]["user"] = json!({ "token": "expired" }))
         .await;
-    let found = refusal(store_of(&nobody, "default", "prod").get(&key("prod/a")).await);
-    assert!(matches!(found, Refusal::Unauthenticated { .. }), "{found}");
+    let error = refusal(store_of(&nobody, "default", "prod").get(&key("prod/a")).await);
+    assert!(matches!(error, Refusal::Unauthenticated { .. }), "{error}");
 }
 
 #[tokio::test]
@@ -151,16 +151,16 @@ async fn a_quota_is_admission_and_no_missing_role() {
     quotas.patch_status("records", &params, &Patch::Merge(&counted)).await.unwrap();
     let started = std::time::Instant::now();
     let mut number = 0;
-    let found = loop {
+    let error = loop {
         number += 1;
         match store.put_if_absent(&key(&format!("prod/{number}")), "x".into()).await {
             Ok(_) => assert!(started.elapsed().as_secs() < 60, "the quota refuses nothing"),
             refused => break refusal(refused),
         }
     };
-    assert!(matches!(&found, Refusal::AdmissionDenied { verb: "create", .. }), "{found}");
-    assert!(found.to_string().contains("exceeded quota"), "{found}");
-    assert!(!found.is_authorizers_denial());
+    assert!(matches!(&error, Refusal::AdmissionDenied { verb: "create", .. }), "{error}");
+    assert!(error.to_string().contains("exceeded quota"), "{error}");
+    assert!(!error.is_authorizers_denial());
 }
 
 /// Runs the commands of each refusal as printed.
@@ -172,8 +172,8 @@ async fn kubectl_mends_what_a_refusal_names() {
     let (real, store, secret) = one_record("mended").await;
     let secrets = real.secrets("mended");
     let name = secret.metadata.name.clone().unwrap();
-    let mend = async |found: Refusal| {
-        let message = found.to_string();
+    let mend = async |error: Refusal| {
+        let message = error.to_string();
         let start = message.rfind("kubectl").unwrap();
         let end = message.trim_end_matches(')').len();
         real.paste(&message[start..end]);
