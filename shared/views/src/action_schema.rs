@@ -16,7 +16,8 @@ impl JsonSchema for ActionSchema {
         use Action::{
             Create, CreateThenDelete, Delete, DeleteThenCreate, Forget, NoOp, Read, Update,
         };
-        let all = [NoOp, Create, Read, Update, DeleteThenCreate, CreateThenDelete, Delete, Forget];
-        json_schema!({"type": "string", "enum": all})
+        let actions =
+            [NoOp, Create, Read, Update, DeleteThenCreate, CreateThenDelete, Delete, Forget];
+        json_schema!({"type": "string", "enum": actions})
     }
 }

@@ -87,8 +87,8 @@ fn push_within(report: &RunReport, limits: Limits, out: &mut String) {
     push_verdicts(&report.verdicts, Limits { room: limits.room / 2, ..limits }, out);
     if let Some(next) = &report.next {
         out.push_str(&format!("{}\n\n", next.sentence));
-        for (what, command) in &next.commands {
-            out.push_str(&format!("{what}:\n\n{}\n", fenced("sh", &named(command))));
+        for (purpose, command) in &next.commands {
+            out.push_str(&format!("{purpose}:\n\n{}\n", fenced("sh", &named(command))));
         }
     }
     push_messages(report, limits, out);
@@ -127,12 +127,12 @@ fn push_standings(report: &RunReport, out: &mut String) {
     }
     out.push_str(&format!("**Apply progress**: {}.\n\n", standing_line(&standings)));
     let open = standings.iter().filter(|at| at.standing != ChangeStanding::Recorded);
-    let more = open.clone().count().saturating_sub(LISTED);
+    let omitted = open.clone().count().saturating_sub(LISTED);
     for at in open.take(LISTED) {
         out.push_str(&format!("- {}: {}\n", code(&at.change.name()), at.standing.says()));
     }
-    if more > 0 {
-        out.push_str(&format!("- and {more} more\n"));
+    if omitted > 0 {
+        out.push_str(&format!("- and {omitted} more\n"));
     }
     out.push('\n');
 }
@@ -183,17 +183,17 @@ fn push_list(title: &str, lines: impl Iterator<Item = String>, limits: Limits, o
         return;
     }
     out.push_str(&format!("**{title}**\n\n"));
-    let mut left = lines.len();
+    let mut remaining = lines.len();
     for line in lines.iter().take(limits.verdicts) {
         if out.len() + line.len() >= limits.room {
             break;
         }
         out.push_str(line);
         out.push('\n');
-        left -= 1;
+        remaining -= 1;
     }
-    if left > 0 {
-        out.push_str(&format!("- and {left} more\n"));
+    if remaining > 0 {
+        out.push_str(&format!("- and {remaining} more\n"));
     }
     out.push('\n');
 }
@@ -216,8 +216,9 @@ fn cause_lines(cause: &Cause<'_>, limits: Limits) -> Vec<String> {
 
 fn finding(stage: Stage, message: &str, subject: &Subject<'_>, limits: Limits) -> String {
     let code = |text: &str| code_within(text, limits.sentence);
-    let place = if subject.place.is_empty() { String::new() } else { code(&subject.place) + " " };
-    format!("- **{stage}** {place}{}{}", code(message), compared(subject, limits))
+    let location =
+        if subject.place.is_empty() { String::new() } else { code(&subject.place) + " " };
+    format!("- **{stage}** {location}{}{}", code(message), compared(subject, limits))
 }
 
 fn compared(subject: &Subject<'_>, limits: Limits) -> String {
@@ -303,7 +304,7 @@ fn push_by_module(changes: &[ChangeReport], limits: Limits, out: &mut String) {
     for change in changes {
         modules.entry(&change.module).or_default().push(change);
     }
-    let mut left = changes.len();
+    let mut remaining = changes.len();
     for (module, mut changes) in modules {
         changes.sort_by_key(|change| (std::cmp::Reverse(change.danger), change.verb()));
         let mut heading =
@@ -316,10 +317,10 @@ fn push_by_module(changes: &[ChangeReport], limits: Limits, out: &mut String) {
             }
             out.push_str(&text);
             heading.clear();
-            left -= 1;
+            remaining -= 1;
         }
     }
-    match left {
+    match remaining {
         0 => {}
         1 => out.push_str("1 more change is omitted. See the run page.\n\n"),
         n => out.push_str(&format!("{n} more changes are omitted. See the run page.\n\n")),

@@ -38,12 +38,12 @@ fn below(node: &ModuleNode, manifest: &ModuleManifest) -> Vec<DeclaredModule> {
         .filter_map(|(name, child)| {
             let record = manifest.get(&child.path)?;
             let call = node.module.module_calls.get(name);
-            let wanted = call.and_then(|call| call.version.as_ref());
+            let required_version = call.and_then(|call| call.version.as_ref());
             Some(DeclaredModule {
                 name: name.clone(),
                 source: record.source.clone(),
                 version: record.version.clone(),
-                constraint: wanted.map(|wanted| wanted.text.clone()),
+                constraint: required_version.map(|constraint| constraint.text.clone()),
                 children: below(child, manifest),
             })
         })
@@ -62,16 +62,17 @@ pub fn module_tree(modules: &[DeclaredModule]) -> String {
 }
 
 fn push(modules: &[DeclaredModule], before: &str, text: &mut String) {
-    for (place, module) in modules.iter().enumerate() {
-        let (begin, below) = if place + 1 == modules.len() { LAST } else { BRANCH };
+    for (position, module) in modules.iter().enumerate() {
+        let (begin, below) = if position + 1 == modules.len() { LAST } else { BRANCH };
         // Writing to a string cannot fail.
         let _ = write!(text, "{before}{begin}\"{}\"[{}]", module.name, module.source);
         if let Some(version) = &module.version {
             let _ = write!(text, " {version}");
             // Omit a constraint that only repeats the version.
-            if let Some(wanted) = module.constraint.as_ref().filter(|wanted| ***wanted != *version)
+            if let Some(constraint) =
+                module.constraint.as_ref().filter(|constraint| ***constraint != *version)
             {
-                let _ = write!(text, " ({wanted})");
+                let _ = write!(text, " ({constraint})");
             }
         }
         text.push('\n');

@@ -42,26 +42,26 @@ pub(crate) fn write_text(
     let note = "\n[bold][cyan]Note:[reset][bold] This is a partial plan. These changes are deferred to a later \
         plan:[reset]\n";
     writeln!(out, "{}", colour.paint(note, &[]))?;
-    for (what, why) in deferred {
-        let template = match what {
+    for (subject, reason) in deferred {
+        let template = match subject {
             Deferred::Deposed(_) => {
                 "[bold]  # {}[reset] keeps its old object as a deposed object\n  # (because {})"
             }
             _ => "[bold]  # {}[reset] was deferred\n  # (because {})",
         };
-        writeln!(out, "{}", colour.paint(template, &[&what.to_string(), because(*why)]))?;
+        writeln!(out, "{}", colour.paint(template, &[&subject.to_string(), because(*reason)]))?;
     }
     Ok(())
 }
 
 /// An element of `deferred_changes`, or `None` for a module, since that list has only resources.
 /// Its action is `no-op`, because this plan does nothing with it.
-pub(crate) fn json(what: &Deferred, why: DeferralReason) -> Option<Json> {
-    let (resource, module, index) = match what {
+pub(crate) fn json(subject: &Deferred, reason: DeferralReason) -> Option<Json> {
+    let (resource, module, index) = match subject {
         Deferred::Module(_) => return None,
-        Deferred::Resource(all) => (&all.resource, all.module.to_string(), None),
-        Deferred::Instance(one) | Deferred::Deposed(one) => {
-            (&one.resource, one.module.to_string(), index_json(&one.key))
+        Deferred::Resource(address) => (&address.resource, address.module.to_string(), None),
+        Deferred::Instance(instance) | Deferred::Deposed(instance) => {
+            (&instance.resource, instance.module.to_string(), index_json(&instance.key))
         }
     };
     let change = [
@@ -69,7 +69,7 @@ pub(crate) fn json(what: &Deferred, why: DeferralReason) -> Option<Json> {
         ("after_unknown", Json::Bool(true)),
     ];
     let mut fields = vec![
-        ("address", Json::string(what.to_string())),
+        ("address", Json::string(subject.to_string())),
         ("mode", Json::string(resource.mode.as_str())),
         ("type", Json::string(&resource.ty)),
         ("name", Json::string(&resource.name)),
@@ -78,7 +78,7 @@ pub(crate) fn json(what: &Deferred, why: DeferralReason) -> Option<Json> {
     fields.extend((!module.is_empty()).then(|| ("module_address", Json::string(module))));
     fields.extend(index.map(|index| ("index", index)));
     Some(Json::object([
-        ("reason", Json::string(word(why))),
+        ("reason", Json::string(word(reason))),
         ("resource_change", Json::object(fields)),
     ]))
 }

@@ -53,12 +53,12 @@ pub struct WarningGroup {
 pub fn grouped(warnings: Diagnostics, sources: &Sources) -> Vec<WarningGroup> {
     let mut groups: Vec<WarningGroup> = Vec::new();
     for warning in warnings.sorted(sources).iter() {
-        let same = groups.iter_mut().find(|group| {
+        let matching_group = groups.iter_mut().find(|group| {
             is_grouped(warning)
                 && is_grouped(&group.first)
                 && group.first.summary == warning.summary
         });
-        match same {
+        match matching_group {
             Some(group) => group.more += 1,
             None => groups.push(WarningGroup { first: warning.clone(), more: 0 }),
         }
@@ -67,9 +67,9 @@ pub fn grouped(warnings: Diagnostics, sources: &Sources) -> Vec<WarningGroup> {
 }
 
 fn is_grouped(warning: &Diagnostic) -> bool {
-    let of_check =
+    let is_about_check =
         warning.condition.as_ref().is_some_and(|c| matches!(c.object, Checkable::Check(_)));
-    warning.subject.is_some() && !of_check
+    warning.subject.is_some() && !is_about_check
 }
 
 impl WarningGroup {

@@ -200,9 +200,9 @@ impl DriftReport {
     /// The counts in one sentence, without a full stop.
     pub(crate) fn summary_line(&self) -> String {
         let (drifted, failed) = self.counts();
-        let all = self.estates.len();
+        let total = self.estates.len();
         let line =
-            format!("{drifted} of {all} estates have drifted, {failed} could not be checked");
+            format!("{drifted} of {total} estates have drifted, {failed} could not be checked");
         match self.estates.iter().filter(|estate| estate.is_unknown()).count() {
             0 => line,
             never => format!("{line}, {never} not checked yet"),

@@ -11,13 +11,13 @@ const CONSOLE_ONLY: &str = "type";
 
 /// The signatures of all functions, in both spellings.
 pub fn function_signatures() -> Json {
-    let both =
+    let signatures =
         functions::all().filter(|function| function.name != CONSOLE_ONLY).flat_map(|function| {
             ["", PREFIX].map(|prefix| (format!("{prefix}{}", function.name), signature(function)))
         });
     Json::object([
         ("format_version", Json::string("1.0")),
-        ("function_signatures", Json::object(both)),
+        ("function_signatures", Json::object(signatures)),
     ])
 }
 
@@ -30,7 +30,7 @@ fn signature(function: &Function) -> Json {
         items
             .push(("parameters", Json::array(function.parameters.iter().map(parameter).collect())));
     }
-    items.extend(function.variadic.map(|one| ("variadic_parameter", parameter(one))));
+    items.extend(function.variadic.map(|variadic| ("variadic_parameter", parameter(variadic))));
     Json::object(items)
 }
 

@@ -88,17 +88,17 @@ pub fn summary_text(summary: TestSummary, colour: Colour) -> String {
 }
 
 /// The line that introduces the errors from destroying a run's resources.
-pub fn destroying_failed(place: &str, width: usize) -> String {
+pub fn destroying_failed(location: &str, width: usize) -> String {
     let text = format!(
-        "{NAME} encountered an error destroying resources created while executing {place}."
+        "{NAME} encountered an error destroying resources created while executing {location}."
     );
     wrap(&text, width) + "\n"
 }
 
 /// Lists the objects that could not be deleted.
-pub fn left_text(place: &str, leftovers: &Leftovers, width: usize) -> String {
+pub fn left_text(location: &str, leftovers: &Leftovers, width: usize) -> String {
     let text = format!(
-        "\n{NAME} left the following resources in state after executing {place}, and they need to be cleaned up manually:\n"
+        "\n{NAME} left the following resources in state after executing {location}, and they need to be cleaned up manually:\n"
     );
     let mut text = wrap(&text, width);
     push_objects(leftovers, &mut text);
@@ -106,9 +106,9 @@ pub fn left_text(place: &str, leftovers: &Leftovers, width: usize) -> String {
 }
 
 /// Lists the objects that remain after tests were interrupted.
-pub fn abandoned_text(place: &str, leftovers: &Leftovers, width: usize) -> String {
+pub fn abandoned_text(location: &str, leftovers: &Leftovers, width: usize) -> String {
     let text = format!(
-        "\n{NAME} was interrupted while executing {place}, and has not deleted the following resources:\n"
+        "\n{NAME} was interrupted while executing {location}, and has not deleted the following resources:\n"
     );
     let mut text = wrap(&text, width);
     push_objects(leftovers, &mut text);

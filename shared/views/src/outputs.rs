@@ -59,9 +59,9 @@ pub fn write_all_json(outputs: &BTreeMap<Arc<str>, Value>, out: &mut dyn Write) 
             ("value", known(value)),
         ])
     };
-    let all = Json::object(outputs.iter().map(|(name, value)| (name.clone(), of(value))));
+    let document = Json::object(outputs.iter().map(|(name, value)| (name.clone(), of(value))));
     let mut text = String::new();
-    all.write_indented(Escape::Html, 0, &mut text);
+    document.write_indented(Escape::Html, 0, &mut text);
     writeln!(out, "{text}")
 }
 

@@ -90,8 +90,8 @@ impl<'a> PlanView<'a> {
     /// The changes made outside Plumbline. Plain moves are included only in a refresh-only plan,
     /// which has no changes to show them.
     pub(crate) fn drift(&self) -> Vec<&'a ResourceInstanceChange> {
-        let all = self.plan.mode == PlanMode::RefreshOnly;
-        let shown = |c: &&ResourceInstanceChange| all || c.action != Action::NoOp;
+        let shows_all = self.plan.mode == PlanMode::RefreshOnly;
+        let shown = |c: &&ResourceInstanceChange| shows_all || c.action != Action::NoOp;
         sorted(self.plan.drift.iter().filter(shown).collect())
     }
 
@@ -143,8 +143,8 @@ impl<'a> PlanView<'a> {
     pub(crate) fn relevant_paths(&self, address: &ResourceInstance) -> Paths {
         match &self.relevant {
             Some(relevant) if self.plan.mode != PlanMode::RefreshOnly => {
-                let here = relevant.iter().filter(|r| r.resource == *address);
-                Paths::new(here.map(|r| &r.path), true)
+                let own_attributes = relevant.iter().filter(|r| r.resource == *address);
+                Paths::new(own_attributes.map(|r| &r.path), true)
             }
             _ => Paths::All,
         }

@@ -66,15 +66,15 @@ fn push_provider(address: &ProviderAddress, schema: &ProviderSchema, out: &mut S
 fn push_all<T>(
     fields: &mut Fields<'_>,
     name: &str,
-    all: &BTreeMap<Arc<str>, T>,
+    items: &BTreeMap<Arc<str>, T>,
     push: impl Fn(&T, &mut String),
 ) {
-    if all.is_empty() {
+    if items.is_empty() {
         return;
     }
     let mut entries = Fields::begin(fields.key(name), Escape::Html);
-    for (name, one) in all {
-        push(one, entries.key(name));
+    for (name, item) in items {
+        push(item, entries.key(name));
     }
     entries.end();
 }

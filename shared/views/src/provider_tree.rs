@@ -31,20 +31,20 @@ pub fn recorded_providers(providers: &BTreeSet<ProviderAddress>) -> String {
 
 fn push_module(node: &ModuleNode, before: &str, text: &mut String) {
     let requirements = node.module.provider_requirements();
-    let mut left = requirements.len() + node.children.len();
+    let mut remaining = requirements.len() + node.children.len();
     let mut entry = || {
-        left -= 1;
-        if left == 0 { LAST } else { BRANCH }
+        remaining -= 1;
+        if remaining == 0 { LAST } else { BRANCH }
     };
-    for (provider, wanted) in &requirements {
-        let all = wanted
+    for (provider, constraints) in &requirements {
+        let combined = constraints
             .iter()
-            .filter_map(|wanted| wanted.text.parse().ok())
-            .fold(VersionConstraints::default(), |all, one| all.and(&one));
+            .filter_map(|constraint| constraint.text.parse().ok())
+            .fold(VersionConstraints::default(), |combined, next| combined.and(&next));
         let (begin, _) = entry();
         let _ = write!(text, "{before}{begin}provider[{provider}]");
-        if !all.is_empty() {
-            let _ = write!(text, " {all}");
+        if !combined.is_empty() {
+            let _ = write!(text, " {combined}");
         }
         text.push('\n');
     }

@@ -12,9 +12,9 @@ use values::{Kind, Value};
 /// # Errors
 /// If the writer fails.
 pub fn write_listings(listings: &[Listing], colour: Colour, out: &mut dyn Write) -> io::Result<()> {
-    let (empty, found): (Vec<&Listing>, Vec<&Listing>) =
+    let (empty, with_results): (Vec<&Listing>, Vec<&Listing>) =
         listings.iter().partition(|listing| listing.results.is_empty());
-    for Listing { address, results, .. } in found {
+    for Listing { address, results, .. } in with_results {
         let identities: Vec<String> =
             results.iter().map(|result| identity_text(&result.identity)).collect();
         let width = identities.iter().map(|text| text.chars().count()).max().unwrap_or_default();

@@ -186,9 +186,12 @@ fn close(
             stack.pop();
             continue;
         }
-        let own = direct.get(resource).unwrap_or(none);
+        let own_dependencies = direct.get(resource).unwrap_or(none);
         let open: Vec<_> = if entered.insert(resource) {
-            own.iter().filter(|d| !closure.contains_key(d) && !entered.contains(d)).collect()
+            own_dependencies
+                .iter()
+                .filter(|d| !closure.contains_key(d) && !entered.contains(d))
+                .collect()
         } else {
             Vec::new()
         };
@@ -197,10 +200,10 @@ fn close(
             continue;
         }
         stack.pop();
-        let mut all = own.clone();
-        for dependency in own {
-            all.extend(closure.get(dependency).iter().flat_map(|c| c.iter()).cloned());
+        let mut all_dependencies = own_dependencies.clone();
+        for dependency in own_dependencies {
+            all_dependencies.extend(closure.get(dependency).iter().flat_map(|c| c.iter()).cloned());
         }
-        closure.insert(resource.clone(), Arc::new(all));
+        closure.insert(resource.clone(), Arc::new(all_dependencies));
     }
 }

@@ -58,16 +58,20 @@ impl PlanVerdicts<'_> {
         let verdicts = self.sorted();
         writeln!(out, "Plan {}", self.plan)?;
         for stage in STAGES {
-            let of_stage: Vec<_> = verdicts.iter().filter(|v| v.stage == stage).collect();
-            let Some(most_severe) = of_stage.iter().max_by_key(|v| v.outcome) else { continue };
+            let stage_verdicts: Vec<_> = verdicts.iter().filter(|v| v.stage == stage).collect();
+            let Some(most_severe) = stage_verdicts.iter().max_by_key(|v| v.outcome) else {
+                continue;
+            };
             let name = format!("{:12}", stage.to_string());
-            let says = match of_stage.as_slice() {
+            let says = match stage_verdicts.as_slice() {
                 [only] if !has_finding(only) => only.message.clone(),
-                _ => findings(of_stage.iter().filter(|v| has_finding(v)).count()),
+                _ => findings(stage_verdicts.iter().filter(|v| has_finding(v)).count()),
             };
             let line = colour.paint(line_template(most_severe.outcome), &[&name, &says]);
             writeln!(out, "{}", line.trim_end())?;
-            for verdict in of_stage.iter().filter(|v| of_stage.len() > 1 || has_finding(v)) {
+            for verdict in
+                stage_verdicts.iter().filter(|v| stage_verdicts.len() > 1 || has_finding(v))
+            {
                 write_finding(verdict, out)?;
             }
         }
@@ -135,15 +139,15 @@ fn line_template(outcome: Outcome) -> &'static str {
 }
 
 fn write_finding(verdict: &Verdict, out: &mut dyn Write) -> io::Result<()> {
-    let place = format!(
+    let location = format!(
         "{}{}",
         verdict.address.as_deref().unwrap_or_default(),
         verdict.path.as_deref().unwrap_or_default()
     );
-    if place.is_empty() {
+    if location.is_empty() {
         writeln!(out, "      {}", verdict.message)?;
     } else {
-        writeln!(out, "      {place}: {}", verdict.message)?;
+        writeln!(out, "      {location}: {}", verdict.message)?;
     }
     if let Some(planned) = &verdict.planned {
         writeln!(out, "        planned: {planned}")?;

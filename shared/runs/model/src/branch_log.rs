@@ -168,7 +168,7 @@ impl BranchLog {
 
     /// The moves of each push, oldest first.
     pub fn pushes(&self) -> impl DoubleEndedIterator<Item = &[Move]> {
-        self.moves.chunk_by(|one, next| one.push == next.push)
+        self.moves.chunk_by(|previous, next| previous.push == next.push)
     }
 
     /// The end of the move that has added a commit, unless the commit is a position itself.
@@ -248,7 +248,7 @@ impl BranchLog {
     }
 
     pub fn retain_followers(&mut self, follows: impl Fn(&str) -> bool) {
-        self.followers.iter_mut().for_each(|all| all.retain(|estate| follows(estate)));
+        self.followers.iter_mut().for_each(|estates| estates.retain(|estate| follows(estate)));
     }
 
     /// Notes a webhook. Repeating it changes nothing.
@@ -312,14 +312,14 @@ impl BranchLog {
     /// The number of moves to drop if the log exceeds `limit`. The last push always stays.
     fn surplus(&self, limit: usize) -> usize {
         let size = |moves: &[Move]| moves.iter().map(Move::size).sum::<usize>();
-        let mut left = size(&self.moves);
+        let mut remaining_size = size(&self.moves);
         let mut count = 0;
-        if left > limit {
+        if remaining_size > limit {
             for push in self.pushes() {
-                if left <= KEPT_SIZE || count + push.len() == self.moves.len() {
+                if remaining_size <= KEPT_SIZE || count + push.len() == self.moves.len() {
                     break;
                 }
-                left -= size(push);
+                remaining_size -= size(push);
                 count += push.len();
             }
         }
@@ -347,8 +347,8 @@ fn name_pusher(moves: &mut [Move], Delivery { before, after, pusher, authors }: 
     }
     let moves = &mut moves[first..=last];
     let mut people = authors.clone();
-    for named in moves.iter().flat_map(|step| &step.added).flat_map(|commit| &commit.authors) {
-        people.remove(named);
+    for author in moves.iter().flat_map(|step| &step.added).flat_map(|commit| &commit.authors) {
+        people.remove(author);
     }
     people.insert(pusher.clone());
     for step in moves {

@@ -29,8 +29,8 @@ impl EarlierCommits {
                 earlier.hashes.push(sha.clone());
             }
             let has_login = authors.iter().any(|author| !author.contains('@'));
-            let named = authors.iter().filter(|author| !has_login || !author.contains('@'));
-            earlier.authors.extend(named.cloned());
+            let named_authors = authors.iter().filter(|author| !has_login || !author.contains('@'));
+            earlier.authors.extend(named_authors.cloned());
         }
         earlier.hashes.truncate(MAX_HASHES);
         earlier

@@ -22,13 +22,13 @@ impl Person {
         loop {
             let is_same =
                 |other: &&BTreeSet<String>| other.iter().any(|login| person.has_login(login));
-            let (same, rest): (Vec<_>, Vec<_>) = others.into_iter().partition(is_same);
-            if same.is_empty() {
+            let (same_person, rest): (Vec<_>, Vec<_>) = others.into_iter().partition(is_same);
+            if same_person.is_empty() {
                 return person;
             }
             person
                 .logins
-                .extend(same.into_iter().flatten().map(|login| login.to_ascii_lowercase()));
+                .extend(same_person.into_iter().flatten().map(|login| login.to_ascii_lowercase()));
             others = rest;
         }
     }

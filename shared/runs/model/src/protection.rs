@@ -72,12 +72,13 @@ impl ProtectedEstates {
 
     /// Reads the policy of a stack's bucket, which is all that the CLI can see of the stack.
     pub fn from_bucket_policy(policy: &serde_json::Value) -> ProtectedEstates {
-        let own = policy["Statement"]
+        let own_statements = policy["Statement"]
             .as_array()
             .into_iter()
             .flatten()
             .filter(|statement| statement["Sid"] == "ProtectedEstatesOnly");
-        let resources = own.filter_map(|statement| statement["NotResource"].as_array()).flatten();
+        let resources =
+            own_statements.filter_map(|statement| statement["NotResource"].as_array()).flatten();
         let (before, after) = DOCUMENT.split_once("{estate}").unwrap_or_default();
         let entries = resources
             .filter_map(|resource| resource.as_str()?.split_once(before)?.1.strip_suffix(after));

@@ -41,12 +41,12 @@ impl Pushes {
     /// return to a commit counts.
     pub fn repetition(&self) -> usize {
         let Some(last) = self.0.last() else { return 0 };
-        let same = (0..self.0.len()).filter(|at| self.0[*at] == *last);
+        let repetitions = (0..self.0.len()).filter(|at| self.0[*at] == *last);
         let follows = |previous: &Push| match &last.before {
             Some(before) => *before == previous.after,
             None => previous.before.is_none(),
         };
-        same.skip(1).filter(|at| follows(&self.0[at - 1])).count()
+        repetitions.skip(1).filter(|at| follows(&self.0[at - 1])).count()
     }
 
     /// The position of a commit's last delivery.
@@ -69,10 +69,11 @@ impl Pushes {
 
     /// Whether pushes have left a commit at least as often as they have led to it.
     fn is_replaced(&self, commit: &str) -> bool {
-        let left = self.0.iter().filter(|push| push.before.as_deref() == Some(commit)).count();
+        let departures =
+            self.0.iter().filter(|push| push.before.as_deref() == Some(commit)).count();
         let arrivals = self.0.iter().filter(|push| push.after == commit);
         let pushed = arrivals.clone().filter(|push| push.before.is_some()).count();
         let is_first = arrivals.take(1).any(|push| push.before.is_none());
-        left > 0 && left >= pushed + usize::from(is_first)
+        departures > 0 && departures >= pushed + usize::from(is_first)
     }
 }

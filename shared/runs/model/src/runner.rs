@@ -153,8 +153,8 @@ impl Runner {
 
     /// The most time that this deployment can give to one provider call.
     pub fn longest_invocation(&self) -> Duration {
-        let own = self.deadline.end.duration_since(self.started);
-        self.long_runner.unwrap_or_else(|| Duration::try_from(own).unwrap_or_default())
+        let own_duration = self.deadline.end.duration_since(self.started);
+        self.long_runner.unwrap_or_else(|| Duration::try_from(own_duration).unwrap_or_default())
     }
 
     /// Says how to give a step more time than [`Runner::longest_invocation`].

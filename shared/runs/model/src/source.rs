@@ -71,9 +71,9 @@ pub enum RevisionName {
 impl RevisionName {
     /// `None` unless the text is a full SHA-1 or SHA-256 hash.
     pub fn of_hash(text: &str) -> Option<RevisionName> {
-        let whole =
+        let is_full_hash =
             matches!(text.len(), 40 | 64) && text.bytes().all(|byte| byte.is_ascii_hexdigit());
-        whole.then(|| RevisionName::Hash(text.to_ascii_lowercase()))
+        is_full_hash.then(|| RevisionName::Hash(text.to_ascii_lowercase()))
     }
 
     /// `None` if git could read the text as a revision expression, or if it could alter the path of

@@ -89,14 +89,14 @@ impl UsedOutputs {
 }
 
 fn all_traversals(body: &Body) -> Vec<std::sync::Arc<Traversal>> {
-    let mut found = Vec::new();
+    let mut traversals = Vec::new();
     let mut open = vec![body];
     while let Some(body) = open.pop() {
         let expressions = body.attributes.iter().map(|attribute| &attribute.expression);
-        found.extend(expressions.flat_map(traversals_in));
+        traversals.extend(expressions.flat_map(traversals_in));
         open.extend(body.blocks.iter().map(|block| &block.body));
     }
-    found
+    traversals
 }
 
 fn is_remote_state(traversal: &Traversal) -> bool {

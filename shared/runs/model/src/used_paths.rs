@@ -49,7 +49,7 @@ impl UsedPaths {
 
     pub fn add_listing(&mut self, directory: PathBuf, subdirectories: BTreeSet<String>) {
         match self.listed.get_mut(&directory) {
-            Some(known) => known.retain(|name| subdirectories.contains(name)),
+            Some(known_names) => known_names.retain(|name| subdirectories.contains(name)),
             None if subdirectories.len() > MAX_SUBDIRECTORIES => self.add(directory),
             None => drop(self.listed.insert(directory, subdirectories)),
         }
@@ -66,13 +66,14 @@ impl UsedPaths {
         for (directory, subdirectories) in other.listed {
             self.add_listing(directory, subdirectories);
         }
-        let all = self.whole.clone();
-        let is_below = |path: &Path| path.ancestors().skip(1).any(|above| all.contains(above));
-        self.listed.retain(|directory, _| !all.contains(directory) && !is_below(directory));
+        let whole_paths = self.whole.clone();
+        let is_below =
+            |path: &Path| path.ancestors().skip(1).any(|above| whole_paths.contains(above));
+        self.listed.retain(|directory, _| !whole_paths.contains(directory) && !is_below(directory));
         let is_listed = |path: &Path| {
-            let known = path.parent().and_then(|directory| self.listed.get(directory));
+            let listing = path.parent().and_then(|directory| self.listed.get(directory));
             let name = path.file_name().and_then(OsStr::to_str);
-            known.zip(name).is_some_and(|(subdirectories, name)| !subdirectories.contains(name))
+            listing.zip(name).is_some_and(|(subdirectories, name)| !subdirectories.contains(name))
         };
         self.whole.retain(|path| !is_below(path) && !is_listed(path));
         let paths = self.whole.iter().chain(self.listed.keys()).map(|path| path.as_os_str().len());

@@ -14,7 +14,9 @@ impl<T: Clone> ParseCache<T> {
 
     pub(crate) fn get(&self, text: &str) -> Option<T> {
         let last = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        last.as_ref().filter(|(known, _)| known == text).map(|(_, parsed)| parsed.clone())
+        last.as_ref()
+            .filter(|(cached_text, _)| cached_text == text)
+            .map(|(_, parsed)| parsed.clone())
     }
 
     /// `parsed` must depend on nothing but `text`.

@@ -77,7 +77,7 @@ pub fn values(
     let sources = &source.configuration.sources;
     let module = &source.configuration.root.module;
 
-    let (mut given, mut diagnostics) =
+    let (mut given_values, mut diagnostics) =
         given_values_for(module, &*bundle.files(), Path::new(""), inputs, sources);
     for (name, text) in &deployed.variables {
         let Some(variable) = module.variables.get(name.as_str()) else {
@@ -91,19 +91,19 @@ pub fn values(
         if let InputText::Secret(secret) = text {
             diagnostics.extend(refusal(module, variable, secret));
         }
-        given.insert_text(name.as_str(), text.expose().to_owned(), ValueSource::Caller);
+        given_values.insert_text(name.as_str(), text.expose().to_owned(), ValueSource::Caller);
     }
     if diagnostics.has_errors() {
         return (Resolved::default(), diagnostics);
     }
-    let (mut resolved, found) = given.resolve(module, sources);
-    diagnostics.extend(found);
+    let (mut resolved, resolve_diagnostics) = given_values.resolve(module, sources);
+    diagnostics.extend(resolve_diagnostics);
     // Unlike `sensitive`, this mark also reaches the attributes in which a provider repeats the
     // secret, and their records.
-    for (name, given) in &mut resolved.values {
+    for (name, input) in &mut resolved.values {
         let is_stored = module.variables.get(name).is_some_and(|variable| !variable.ephemeral);
         if is_stored && matches!(deployed.variables.get(&**name), Some(InputText::Secret(_))) {
-            given.value = given.value.clone().with_marks(Marks::CONCEALED);
+            input.value = input.value.clone().with_marks(Marks::CONCEALED);
         }
     }
     (resolved, diagnostics)

@@ -201,13 +201,15 @@ impl Checkout {
         inputs: &EstateInputs,
     ) -> (Resolved, Diagnostics) {
         let module = &source.configuration.root.module;
-        let mut given = variables::for_checkout(&self.bundle, &step.environment.variables);
+        let mut given_variables =
+            variables::for_checkout(&self.bundle, &step.environment.variables);
         let (mut resolved, mut diagnostics) =
-            variables::values(&self.bundle, source, &given, inputs);
+            variables::values(&self.bundle, source, &given_variables, inputs);
         if let Some(unit) = &self.preparation.unit {
-            unit.inputs.add_to(&mut given);
+            unit.inputs.add_to(&mut given_variables);
             let without_unit = resolved.values;
-            (resolved, diagnostics) = variables::values(&self.bundle, source, &given, inputs);
+            (resolved, diagnostics) =
+                variables::values(&self.bundle, source, &given_variables, inputs);
             if !diagnostics.has_errors() {
                 diagnostics.extend(terragrunt::refuse_ephemeral(
                     module,
@@ -222,7 +224,7 @@ impl Checkout {
             let is_stored =
                 |name: &str| module.variables.get(name).is_some_and(|variable| !variable.ephemeral);
             let stored = resolved.values.iter_mut().filter(|(name, _)| is_stored(name));
-            step.redactor.mark_copies(stored.map(|(_, given)| &mut given.value));
+            step.redactor.mark_copies(stored.map(|(_, input)| &mut input.value));
         }
         step.redactor.of_variables(module, &resolved.values);
         (resolved, diagnostics)
@@ -237,9 +239,14 @@ impl Checkout {
     ) -> Result<Vec<Verdict>, StepError> {
         let Some(unit) = &self.preparation.unit else { return Ok(Vec::new()) };
         let states = step.environment.remote_states(&self.bundle, inputs)?;
-        let place = (&*self.bundle.root, inputs.workspace.as_str());
+        let location = (&*self.bundle.root, inputs.workspace.as_str());
         let redactor = &mut step.redactor;
-        Ok(Box::pin(terragrunt::dependencies::check(&unit.dependencies, &states, place, redactor))
-            .await)
+        Ok(Box::pin(terragrunt::dependencies::check(
+            &unit.dependencies,
+            &states,
+            location,
+            redactor,
+        ))
+        .await)
     }
 }

@@ -172,7 +172,7 @@ pub(crate) async fn run_deployed(
     let home = tempfile::tempdir_in(&function.scratch)
         .map_err(|source| StepError::Machine { what: "a command's home directory", source })?;
     let is_inherited =
-        |name: &OsString| INHERITED.iter().any(|known| name.eq_ignore_ascii_case(known));
+        |name: &OsString| INHERITED.iter().any(|inherited| name.eq_ignore_ascii_case(inherited));
     let mut variables: Variables =
         function.inherited.iter().filter(|(name, _)| is_inherited(name)).cloned().collect();
     variables.extend(run_variables(step, bundle));
@@ -184,15 +184,16 @@ pub(crate) async fn run_deployed(
     let fixed = [("AWS_EC2_METADATA_DISABLED", "true"), ("NO_COLOR", "1")];
     variables.extend(fixed.map(|(name, value)| (name.into(), value.into())));
     let given = InputReader::new(function).all(table.environment.iter().collect()).await;
-    let given = given.map_err(FunctionEnvironmentError::from)?;
-    for (name, text) in &given {
+    let configured = given.map_err(FunctionEnvironmentError::from)?;
+    for (name, text) in &configured {
         if let InputText::Secret(secret) = text {
             step.redactor.of_secret(secret);
         }
         variables.insert(name.into(), text.expose().into());
     }
-    let own = given.get("PATH").map(InputText::expose).or(function.inherited_variable("PATH"));
-    variables.insert("PATH".into(), path.around(own).into());
+    let search_path =
+        configured.get("PATH").map(InputText::expose).or(function.inherited_variable("PATH"));
+    variables.insert("PATH".into(), path.around(search_path).into());
     let words = &[SHELL, "-ec", &table.run];
     let time_out = table.time_out();
     let program = Program { words, directory: &bundle.directory, variables, time_out };

@@ -97,10 +97,10 @@ impl Downloads {
         sources: &Sources,
         redactor: &Redactor,
     ) -> Result<Diagnostics, StepError> {
-        let (module, found) =
+        let (module, module_diagnostics) =
             read_module_as(inputs.dialect(), inputs.files, Path::new(""), sources);
         // Loading the configuration reports these errors.
-        if found.has_errors() || module.module_calls.is_empty() {
+        if module_diagnostics.has_errors() || module.module_calls.is_empty() {
             return Ok(Diagnostics::new());
         }
         let path = directory.join(ModuleManifest::PATH);

@@ -31,14 +31,14 @@ pub(crate) async fn conclude(
     let mut plan = Masks::from_plan(&saved.plan, &step.redactor).applied_to(&saved.plan);
     handlers::drift::mark_copies_of_secrets(&mut plan);
     let mut masked = SavedPlan { plan, ..saved.clone() };
-    let mut found = findings::classify(&masked);
-    findings::add_unconfigured(&mut found, unconfigured);
-    for finding in &mut found {
+    let mut drift_findings = findings::classify(&masked);
+    findings::add_unconfigured(&mut drift_findings, unconfigured);
+    for finding in &mut drift_findings {
         finding.muted = deployment.drift.mutes(&step.run.estate.0, finding);
     }
     let scope = masked.plan.is_partial().then(|| checked_addresses(&masked));
     // Collapse the same objects in the run's output as in the drift report.
-    let outside: BTreeSet<&str> = found
+    let outside: BTreeSet<&str> = drift_findings
         .iter()
         .filter(|finding| finding.needs_attention() && finding.kind != FindingKind::Pending)
         .map(|finding| &*finding.address)
@@ -46,17 +46,18 @@ pub(crate) async fn conclude(
     masked.plan.drift.retain(|change| outside.contains(&*change.address.to_string()));
     let view = PlanView::new(&masked.plan);
     let changes = counts(&view);
-    let has_changes = found.iter().any(Finding::needs_attention);
+    let has_changes = drift_findings.iter().any(Finding::needs_attention);
     let mut output = output.with_plan(&view)?;
-    if !found.is_empty() {
+    if !drift_findings.is_empty() {
         let mut text = b"\nFindings:\n".to_vec();
         let revert = format!("{} {REVERT_FLAGS}", Remedy::Submit);
         // Writing to memory does not fail.
-        let _ = findings::write_text_with(&found, &revert, QuietFindings::Counted, &mut text);
+        let _ =
+            findings::write_text_with(&drift_findings, &revert, QuietFindings::Counted, &mut text);
         output = output.line(String::from_utf8_lossy(&text).trim_end());
     }
     let began = Some(masked.plan.timestamp);
-    let check = Check { began, ..Check::new(masked.created, found, scope) };
+    let check = Check { began, ..Check::new(masked.created, drift_findings, scope) };
     // Plain data always has a JSON form.
     let check = serde_json::to_vec(&check).unwrap_or_default();
     let check =

@@ -61,7 +61,7 @@ pub async fn check(
             (step.inputs(&plain, &plain.plan).await?, Some(error))
         }
     };
-    let (given, mut diagnostics) = checkout.variables(step, &source, &inputs);
+    let (given_variables, mut diagnostics) = checkout.variables(step, &source, &inputs);
     diagnostics.extend(checkout.settings.check_variables(&source.configuration.root.module));
     if loaded == Loaded::Everything && !diagnostics.has_errors() {
         let is_unknown = |name: &str| {
@@ -71,10 +71,15 @@ pub async fn check(
         let files = checkout.bundle.files();
         let loading = checkout.load_inputs(step, &*files);
         let configuration = &source.configuration;
-        diagnostics.extend(early_checks::check(configuration, &loading, &given.values, is_unknown));
+        diagnostics.extend(early_checks::check(
+            configuration,
+            &loading,
+            &given_variables.values,
+            is_unknown,
+        ));
     }
     problems.extend(Problem::all(&diagnostics, &source.configuration.sources, &step.redactor));
-    let mut missing_variables = given.missing;
+    let mut missing_variables = given_variables.missing;
     // A variable whose secret could not be read only seems to be missing.
     missing_variables.retain(|name| !estate.variables.contains_key(&**name));
     let state = Box::pin(check_state(step, &checkout, &source, &inputs, estates, problems)).await;

@@ -22,13 +22,13 @@ use values::address::ModuleInstance;
 pub(crate) fn check(
     configuration: &Configuration,
     inputs: &LoadInputs<'_>,
-    given: &Variables,
+    variables: &Variables,
     is_unknown: impl Fn(&str) -> bool,
 ) -> Diagnostics {
     for validate in [validate_module_arguments, validate_passed_providers, validate_references] {
-        let found = validate(configuration);
-        if found.has_errors() {
-            return found;
+        let validation = validate(configuration);
+        if validation.has_errors() {
+            return validation;
         }
     }
     let module = &configuration.root.module;
@@ -36,16 +36,16 @@ pub(crate) fn check(
     let mut values = BTreeMap::new();
     let mut diagnostics = Diagnostics::new();
     for (name, variable) in module.variables.iter().filter(|(name, _)| !is_unknown(name)) {
-        match final_value(variable, given.get(name), sources) {
+        match final_value(variable, variables.get(name), sources) {
             Ok(value) => drop(values.insert(name.clone(), value)),
             Err(error) => diagnostics.push(*error),
         }
     }
     let scope = VariableScope { early: EarlyScope::root(module.clone(), inputs, sources), values };
     for variable in module.variables.values() {
-        let (_, _, found) =
+        let (_, _, variable_diagnostics) =
             check_variable(&scope, &ModuleInstance::root(), variable, variable.span);
-        diagnostics.extend(found);
+        diagnostics.extend(variable_diagnostics);
     }
     diagnostics
 }
@@ -58,11 +58,11 @@ struct VariableScope<'a> {
 
 impl Scope for VariableScope<'_> {
     fn value(&self, reference: &Reference) -> Result<Value, Diagnostics> {
-        let known = match &reference.subject {
+        let known_value = match &reference.subject {
             Subject::Variable(name) => self.values.get(name).cloned(),
             _ => None,
         };
-        Ok(known.unwrap_or(Value::dynamic()))
+        Ok(known_value.unwrap_or(Value::dynamic()))
     }
 
     fn provider_function(

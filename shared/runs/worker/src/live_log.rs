@@ -91,10 +91,10 @@ impl LiveLog {
         };
         // Everything is redacted again, because a secret may have become known after the line that
         // repeats it.
-        let mut whole = RedactedLog::default();
-        self.redact_new_lines(&mut whole, inputs, &mut redactor);
+        let mut whole_log = RedactedLog::default();
+        self.redact_new_lines(&mut whole_log, inputs, &mut redactor);
         let position = step.state.progress.logs.len();
-        step.progress = Some(FinishedProgress { step: self.name, position, text: whole.text });
+        step.progress = Some(FinishedProgress { step: self.name, position, text: whole_log.text });
         (result, interrupted_by)
     }
 

@@ -83,10 +83,11 @@ pub(crate) async fn restartable_step<'a>(
     let time_limit = async {
         let clock = &environment.clock;
         let deadline = runner.deadline;
-        let left = Duration::try_from(deadline.end.duration_since(clock.now())).unwrap_or_default();
+        let time_left =
+            Duration::try_from(deadline.end.duration_since(clock.now())).unwrap_or_default();
         // Reserve half of the deadline's threshold: a quarter for providers to stop, and a quarter
         // to write the run state and respond.
-        clock.sleep(left.saturating_sub(deadline.threshold / 2)).await;
+        clock.sleep(time_left.saturating_sub(deadline.threshold / 2)).await;
         environment.handover.interrupt();
         clock.sleep(deadline.threshold / 4).await;
     };

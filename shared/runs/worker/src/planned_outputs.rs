@@ -36,12 +36,12 @@ pub(crate) async fn overlay(
     if step.origin()?.proposed_commit().is_none() {
         return Ok(None);
     }
-    let GivenOutputs(given) = GivenOutputs::read(&step.states, &step.state).await?;
-    if given.is_empty() {
+    let GivenOutputs(given_outputs) = GivenOutputs::read(&step.states, &step.state).await?;
+    if given_outputs.is_empty() {
         return Ok(None);
     }
     let project = bundle.project(&step.run.estate.0)?;
-    let estates = given.into_iter().filter_map(|(estate, planned)| {
+    let estates = given_outputs.into_iter().filter_map(|(estate, planned)| {
         let records =
             workspace_of(deployment, &project, &estate)?.estate(&estate.0, &project).ok()?;
         Some(UpstreamOutputs { estate: estate.0, records, planned })
@@ -146,7 +146,7 @@ fn listed(entries: impl IntoIterator<Item = impl Display>, separator: &str) -> S
     let mut entries = entries.into_iter();
     let mut shown: Vec<String> =
         entries.by_ref().take(MAX_LISTED_ENTRIES).map(|entry| entry.to_string()).collect();
-    let more = entries.count();
-    shown.extend((more > 0).then(|| format!("and {more} more")));
+    let omitted = entries.count();
+    shown.extend((omitted > 0).then(|| format!("and {omitted} more")));
     shown.join(separator)
 }

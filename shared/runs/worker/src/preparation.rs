@@ -47,12 +47,12 @@ pub(crate) async fn finish(
         return Ok(Some(warnings));
     }
     if checkout.bundle.settings.terragrunt {
-        let Some((unit, found)) =
+        let Some((unit, unit_warnings)) =
             terragrunt::run(step, &checkout.bundle, &checkout.settings.estate, inputs).await?
         else {
             return Ok(None);
         };
-        warnings = found;
+        warnings = unit_warnings;
         // Terragrunt does not copy the modules that `fetch` installed for the unit's own files, if
         // there are any.
         let [from, to] = [&checkout.bundle.directory, &checkout.bundle.root.join(&unit.directory)];
@@ -75,13 +75,13 @@ async fn install_modules(
     let sources = Sources::new();
     let loading = checkout.load_inputs(step, &*files);
     let downloads = Downloads::new(step.environment, inputs);
-    let found =
+    let diagnostics =
         downloads.modules(&checkout.bundle.directory, &loading, &sources, &step.redactor).await?;
-    if !found.has_errors() {
+    if !diagnostics.has_errors() {
         return Ok(());
     }
     let (text, _) =
-        StepOutput::default().diagnostics(&found, &sources, &step.redactor)?.into_parts();
+        StepOutput::default().diagnostics(&diagnostics, &sources, &step.redactor)?.into_parts();
     Err(StepError::Preparation(format!(
         "the modules of the prepared checkout cannot be installed. A private module that no committed file calls needs GITHUB_TOKEN or TF_TOKEN_HOST in the estate's `environment` in deployment.toml.\n{}",
         text.trim_end()

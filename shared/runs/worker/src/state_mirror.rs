@@ -62,7 +62,7 @@ pub(crate) async fn keep(
     // Use half of the remaining time, and a quarter to unlock. The rest is for reporting the
     // apply's result.
     let left = deadline.end.duration_since(context.environment.clock.now());
-    let left = Duration::try_from(left).unwrap_or_default();
+    let time_left = Duration::try_from(left).unwrap_or_default();
     let mut opened = None;
     let kept = async {
         let place = match &mirror.s3 {
@@ -73,11 +73,11 @@ pub(crate) async fn keep(
         };
         state_mirror::keep(&context.estate, &**opened.insert(place), TERRAFORM_VERSION).await
     };
-    if let Ok(kept) = tokio::time::timeout(left / 2, kept).await {
+    if let Ok(kept) = tokio::time::timeout(time_left / 2, kept).await {
         return kept.err().map(|error| warning(&error.to_string()));
     }
     let released = match opened {
-        Some(place) => tokio::time::timeout(left / 4, place.release()).await,
+        Some(place) => tokio::time::timeout(time_left / 4, place.release()).await,
         None => Ok(Ok(())),
     };
     let outlook = match released {

@@ -65,14 +65,14 @@ impl DeployedState {
         source: &Source,
         inputs: &EstateInputs,
     ) -> Result<DeployedState, StepError> {
-        let mut known = step.environment.known_estates(&checkout.bundle)?;
-        let project = Arc::new(known.project.clone());
+        let mut known_estates = step.environment.known_estates(&checkout.bundle)?;
+        let project = Arc::new(known_estates.project.clone());
         if is_trial(&step.run.estate.0) {
             // A trial has no other estates, and must leave no entry in the store's index.
-            known.project = Project::default();
+            known_estates.project = Project::default();
         }
         let access = step.environment.output_access(step.run.estate.0.clone(), inputs);
-        let owners = Arc::new(Owners::new(known).limited_by(access));
+        let owners = Arc::new(Owners::new(known_estates).limited_by(access));
         let estates = CommitEstates { project, owners };
         DeployedState::resolve_among(&estates, step, context, checkout, source, inputs).await
     }
@@ -271,8 +271,9 @@ fn backend(
         // The block could not be evaluated, and its constant part may name another state.
         backend = BackendSettings::empty(&backend.kind);
     }
-    let of_unit = |unit: &Unit| BackendSettings::of_note(unit.backend.as_bytes()).ok().flatten();
-    backend = preparation.unit.as_ref().and_then(of_unit).unwrap_or(backend);
+    let unit_backend =
+        |unit: &Unit| BackendSettings::of_note(unit.backend.as_bytes()).ok().flatten();
+    backend = preparation.unit.as_ref().and_then(unit_backend).unwrap_or(backend);
     let kind = module.settings.storage.as_ref().map(|_| backend.kind.as_str());
     let defined = estate_backend(&bundle.settings, kind, &*bundle.files());
     backend = backend.overridden_by(defined.map_err(FunctionEnvironmentError::Project)?);

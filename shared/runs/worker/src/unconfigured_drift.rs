@@ -67,8 +67,9 @@ async fn records(
     deployment: &Deployment,
     estate: &EstateReference,
 ) -> Result<Arc<State>, StepError> {
-    let named = deployment.estate(&estate.0).ok().and_then(|settings| settings.workspace.clone());
-    let workspace = match named {
+    let configured_workspace =
+        deployment.estate(&estate.0).ok().and_then(|settings| settings.workspace.clone());
+    let workspace = match configured_workspace {
         Some(workspace) => Some(workspace),
         None => only_workspace(&open(step, estate.0.clone()).await?).await?,
     };

@@ -71,19 +71,24 @@ async fn work(step: &mut Step<'_>) -> Result<Answer, StepError> {
     let key = environment.key().await?;
     let (source, _) = checkout.load(step);
     DeployedState::resolve(step, &mut context, &checkout, &source, &inputs).await?;
-    let (given, found) = checkout.variables(step, &source, &inputs);
-    if found.has_errors() {
-        return step.misconfigured(&found, &source).await;
+    let (given_variables, variable_diagnostics) = checkout.variables(step, &source, &inputs);
+    if variable_diagnostics.has_errors() {
+        return step.misconfigured(&variable_diagnostics, &source).await;
     }
-    let outcome =
-        handlers::validate::validate(&context, &bytes, &key, given.values, &settings.waivers())
-            .await;
+    let outcome = handlers::validate::validate(
+        &context,
+        &bytes,
+        &key,
+        given_variables.values,
+        &settings.waivers(),
+    )
+    .await;
     step.redact(&inputs);
     refuse_interrupted(&context)?;
     let mut outcome = outcome?;
-    let of_dependencies = checkout.check_dependencies(step, &inputs).await?;
-    outcome.passes &= !of_dependencies.iter().any(Verdict::is_reject);
-    add_verdicts(&mut outcome.verdicts, of_dependencies);
+    let dependency_verdicts = checkout.check_dependencies(step, &inputs).await?;
+    outcome.passes &= !dependency_verdicts.iter().any(Verdict::is_reject);
+    add_verdicts(&mut outcome.verdicts, dependency_verdicts);
     let mut sources = Arc::<Sources>::default();
     // Messages of providers may repeat the plan's secrets.
     if step.run.mode == Mode::Apply || !outcome.diagnostics.is_empty() {

@@ -67,7 +67,7 @@ impl WrittenLinks {
             remove_link_above(root, link)?;
             let location = root.join(link);
             match location.symlink_metadata() {
-                Ok(found) if found.is_dir() => fs::remove_dir_all(&location)?,
+                Ok(metadata) if metadata.is_dir() => fs::remove_dir_all(&location)?,
                 Ok(_) => fs::remove_file(&location)?,
                 Err(_) => fs::create_dir_all(root.join(folder))?,
             }

@@ -78,8 +78,8 @@ fn named(reference: &Reference) -> (&[TraversalStep], &[TraversalStep]) {
 
 /// The arguments of a module call that name variables of the module.
 pub(super) fn arguments(body: &Body, variables: &IndexMap<Arc<str>, Variable>) -> Json {
-    let given = body.attributes.iter().filter(|a| variables.contains_key(&a.name));
-    Json::object(given.map(|a| (a.name.clone(), expression(&a.expression))))
+    let arguments = body.attributes.iter().filter(|a| variables.contains_key(&a.name));
+    Json::object(arguments.map(|a| (a.name.clone(), expression(&a.expression))))
 }
 
 /// The arguments and blocks of a body that its schema declares. Dynamic blocks are left out.

@@ -36,7 +36,9 @@ fn constraint(requirements: &ProviderRequirements, provider: &ProviderAddress) -
         .flatten()
         .filter_map(|requirement| requirement.text.parse().ok());
     constraints
-        .fold(VersionConstraints::default(), |all, more: VersionConstraints| all.and(&more))
+        .fold(VersionConstraints::default(), |combined, next: VersionConstraints| {
+            combined.and(&next)
+        })
         .to_string()
 }
 
@@ -131,16 +133,16 @@ impl ProviderConfigs {
 
     /// The key of the original configuration behind a module's local provider name.
     pub(super) fn key_for(&self, module: &ModulePath, config: &LocalProviderConfig) -> String {
-        let own = key(&config.to_string(), module);
-        match self.0.get(&own).and_then(|config| config.source.clone()) {
+        let own_key = key(&config.to_string(), module);
+        match self.0.get(&own_key).and_then(|config| config.source.clone()) {
             Some(source) => source,
-            None => own,
+            None => own_key,
         }
     }
 
     pub(super) fn to_json(&self) -> Json {
-        let own = self.0.iter().filter(|(_, config)| config.source.is_none());
-        Json::object(own.map(|(key, config)| (key.as_str(), config.to_json())))
+        let own_configs = self.0.iter().filter(|(_, config)| config.source.is_none());
+        Json::object(own_configs.map(|(key, config)| (key.as_str(), config.to_json())))
     }
 }
 

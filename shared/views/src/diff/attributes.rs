@@ -179,22 +179,22 @@ fn of_nested(change: &Change, nested: &NestedAttributes, nesting: Nesting) -> Di
 
 fn of_nested_known(change: &Change, nested: &NestedAttributes, nesting: Nesting) -> Diff {
     let replace = change.replace.matches();
-    let one = |change: &Change| of_nested(change, nested, Nesting::Single);
+    let diff_element = |change: &Change| of_nested(change, nested, Nesting::Single);
     match nesting {
         Nesting::Single | Nesting::Group => {
             let (attributes, action) = of_object(change, &nested.attributes, of_attribute);
             Diff::new(DiffKind::Object { attributes, schema: true }, action, replace)
         }
         Nesting::Map => {
-            let (elements, action) = of_map(change, change.explicit_keys(), one);
+            let (elements, action) = of_map(change, change.explicit_keys(), diff_element);
             Diff::new(DiffKind::Map { elements, schema: true }, action, replace)
         }
         Nesting::List => {
-            let (elements, action) = of_positions(change, one);
+            let (elements, action) = of_positions(change, diff_element);
             Diff::new(DiffKind::List { elements, context: false }, action, replace)
         }
         Nesting::Set => {
-            let (elements, action) = of_set(change, one);
+            let (elements, action) = of_set(change, diff_element);
             Diff::new(DiffKind::Set { elements, schema: true }, action, replace)
         }
     }

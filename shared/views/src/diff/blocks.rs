@@ -101,26 +101,26 @@ fn unknown_blocks(change: &Change) -> Diff {
 
 /// The differences of the blocks of one type, and their combined action.
 fn blocks_diff(change: &Change, nested: &NestedBlock) -> (BlockItems, Action) {
-    let one = |change: &Change| of_block(change, &nested.block);
+    let diff_element = |change: &Change| of_block(change, &nested.block);
     match nested.nesting {
         Nesting::Single | Nesting::Group if change.is_null() => {
             (BlockItems::List(Vec::new()), Action::NoOp)
         }
         Nesting::Single | Nesting::Group => {
-            let diff = one(change);
+            let diff = diff_element(change);
             let action = diff.action;
             (BlockItems::Single(Box::new(diff)), action)
         }
         Nesting::List => {
-            let (items, action) = of_positions(change, one);
+            let (items, action) = of_positions(change, diff_element);
             (BlockItems::List(items), action)
         }
         Nesting::Set => {
-            let (items, action) = of_set(change, one);
+            let (items, action) = of_set(change, diff_element);
             (BlockItems::Set(items), action)
         }
         Nesting::Map => {
-            let (items, action) = of_map(change, change.explicit_keys(), one);
+            let (items, action) = of_map(change, change.explicit_keys(), diff_element);
             (BlockItems::Map(items), action)
         }
     }

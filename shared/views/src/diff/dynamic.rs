@@ -30,22 +30,22 @@ fn transform(change: &Change) -> Diff {
 }
 
 fn of_known(change: &Change) -> Diff {
-    let same = discriminant(&change.before) == discriminant(&change.after);
+    let is_same_kind = discriminant(&change.before) == discriminant(&change.after);
     let deleted = change.after.is_null() && !change.after_explicit;
     let created = change.before.is_null() && !change.before_explicit;
-    if same || created || deleted {
-        let like = if change.before.is_null() { &change.after } else { &change.before };
-        return update(change, like);
+    if is_same_kind || created || deleted {
+        let sample = if change.before.is_null() { &change.after } else { &change.before };
+        return update(change, sample);
     }
     let before = Box::new(update(&change.as_delete(), &change.before));
     let after = Box::new(update(&change.as_create(), &change.after));
     Diff::new(DiffKind::TypeChange { before, after }, Action::Update, false)
 }
 
-fn update(change: &Change, like: &Json) -> Diff {
+fn update(change: &Change, sample: &Json) -> Diff {
     let before = change.before.clone();
     let after = change.after.clone();
-    match like {
+    match sample {
         Json::Null | Json::Bool(_) | Json::Number(_) => {
             Diff::new(DiffKind::Scalar { before, after }, scalar_action(change), false)
         }

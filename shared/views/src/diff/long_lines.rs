@@ -46,14 +46,15 @@ fn fold_pair(before: &mut String, after: &mut String, limit: usize) {
     let mut new = new.as_slice();
     while !old.is_empty() || !new.is_empty() {
         let (removed, added) = next_match(old, new, limit).unwrap_or((old.len(), new.len()));
-        let same = old[removed..].iter().zip(&new[added..]).take_while(|(a, b)| a == b).count();
-        let context = folded(&old[removed..removed + same]);
+        let common_length =
+            old[removed..].iter().zip(&new[added..]).take_while(|(a, b)| a == b).count();
+        let context = folded(&old[removed..removed + common_length]);
         before.extend(&old[..removed]);
         before.push_str(&context);
         after.extend(&new[..added]);
         after.push_str(&context);
-        old = &old[removed + same..];
-        new = &new[added + same..];
+        old = &old[removed + common_length..];
+        new = &new[added + common_length..];
     }
 }
 

@@ -60,11 +60,11 @@ impl Style {
             String::new()
         }
     }
-    pub(super) fn hidden(self, what: &str, count: usize) -> String {
+    pub(super) fn hidden(self, noun: &str, count: usize) -> String {
         let plural = if count == 1 { "" } else { "s" };
         self.colour.paint(
             "[dark_gray]# ({} unchanged {}{} hidden)[reset]",
-            &[&count.to_string(), what, plural],
+            &[&count.to_string(), noun, plural],
         )
     }
     pub(super) fn arrow(self) -> String {
@@ -158,7 +158,7 @@ impl Diff {
 
     /// The warning above a value that becomes, or stops being, sensitive.
     pub(super) fn warning(&self, indent: usize, style: Style) -> Option<String> {
-        let (what, inner, before, after) = match self.kind {
+        let (noun, inner, before, after) = match self.kind {
             DiffKind::Sensitive { inner, before, after } => {
                 ("attribute value", inner, before, after)
             }
@@ -176,7 +176,7 @@ impl Diff {
             "  # [yellow]Warning[reset]: this {} will be marked as sensitive and will \
                  not\n{}  # display in UI output after applying this change."
         };
-        let mut warning = style.colour.paint(template, &[what, &indent]);
+        let mut warning = style.colour.paint(template, &[noun, &indent]);
         if inner == Action::NoOp && matches!(self.kind, DiffKind::Sensitive { .. }) {
             warning.push_str(" The value is unchanged.");
         }

@@ -68,7 +68,7 @@ impl Blocks {
     /// The blocks with the label that follows their name.
     fn labelled(&self, style: Style, set_style: Style) -> Vec<(String, &Diff, Style)> {
         let unknown = self.unknown.iter().map(|diff| (String::new(), &**diff, style));
-        let known = match &self.items {
+        let known_blocks = match &self.items {
             BlockItems::Single(diff) => vec![(String::new(), &**diff, style)],
             BlockItems::List(diffs) => diffs.iter().map(|d| (String::new(), d, style)).collect(),
             BlockItems::Set(diffs) => diffs.iter().map(|d| (String::new(), d, set_style)).collect(),
@@ -76,7 +76,7 @@ impl Blocks {
                 diffs.iter().map(|(k, d)| (format!(" {}", quoted(k)), d, style)).collect()
             }
         };
-        unknown.chain(known).collect()
+        unknown.chain(known_blocks).collect()
     }
 
     /// If the whole block type is sensitive, the action to show in place of a block's contents.

@@ -30,10 +30,10 @@ pub(super) fn push_entry(
 }
 
 /// Writes the line that counts hidden unchanged parts.
-pub(super) fn push_hidden(out: &mut String, what: &str, count: usize, indent: usize, style: Style) {
+pub(super) fn push_hidden(out: &mut String, noun: &str, count: usize, indent: usize, style: Style) {
     if count > 0 {
         let symbol = style.symbol(Action::NoOp);
-        out.extend([spaces(indent).as_str(), &symbol, &style.hidden(what, count), "\n"]);
+        out.extend([spaces(indent).as_str(), &symbol, &style.hidden(noun, count), "\n"]);
     }
 }
 
@@ -166,7 +166,7 @@ impl Diff {
             return self.render_empty("[]", self.replace, style);
         }
         let inner = Style { no_null_suffix: true, ..style.inner() };
-        let whole = Style { unchanged: true, ..style.inner() };
+        let unfolded_style = Style { unchanged: true, ..style.inner() };
         let mut out = format!("[{}\n", style.replacement(self.replace));
         let mut skipped: Vec<&Diff> = Vec::new();
         let mut show_next = false;
@@ -180,11 +180,18 @@ impl Diff {
             if context {
                 if let Some((last, rest)) = skipped.split_last() {
                     push_hidden(&mut out, "element", rest.len(), indent + 1, inner);
-                    push_entry(&mut out, last, indent + 1, (whole, whole), "", ",");
+                    push_entry(
+                        &mut out,
+                        last,
+                        indent + 1,
+                        (unfolded_style, unfolded_style),
+                        "",
+                        ",",
+                    );
                 }
                 skipped.clear();
                 match diff.action {
-                    Action::NoOp => shown = whole,
+                    Action::NoOp => shown = unfolded_style,
                     _ => show_next = true,
                 }
             }

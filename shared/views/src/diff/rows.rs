@@ -255,26 +255,26 @@ impl Rows {
         let mut rest = lines.as_slice();
         let mut first = true;
         while let Some((line_mark, line)) = rest.first() {
-            let same =
+            let unchanged_count =
                 rest.iter().take_while(|(m, _)| *m == Mark::Same && mark != Mark::Same).count();
             let head = if first { 0 } else { CONTEXT };
-            let tail = if same == rest.len() { 0 } else { CONTEXT };
-            if same > head + tail + 1 {
+            let tail = if unchanged_count == rest.len() { 0 } else { CONTEXT };
+            if unchanged_count > head + tail + 1 {
                 for (mark, line) in &rest[..head] {
                     self.nameless(depth, *mark, RowValue::Line((*line).to_owned()));
                 }
-                self.hidden(depth, same - head - tail, Part::Line);
-                rest = &rest[same - tail..];
+                self.hidden(depth, unchanged_count - head - tail, Part::Line);
+                rest = &rest[unchanged_count - tail..];
                 for (mark, line) in &rest[..tail] {
                     self.nameless(depth, *mark, RowValue::Line((*line).to_owned()));
                 }
                 rest = &rest[tail..];
             } else {
-                for (mark, line) in &rest[..same] {
+                for (mark, line) in &rest[..unchanged_count] {
                     self.nameless(depth, *mark, RowValue::Line((*line).to_owned()));
                 }
-                rest = &rest[same..];
-                if same == 0 {
+                rest = &rest[unchanged_count..];
+                if unchanged_count == 0 {
                     self.nameless(depth, *line_mark, RowValue::Line((*line).to_owned()));
                     rest = &rest[1..];
                 }
@@ -356,12 +356,12 @@ impl Rows {
     /// With `context`, also shows the unchanged element before and after each run of changed ones,
     /// because order matters in a list.
     fn list(&mut self, elements: &[Diff], context: bool, layout: &RowLayout) {
-        let whole = RowLayout { unchanged: true, ..layout.part(String::new()) };
+        let unfolded_layout = RowLayout { unchanged: true, ..layout.part(String::new()) };
         let mut skipped: Vec<&Diff> = Vec::new();
         let mut show_next = false;
         for diff in elements {
-            let same = diff.action == Action::NoOp;
-            if same && !show_next && !layout.unchanged {
+            let is_unchanged = diff.action == Action::NoOp;
+            if is_unchanged && !show_next && !layout.unchanged {
                 skipped.push(diff);
                 continue;
             }
@@ -370,11 +370,11 @@ impl Rows {
             if context {
                 if let Some((last, rest)) = skipped.split_last() {
                     self.hidden(layout.depth + 1, rest.len(), Part::Element);
-                    self.value(last, whole.clone());
+                    self.value(last, unfolded_layout.clone());
                 }
                 skipped.clear();
-                if same {
-                    part = whole.clone();
+                if is_unchanged {
+                    part = unfolded_layout.clone();
                 } else {
                     show_next = true;
                 }
@@ -442,7 +442,7 @@ impl Rows {
 impl Blocks {
     fn labelled_items(&self) -> Vec<(String, &Diff)> {
         let unknown = self.unknown.iter().map(|diff| (String::new(), &**diff));
-        let known: Vec<(String, &Diff)> = match &self.items {
+        let known_blocks: Vec<(String, &Diff)> = match &self.items {
             BlockItems::Single(diff) => vec![(String::new(), &**diff)],
             BlockItems::List(diffs) | BlockItems::Set(diffs) => {
                 diffs.iter().map(|diff| (String::new(), diff)).collect()
@@ -451,7 +451,7 @@ impl Blocks {
                 diffs.iter().map(|(key, diff)| (format!(" {}", quoted(key)), diff)).collect()
             }
         };
-        unknown.chain(known).collect()
+        unknown.chain(known_blocks).collect()
     }
 }
 

@@ -168,7 +168,8 @@ impl Search<'_> {
 
     fn found(&mut self, path: &Path, before: Option<&Value>, after: Option<&Value>) {
         let sensitive = is_sensitive_at(&self.before, path) || is_sensitive_at(&self.after, path);
-        let forces = |wanted: &Path| path.starts_with(wanted) || wanted.starts_with(path);
+        let forces =
+            |forcing_path: &Path| path.starts_with(forcing_path) || forcing_path.starts_with(path);
         self.found.push(AttributeDifference {
             path: path.clone(),
             before: one_line(before, sensitive),

@@ -16,13 +16,15 @@ pub(super) fn resolve(
     index: &PlanIndex<'_>,
     address: &ResourceInstance,
 ) -> Result<ResourceInstance, Unexplained> {
-    let known = instances(index);
-    if known.contains(address) {
+    let known_instances = instances(index);
+    if known_instances.contains(address) {
         return Ok(address.clone());
     }
     let declared = index.block(&address.config()).is_some();
-    let siblings: Vec<_> =
-        known.iter().filter(|known| known.containing() == address.containing()).collect();
+    let siblings: Vec<_> = known_instances
+        .iter()
+        .filter(|instance| instance.containing() == address.containing())
+        .collect();
     match siblings.as_slice() {
         [] if declared && is_whole(address) => Ok(address.clone()),
         [only] if is_whole(address) => Ok((*only).clone()),
@@ -42,7 +44,7 @@ pub(super) fn resolve(
             Some(to) => Unexplained::Moved { address: address.to_string(), to: to.to_string() },
             None => Unexplained::Unknown {
                 address: address.to_string(),
-                suggestion: suggestion(index, address, &known),
+                suggestion: suggestion(index, address, &known_instances),
             },
         }),
     }
@@ -65,15 +67,16 @@ fn instances(index: &PlanIndex<'_>) -> BTreeSet<ResourceInstance> {
 fn suggestion(
     index: &PlanIndex<'_>,
     address: &ResourceInstance,
-    known: &BTreeSet<ResourceInstance>,
+    known_instances: &BTreeSet<ResourceInstance>,
 ) -> Option<String> {
     let declared = index.configuration.modules().flat_map(|node| {
         node.module.resources.keys().map(|resource| resource.in_module(&node.path).to_string())
     });
-    let names: Vec<String> = known.iter().map(ToString::to_string).chain(declared).collect();
-    let given = address.to_string();
+    let names: Vec<String> =
+        known_instances.iter().map(ToString::to_string).chain(declared).collect();
+    let address_text = address.to_string();
     // The type and name may be right, with a key or module missing.
-    let alike = known.iter().find(|known| known.resource == address.resource);
-    let near = suggest(&given, names.iter().map(String::as_str)).map(str::to_owned);
+    let alike = known_instances.iter().find(|instance| instance.resource == address.resource);
+    let near = suggest(&address_text, names.iter().map(String::as_str)).map(str::to_owned);
     near.or_else(|| alike.map(ToString::to_string))
 }

@@ -127,10 +127,10 @@ impl std::error::Error for Unexplained {}
 pub fn explain(
     configuration: &Configuration,
     saved: &SavedPlan,
-    given: &GivenVariables,
+    given_variables: &GivenVariables,
     address: &ResourceInstance,
 ) -> Result<Explanation, Unexplained> {
-    let index = PlanIndex::new(configuration, saved, given);
+    let index = PlanIndex::new(configuration, saved, given_variables);
     let address = known_addresses::resolve(&index, address)?;
     let change = index.change(&address);
     let refresh_only = saved.plan.mode == PlanMode::RefreshOnly;

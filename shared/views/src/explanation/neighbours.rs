@@ -124,7 +124,7 @@ impl PlanIndex<'_> {
         address: &ResourceInstance,
         change: Option<&ResourceInstanceChange>,
     ) -> Vec<Neighbour> {
-        let mut found = BTreeMap::new();
+        let mut neighbours = BTreeMap::new();
         let goes = change.is_some_and(|c| matches!(c.action, Action::Delete | Action::Forget));
         if goes || self.block(&address.config()).is_none() {
             let changes = change
@@ -132,26 +132,32 @@ impl PlanIndex<'_> {
                 .flat_map(|change| change.dependencies.iter())
                 .flat_map(|resource| self.changes_of(resource));
             for other in changes.filter(|c| c.action != Action::NoOp && c.address != *address) {
-                add(&mut found, &other.address, other.action, false, None);
+                add(&mut neighbours, &other.address, other.action, false, None);
             }
-            return found.into_values().collect();
+            return neighbours.into_values().collect();
         }
         for (argument, origins) in self.arguments(&address.module, &address.config(), change) {
             for (reference, outcome) in fates(&origins) {
                 if outcome.address != *address {
                     let link = link(&argument, reference, outcome);
-                    add(&mut found, &outcome.address, outcome.action, outcome.outside, Some(link));
+                    add(
+                        &mut neighbours,
+                        &outcome.address,
+                        outcome.action,
+                        outcome.outside,
+                        Some(link),
+                    );
                 }
             }
         }
-        found.into_values().collect()
+        neighbours.into_values().collect()
     }
 
     /// The dependents of an instance that change along with it.
     pub(super) fn dependents(&self, address: &ResourceInstance) -> Vec<Neighbour> {
-        let mut found = BTreeMap::new();
-        let here = address.config();
-        for resource in self.resources().filter(|resource| **resource != here) {
+        let mut neighbours = BTreeMap::new();
+        let own_block = address.config();
+        for resource in self.resources().filter(|resource| **resource != own_block) {
             let changed = self.changes_of(resource).iter().filter(|c| c.action != Action::NoOp);
             let mut by_module = BTreeMap::<&ModuleInstance, Vec<&ResourceInstanceChange>>::new();
             for change in changed {
@@ -172,16 +178,16 @@ impl PlanIndex<'_> {
                     .collect();
                 for change in changes {
                     let gone = matches!(change.action, Action::Delete | Action::Forget);
-                    let recorded = change.dependencies.contains(&here);
+                    let recorded = change.dependencies.contains(&own_block);
                     if gone || arguments.is_empty() {
                         if recorded {
-                            add(&mut found, &change.address, change.action, false, None);
+                            add(&mut neighbours, &change.address, change.action, false, None);
                         }
                         continue;
                     }
                     for link in &links {
                         let link = Some(link.clone());
-                        add(&mut found, &change.address, change.action, false, link);
+                        add(&mut neighbours, &change.address, change.action, false, link);
                     }
                 }
             }
@@ -190,7 +196,7 @@ impl PlanIndex<'_> {
         if self.change(address).is_some_and(|change| change.action != Action::NoOp)
             || self.drift(address).is_some()
         {
-            found.into_values().collect()
+            neighbours.into_values().collect()
         } else {
             Vec::new()
         }
@@ -226,13 +232,13 @@ fn link(argument: &Arc<str>, reference: &str, outcome: &InstanceOutcome) -> Link
 }
 
 fn add(
-    found: &mut BTreeMap<ResourceInstance, Neighbour>,
+    neighbours: &mut BTreeMap<ResourceInstance, Neighbour>,
     address: &ResourceInstance,
     action: Action,
     outside: bool,
     link: Option<Link>,
 ) {
-    let neighbour = found.entry(address.clone()).or_insert_with(|| Neighbour {
+    let neighbour = neighbours.entry(address.clone()).or_insert_with(|| Neighbour {
         address: address.clone(),
         action,
         outside,

@@ -275,9 +275,9 @@ impl PlanIndex<'_> {
     ) -> Option<(Scope, References)> {
         let call = self.module(&scope.path)?.module_calls.get(name)?;
         let (key, steps) = instance_key(reference.remaining());
-        let any = key == InstanceKey::None
+        let is_any_instance = key == InstanceKey::None
             && !matches!(call.repetition, Repetition::Single | Repetition::Enabled(_));
-        let instance = if any { None } else { scope.instance.as_ref() };
+        let instance = if is_any_instance { None } else { scope.instance.as_ref() };
         let callee = Scope {
             path: scope.path.child(name.clone()),
             instance: instance.map(|module| module.child(name.clone(), key)),

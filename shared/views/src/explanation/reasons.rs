@@ -260,7 +260,7 @@ let triggers = block.map(|block| &block.lifecycle.replace_triggered_by);
 fn deleted(index: &PlanIndex<'_>, change: &ResourceInstanceChange, sentences: &mut Vec<String>) {
     let address = &change.address;
     let repetition = index.block(&address.config()).map(|block| &block.repetition);
-    let place = repetition
+    let location = repetition
         .and_then(Repetition::expression)
         .map(|expression| format!(" ({})", index.place(expression.span)))
         .unwrap_or_default();
@@ -272,16 +272,16 @@ fn deleted(index: &PlanIndex<'_>, change: &ResourceInstanceChange, sentences: &m
             format!("{} is not in the configuration", address.module)
         }
         Some(ActionReason::DeleteBecauseWrongRepetition) => match address.key {
-            InstanceKey::None => format!("the resource now uses count or for_each{place}"),
-            InstanceKey::Int(_) => format!("the resource does not use count{place}"),
-            InstanceKey::String(_) => format!("the resource does not use for_each{place}"),
+            InstanceKey::None => format!("the resource now uses count or for_each{location}"),
+            InstanceKey::Int(_) => format!("the resource does not use count{location}"),
+            InstanceKey::String(_) => format!("the resource does not use for_each{location}"),
         },
         Some(ActionReason::DeleteBecauseCountIndex) => {
-            format!("the index {} is out of range for count{place}", address.key)
+            format!("the index {} is out of range for count{location}", address.key)
         }
-        Some(ActionReason::DeleteBecauseEnabledFalse) => format!("enabled is false{place}"),
+        Some(ActionReason::DeleteBecauseEnabledFalse) => format!("enabled is false{location}"),
         Some(ActionReason::DeleteBecauseEachKey) => {
-            format!("the key {} is not in for_each{place}", address.key)
+            format!("the key {} is not in for_each{location}", address.key)
         }
         Some(ActionReason::DeleteBecauseNoMoveTarget) => {
             format!("it was moved to {address}, which is not in the configuration")

@@ -35,8 +35,8 @@ impl Explanation {
         }
         if !self.checks.is_empty() {
             heading(colour, "Checks before the plan is applied:", &mut text);
-            for (stage, what) in &self.checks {
-                let _ = writeln!(text, "  {:<11}{what}", stage.to_string());
+            for (stage, compared) in &self.checks {
+                let _ = writeln!(text, "  {:<11}{compared}", stage.to_string());
             }
         }
         out.write_all(text.as_bytes())
@@ -70,8 +70,8 @@ impl Explanation {
 
     fn declared_at(&self, line: String, text: &mut String) {
         text.push_str(&line);
-        if let Some(place) = &self.declared {
-            let _ = write!(text, " ({place})");
+        if let Some(line) = &self.declared {
+            let _ = write!(text, " ({line})");
         }
         text.push('\n');
     }
@@ -119,8 +119,8 @@ fn attribute_line(colour: Colour, attribute: &ExplainedAttribute, text: &mut Str
     text.push_str(
         &colour.paint(template, &[&name(attribute), &difference.before, &difference.after]),
     );
-    if let Some(place) = &attribute.place {
-        let _ = write!(text, " ({place})");
+    if let Some(line) = &attribute.place {
+        let _ = write!(text, " ({line})");
     }
     if let Some(decided) = attribute.decided {
         let _ = write!(text, ", {decided}");
@@ -145,8 +145,8 @@ fn origins(origins: &[Origin], text: &mut String) {
                 let _ = write!(text, ", {from}");
             }
         }
-        if let Some(place) = &origin.place {
-            let _ = write!(text, " ({place})");
+        if let Some(line) = &origin.place {
+            let _ = write!(text, " ({line})");
         }
         if origin.ignored {
             text.push_str(": not part of this plan");
@@ -225,10 +225,14 @@ fn neighbours(colour: Colour, title: &str, neighbours: &[Neighbour], text: &mut 
 pub(super) fn json(explanation: &Explanation) -> Json {
     let Explanation { address, declared, action, reason, because, attributes, .. } = explanation;
     let strings = |items: &[String]| Json::array(items.iter().map(Json::string).collect());
-    let checks = explanation.checks.iter().map(|(stage, what)| {
-        Json::object([("stage", Json::string(stage.to_string())), ("compares", Json::string(what))])
+    let checks = explanation.checks.iter().map(|(stage, compared)| {
+        Json::object([
+            ("stage", Json::string(stage.to_string())),
+            ("compares", Json::string(compared)),
+        ])
     });
-    let neighbours = |found: &[Neighbour]| Json::array(found.iter().map(neighbour_json).collect());
+    let neighbours =
+        |neighbours: &[Neighbour]| Json::array(neighbours.iter().map(neighbour_json).collect());
     let mut members = vec![
         ("format_version", Json::string(FORMAT_VERSION)),
         ("address", Json::string(address.to_string())),
@@ -243,13 +247,13 @@ pub(super) fn json(explanation: &Explanation) -> Json {
     ];
     let moved_from = explanation.moved_from.as_ref();
     members.extend(moved_from.map(|from| ("previous_address", Json::string(from.to_string()))));
-    members.extend(declared.as_ref().map(|place| ("declared", place_json(place))));
+    members.extend(declared.as_ref().map(|line| ("declared", place_json(line))));
     members.extend(reason.map(|reason| ("action_reason", Json::string(reason))));
     Json::object(members)
 }
 
-fn place_json(place: &SourceLine) -> Json {
-    Json::object([("file", Json::string(&place.file)), ("line", Json::number(place.line))])
+fn place_json(source: &SourceLine) -> Json {
+    Json::object([("file", Json::string(&source.file)), ("line", Json::number(source.line))])
 }
 
 fn pair_json((before, after): &(String, String)) -> Json {
@@ -267,7 +271,7 @@ fn attribute_json(attribute: &ExplainedAttribute) -> Json {
         ("configured", Json::Bool(attribute.decided.is_none() && attribute.place.is_some())),
         ("from", Json::array(attribute.from.iter().map(origin_json).collect())),
     ];
-    members.extend(attribute.place.as_ref().map(|place| ("set_at", place_json(place))));
+    members.extend(attribute.place.as_ref().map(|line| ("set_at", place_json(line))));
     members.extend(attribute.outside.as_ref().map(|pair| ("changed_outside", pair_json(pair))));
     Json::object(members)
 }
@@ -279,7 +283,7 @@ fn origin_json(origin: &Origin) -> Json {
         ("instances", Json::array(origin.fates.iter().map(outcome_json).collect())),
         ("from", Json::array(origin.from.iter().map(origin_json).collect())),
     ];
-    members.extend(origin.place.as_ref().map(|place| ("declared", place_json(place))));
+    members.extend(origin.place.as_ref().map(|line| ("declared", place_json(line))));
     if let Some((value, from)) = &origin.given {
         members.push(("value", Json::string(value)));
         let from = if from.is_empty() { "file" } else { from };

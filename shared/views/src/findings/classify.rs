@@ -125,8 +125,8 @@ impl Classifier<'_> {
             let is_reverted = overlaps(&planned, &path)
                 || change.is_some_and(|change| self.is_set_to_unknown(change, &path));
             let kind = if is_reverted { FindingKind::Changed } else { FindingKind::Unmanaged };
-            let known = kinds.entry(self.attribute_of(drift, &path)).or_insert(kind);
-            *known = kind.min(*known);
+            let recorded_kind = kinds.entry(self.attribute_of(drift, &path)).or_insert(kind);
+            *recorded_kind = kind.min(*recorded_kind);
         }
         for (attribute, kind) in kinds {
             let mut finding = self.finding(kind, drift, action, &attribute);

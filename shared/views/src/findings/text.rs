@@ -118,5 +118,5 @@ pub(crate) fn quiet_counts(findings: &[Finding]) -> Option<String> {
                 findings.iter().filter(|finding| finding.quiet_reason() == Some(reason)).count();
             (count > 0).then(|| format!("{count} {reason}"))
         })
-        .reduce(|all, next| format!("{all}, {next}"))
+        .reduce(|list, next| format!("{list}, {next}"))
 }

@@ -135,12 +135,12 @@ impl Board {
         let is_running =
             |address: &ResourceInstance| work.running.keys().any(|(running, _)| running == address);
         let to_do = work.to_do.as_ref();
-        let left = to_do.map_or(0, |to_do| to_do.left.values().sum());
+        let remaining = to_do.map_or(0, |to_do| to_do.left.values().sum());
         Some(Progressing {
             phase: work.phase,
             since: work.since,
             waiting: to_do.map(|to_do| to_do.waiting(is_running)).unwrap_or_default(),
-            to_begin: usize::saturating_sub(left, running.len()),
+            to_begin: usize::saturating_sub(remaining, running.len()),
             running,
             done: work.done,
             failed: work.failed,
@@ -210,11 +210,11 @@ impl ToDo {
         for change in changes.filter(|change| steps(change) > 0) {
             let resource = change.address.config();
             to_do.total += steps(change);
-            let left = to_do.left.entry(change.address.clone()).or_default();
-            if *left == 0 {
+            let remaining = to_do.left.entry(change.address.clone()).or_default();
+            if *remaining == 0 {
                 *to_do.unfinished.entry(resource.clone()).or_default() += 1;
             }
-            *left += steps(change);
+            *remaining += steps(change);
             if change.action == Action::Delete {
                 if change.deposed.is_none() {
                     to_do.deletions.insert(change.address.clone());
@@ -231,14 +231,14 @@ impl ToDo {
     }
 
     fn finish(&mut self, address: &ResourceInstance, succeeded: bool) {
-        let Some(left) = self.left.get_mut(address) else { return };
-        *left = if succeeded {
-            left.saturating_sub(1)
+        let Some(remaining) = self.left.get_mut(address) else { return };
+        *remaining = if succeeded {
+            remaining.saturating_sub(1)
         } else {
             // After a failure, the instance's remaining steps are not tried.
             0
         };
-        if *left == 0 {
+        if *remaining == 0 {
             self.left.remove(address);
             if let Some(unfinished) = self.unfinished.get_mut(&address.config()) {
                 *unfinished = unfinished.saturating_sub(1);
@@ -253,10 +253,10 @@ impl ToDo {
         let begin =
             self.left.keys().filter(|address| !is_running(address)).take(MAX_EXAMINED_INSTANCES);
         let waiting = begin.filter_map(|address| {
-            let here = address.config();
+            let own_block = address.config();
             let on: Vec<String> = if self.deletions.contains(address) {
                 self.dependents
-                    .get(&here)
+                    .get(&own_block)
                     .into_iter()
                     .flatten()
                     .filter(unfinished)
@@ -268,7 +268,7 @@ impl ToDo {
                     .get(address)
                     .into_iter()
                     .flat_map(|after| after.iter())
-                    .filter(|other| **other != here);
+                    .filter(|other| **other != own_block);
                 others.filter(unfinished).map(ToString::to_string).collect()
             };
             (!on.is_empty()).then(|| Waiting { name: address.to_string(), on })

@@ -62,7 +62,7 @@ fn summary(work: &Progressing, now: i64, width: usize) -> String {
     let counted =
         [(work.running.len(), "running"), (work.to_begin, "pending"), (work.failed, "failed")];
     let counted = counted.into_iter().filter(|(count, _)| *count > 0);
-    parts.extend(counted.map(|(count, what)| format!("{count} {what}")));
+    parts.extend(counted.map(|(count, label)| format!("{count} {label}")));
     let text = format!("{} [{}]", parts.join(", "), elapsed(work.since, now));
     // The bar's brackets and the spaces around them take four columns.
     let room = width.saturating_sub(title.len() + text.len() + 4);
@@ -105,14 +105,14 @@ fn cut(text: &str, width: usize) -> String {
         return text.to_owned();
     }
     let dots = ".".repeat(width.min(3));
-    let mut left = width - dots.len();
+    let mut remaining_width = width - dots.len();
     let mut out = String::new();
     for c in text.chars() {
         let columns = c.width().unwrap_or(0);
-        if columns > left {
+        if columns > remaining_width {
             break;
         }
-        left -= columns;
+        remaining_width -= columns;
         out.push(c);
     }
     out + &dots

@@ -107,11 +107,11 @@ pub(super) fn listed(changes: &[ChangeReport], room: usize) -> Vec<(usize, &Chan
 }
 
 /// Says that a list is incomplete, if it is.
-pub(super) fn unlisted(all: usize, listed: usize) -> Markup {
+pub(super) fn unlisted(total: usize, listed: usize) -> Markup {
     html! {
-        @if listed < all {
+        @if listed < total {
             p class="message" {
-                "Only " (listed) " of " (all) " changes fit on this page. Dangerous changes were chosen first, and creations last. Run "
+                "Only " (listed) " of " (total) " changes fit on this page. Dangerous changes were chosen first, and creations last. Run "
                 code { "plumb logs" } " to see all of them."
             }
         }
@@ -255,12 +255,12 @@ fn filters(listed: &[(usize, &ChangeReport)]) -> Markup {
     }
 }
 
-fn select(id: &str, label: &str, all: &str, counts: &BTreeMap<&str, usize>) -> Markup {
+fn select(id: &str, label: &str, all_label: &str, counts: &BTreeMap<&str, usize>) -> Markup {
     html! {
         label {
             span class="hide" { (label) }
             select id=(id) {
-                option value="*" { (all) }
+                option value="*" { (all_label) }
                 @for (name, count) in counts {
                     option value=(name) { @if name.is_empty() { "root module" } @else { (name) } " (" (count) ")" }
                 }

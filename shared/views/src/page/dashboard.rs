@@ -63,10 +63,11 @@ impl EstateRow {
 impl Site {
     /// The dashboard. Estates with a failed run or drift come first.
     pub fn dashboard(&self, dashboard: &Dashboard) -> ServedPage {
-        let own = dashboard.waiting_for_user.iter().map(|run| RolloutRow::for_run(run, Turn::User));
+        let own_rollouts =
+            dashboard.waiting_for_user.iter().map(|run| RolloutRow::for_run(run, Turn::User));
         let others =
             dashboard.waiting_for_others.iter().map(|run| RolloutRow::for_run(run, Turn::Others));
-        let rollouts = own.chain(others).collect();
+        let rollouts = own_rollouts.chain(others).collect();
         let estates = dashboard.estates.clone();
         self.home_page(&HomePage { rollouts, estates, applied: BTreeMap::new() })
     }
@@ -172,7 +173,7 @@ fn summary_line(estates: &[EstateRow]) -> String {
     let count = |is: &dyn Fn(&EstateRow) -> bool| estates.iter().filter(|row| is(row)).count();
     let mut line = match estates.len() {
         1 => "1 estate".to_owned(),
-        all => format!("{all} estates"),
+        count => format!("{count} estates"),
     };
     for (number, label) in [
         (count(&EstateRow::has_failed), "with a failed run"),

@@ -75,10 +75,10 @@ pub(super) fn data_loss<'p>(plans: impl IntoIterator<Item = &'p PlanReport>) -> 
         .flat_map(|plan| &plan.changes)
         .filter(|change| change.danger == Danger::LosesData);
     let first = losses.next();
-    let more = losses.count();
+    let omitted = losses.count();
     html! {
         @if let Some(first) = first {
-            " " small { "Deletes the data of " (first.address) @if more > 0 { " and " (more) " more" } }
+            " " small { "Deletes the data of " (first.address) @if omitted > 0 { " and " (omitted) " more" } }
         }
     }
 }

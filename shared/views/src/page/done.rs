@@ -21,7 +21,7 @@ pub(super) fn results(report: &RunReport) -> Markup {
 
 fn progress(standings: &[StandingChange<'_>]) -> Markup {
     let open = standings.iter().filter(|at| at.standing != ChangeStanding::Recorded);
-    let more = open.clone().count().saturating_sub(NAMED);
+    let omitted = open.clone().count().saturating_sub(NAMED);
     html! {
         p { (standing_line(standings)) "." }
         p class="note" {
@@ -31,7 +31,7 @@ fn progress(standings: &[StandingChange<'_>]) -> Markup {
             @for at in open.take(NAMED) {
                 li { a href={ "#c" (at.position) } { code { (at.change.name()) } } ": " (at.standing.says()) }
             }
-            @if more > 0 { li { "and " (more) " more" } }
+            @if omitted > 0 { li { "and " (omitted) " more" } }
         }
     }
 }

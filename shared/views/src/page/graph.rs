@@ -29,17 +29,17 @@ pub(super) fn dependencies(plan: &PlanReport) -> Markup {
     if plan.changes.len() <= SMALL || plan.resources.len() < 2 {
         return Markup::default();
     }
-    let all = resources(plan);
+    let resource_nodes = resources(plan);
     let content = html! {
-        @if fits(&all) {
-            (figure(&all))
+        @if fits(&resource_nodes) {
+            (figure(&resource_nodes))
         } @else {
-            @let modules = modules(&all);
+            @let modules = modules(&resource_nodes);
             @if fits(&modules) && modules.len() > 1 {
-                p class="note" { (all.len()) " resources change, too many to draw individually. Each box is a module." }
+                p class="note" { (resource_nodes.len()) " resources change, too many to draw individually. Each box is a module." }
                 (figure(&modules))
             } @else {
-                p class="note" { (all.len()) " resources change, too many to draw. See the list of changes." }
+                p class="note" { (resource_nodes.len()) " resources change, too many to draw. See the list of changes." }
             }
         }
     };
@@ -94,8 +94,8 @@ fn resources(plan: &PlanReport) -> Vec<Node<'_>> {
     nodes
 }
 
-fn modules<'a>(all: &[Node<'a>]) -> Vec<Node<'a>> {
-    let names: BTreeSet<&str> = all.iter().map(|node| node.module).collect();
+fn modules<'a>(nodes: &[Node<'a>]) -> Vec<Node<'a>> {
+    let names: BTreeSet<&str> = nodes.iter().map(|node| node.module).collect();
     let positions: BTreeMap<&str, usize> =
         names.iter().enumerate().map(|(i, name)| (*name, i)).collect();
     let empty = |name: &&'a str| Node {
@@ -106,9 +106,9 @@ fn modules<'a>(all: &[Node<'a>]) -> Vec<Node<'a>> {
         depends_on: BTreeSet::new(),
     };
     let mut modules: Vec<Node<'a>> = names.iter().map(empty).collect();
-    for node in all {
+    for node in nodes {
         let Some(at) = positions.get(node.module) else { continue };
-        let on = node.depends_on.iter().filter_map(|on| positions.get(all.get(*on)?.module));
+        let on = node.depends_on.iter().filter_map(|on| positions.get(nodes.get(*on)?.module));
         let on: Vec<usize> = on.filter(|on| *on != at).copied().collect();
         let module = &mut modules[*at];
         module.first = module.first.min(node.first);

@@ -82,15 +82,15 @@ impl Budget {
     /// out.
     pub(super) fn fit<T>(&mut self, items: &[T], render: impl Fn(&T) -> Markup) -> (Markup, usize) {
         let mut markup = String::new();
-        let mut left = items.len();
+        let mut remaining = items.len();
         for item in items {
             if self.is_exhausted() {
                 break;
             }
             markup.push_str(&self.spend(render(item)).0);
-            left -= 1;
+            remaining -= 1;
         }
-        (PreEscaped(markup), left)
+        (PreEscaped(markup), remaining)
     }
 
     pub(super) fn is_exhausted(&self) -> bool {

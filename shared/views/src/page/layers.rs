@@ -175,8 +175,9 @@ fn ordered(slots: &[Slot]) -> Vec<Vec<usize>> {
             for &at in &columns[column] {
                 let near = if forth { &slots[at].before } else { &slots[at].after };
                 let sum: f64 = near.iter().map(|near| heights[*near]).sum();
-                let wanted = if near.is_empty() { heights[at] } else { sum / near.len() as f64 };
-                keyed.push((wanted, at));
+                let wanted_height =
+                    if near.is_empty() { heights[at] } else { sum / near.len() as f64 };
+                keyed.push((wanted_height, at));
             }
             keyed.sort_by(|a, b| a.0.total_cmp(&b.0));
             columns[column] = keyed.into_iter().map(|(_, at)| at).collect();

@@ -54,9 +54,9 @@ impl Site {
         let progress =
             budget.spend(self.rollout_progress(page, &mut Budget(self.options.room / 8)));
         let (shared, bodies) = rollout_plans::render(&page.estates, &mut budget);
-        let all =
+        let unfiltered_link =
             page.is_filtered.then(|| Link::rollout("All estates of this commit", &page.commit));
-        let links: Vec<Link> = page.links.iter().cloned().chain(all).collect();
+        let links: Vec<Link> = page.links.iter().cloned().chain(unfiltered_link).collect();
         let mut plans: Vec<_> = page.estates.iter().zip(&bodies).enumerate().collect();
         // Plans that need an approval come first, and early ones after those that wait for it now.
         plans.sort_by_key(|(_, (estate, _))| {
@@ -327,15 +327,15 @@ impl Site {
 fn total<'p>(plans: impl Iterator<Item = &'p PlanReport>) -> String {
     let mut sum = PlanReport::default();
     for plan in plans {
-        let all = &mut sum.counts;
-        let own = plan.counts;
-        all.import += own.import;
-        all.create += own.create;
-        all.update += own.update;
-        all.replace += own.replace;
-        all.destroy += own.destroy;
-        all.forget += own.forget;
-        all.moved += own.moved;
+        let totals = &mut sum.counts;
+        let plan_counts = plan.counts;
+        totals.import += plan_counts.import;
+        totals.create += plan_counts.create;
+        totals.update += plan_counts.update;
+        totals.replace += plan_counts.replace;
+        totals.destroy += plan_counts.destroy;
+        totals.forget += plan_counts.forget;
+        totals.moved += plan_counts.moved;
         sum.outputs.extend(plan.outputs.iter().cloned());
     }
     summary_line(&sum)
@@ -346,7 +346,7 @@ fn count(number: usize, noun: &str) -> String {
 }
 
 fn names(mut names: Vec<&str>) -> String {
-    let more = names.len().saturating_sub(NAMED);
+    let omitted = names.len().saturating_sub(NAMED);
     names.truncate(NAMED);
-    names.join(", ") + &if more > 0 { format!(" and {more} more") } else { String::new() }
+    names.join(", ") + &if omitted > 0 { format!(" and {omitted} more") } else { String::new() }
 }

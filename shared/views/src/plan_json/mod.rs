@@ -63,8 +63,12 @@ fn push_plan(view: &PlanView<'_>, document: &PlanDocument, out: &mut String) {
     if !changes.is_empty() {
         write_array(changes, fields.key("resource_changes"), |c, out| change::push(view, c, out));
     }
-    let deferred: Vec<Json> =
-        plan.changes.deferred.iter().filter_map(|(what, why)| deferred::json(what, *why)).collect();
+    let deferred: Vec<Json> = plan
+        .changes
+        .deferred
+        .iter()
+        .filter_map(|(subject, reason)| deferred::json(subject, *reason))
+        .collect();
     if !deferred.is_empty() {
         fields.json("deferred_changes", &Json::array(deferred));
     }
@@ -111,11 +115,11 @@ fn push_output_changes(outputs: &BTreeMap<Arc<str>, OutputChange>, fields: &mut 
     if outputs.is_empty() {
         return;
     }
-    let mut all = Fields::begin(fields.key("output_changes"), Escape::Html);
+    let mut output_fields = Fields::begin(fields.key("output_changes"), Escape::Html);
     for (name, output) in outputs {
-        change::push_output(output, all.key(name));
+        change::push_output(output, output_fields.key(name));
     }
-    all.end();
+    output_fields.end();
 }
 
 fn push_relevant_attributes(view: &PlanView<'_>, fields: &mut Fields<'_>) {

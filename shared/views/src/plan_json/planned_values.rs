@@ -28,17 +28,17 @@ pub(super) fn push(view: &PlanView<'_>, out: &mut String) {
 }
 
 fn push_outputs(outputs: &BTreeMap<Arc<str>, OutputChange>, fields: &mut Fields<'_>) {
-    let mut all = Fields::begin(fields.key("outputs"), Escape::Html);
+    let mut outputs_object = Fields::begin(fields.key("outputs"), Escape::Html);
     for (name, output) in outputs.iter().filter(|(_, o)| o.action != Action::Delete) {
-        let mut one = Fields::begin(all.key(name), Escape::Html);
-        one.bool("sensitive", output.sensitive);
+        let mut output_fields = Fields::begin(outputs_object.key(name), Escape::Html);
+        output_fields.bool("sensitive", output.sensitive);
         if output.after.is_wholly_known() {
-            one.json("type", &type_json(&output.after.ty()));
-            one.json("value", &known(&output.after));
+            output_fields.json("type", &type_json(&output.after.ty()));
+            output_fields.json("value", &known(&output.after));
         }
-        one.end();
+        output_fields.end();
     }
-    all.end();
+    outputs_object.end();
 }
 
 fn push_resource(view: &PlanView<'_>, change: &ResourceInstanceChange, out: &mut String) {

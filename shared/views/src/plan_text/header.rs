@@ -107,8 +107,8 @@ fn reason(change: &ResourceInstanceChange) -> Option<String> {
         _ => return None,
     };
     match (why, change.action) {
-        (Some(why), Action::Delete) => Some(format!("\n  # ({why}){left_over}")),
-        (Some(why), _) => Some(format!("\n  # ({why})")),
+        (Some(explanation), Action::Delete) => Some(format!("\n  # ({explanation}){left_over}")),
+        (Some(explanation), _) => Some(format!("\n  # ({explanation})")),
         (None, Action::Delete) => Some(left_over.to_owned()),
         (None, _) => None,
     }

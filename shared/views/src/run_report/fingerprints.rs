@@ -46,7 +46,7 @@ impl Fingerprints {
                     .iter()
                     .all(|before| actions.at(&change.address, *before).next().is_none())
         };
-        let all =
+        let fingerprints =
             view.shown_changes().into_iter().filter(has_only_planned_values).filter_map(|change| {
                 let extent =
                     if change.action == Action::Update { Extent::Changed } else { Extent::All };
@@ -55,7 +55,7 @@ impl Fingerprints {
                 add(&change.provider.to_string(), &difference, extent, &mut hash)?;
                 Some((change.address.to_string(), STANDARD.encode(hash.finalize())))
             });
-        Fingerprints { by_address: all.collect() }
+        Fingerprints { by_address: fingerprints.collect() }
     }
 
     pub(crate) fn get(&self, change: &ChangeReport) -> Option<&str> {

@@ -195,10 +195,10 @@ fn reason(change: &ResourceInstanceChange) -> Option<String> {
 
 fn cannot_update(paths: &[Path]) -> Option<String> {
     const NAMED: usize = 3;
-    let named: BTreeSet<String> =
+    let path_names: BTreeSet<String> =
         paths.iter().map(|path| path.to_string().trim_start_matches('.').to_owned()).collect();
-    let rest = named.len().saturating_sub(NAMED);
-    let mut shown: Vec<String> = named.into_iter().take(NAMED).collect();
+    let rest = path_names.len().saturating_sub(NAMED);
+    let mut shown: Vec<String> = path_names.into_iter().take(NAMED).collect();
     if rest > 0 {
         shown.push(format!("{rest} more"));
     }

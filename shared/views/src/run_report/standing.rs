@@ -65,13 +65,14 @@ impl RunReport {
         }
         let standing: BTreeMap<&str, ChangeStanding> =
             self.standing.iter().map(|(address, is)| (address.as_str(), *is)).collect();
-        let known = self.plan.iter().flat_map(|plan| plan.changes.iter().enumerate()).filter_map(
-            |(position, change)| {
-                let standing = *standing.get(change.address.as_str())?;
-                Some(StandingChange { position, change, standing })
-            },
-        );
-        known.collect()
+        let known_standings =
+            self.plan.iter().flat_map(|plan| plan.changes.iter().enumerate()).filter_map(
+                |(position, change)| {
+                    let standing = *standing.get(change.address.as_str())?;
+                    Some(StandingChange { position, change, standing })
+                },
+            );
+        known_standings.collect()
     }
 }
 
@@ -80,9 +81,9 @@ pub fn standing_line(changes: &[StandingChange<'_>]) -> String {
     let count = |standing: ChangeStanding| {
         changes.iter().filter(|change| change.standing == standing).count()
     };
-    let made = count(ChangeStanding::Recorded);
-    let all = changes.len();
-    let mut line = format!("{made} of {all} changes applied");
+    let recorded = count(ChangeStanding::Recorded);
+    let total = changes.len();
+    let mut line = format!("{recorded} of {total} changes applied");
     for standing in [
         ChangeStanding::Failed,
         ChangeStanding::InFlight,

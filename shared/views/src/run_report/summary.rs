@@ -35,7 +35,7 @@ pub fn summary_line(plan: &PlanReport) -> String {
         (moved, "to move"),
     ];
     let mut parts: Vec<String> =
-        parts.iter().filter(|(n, _)| *n > 0).map(|(n, what)| format!("{n} {what}")).collect();
+        parts.iter().filter(|(n, _)| *n > 0).map(|(n, label)| format!("{n} {label}")).collect();
     if parts.is_empty() && !plan.outputs.is_empty() {
         parts.push(match plan.outputs.len() {
             1 => "1 output changes".to_owned(),
@@ -59,7 +59,7 @@ pub fn write_summary(plan: &PlanReport, colour: Colour, out: &mut dyn Write) -> 
     let dangerous = plan.dangerous();
     for (_, change) in dangerous.iter().take(LISTED) {
         let holds = change.holds.as_deref().map(|kind| format!(" ({kind})")).unwrap_or_default();
-        let reason = change.reason.as_deref().map(|why| format!(": {}", named(why)));
+        let reason = change.reason.as_deref().map(|reason| format!(": {}", named(reason)));
         let name = named(&change.name());
         let reason = reason.unwrap_or_default();
         let template = match change.danger {

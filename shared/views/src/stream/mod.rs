@@ -140,9 +140,9 @@ impl Stream {
         for invocation in &view.plan.changes.actions.all {
             self.planned_invocation(invocation);
         }
-        for (what, why) in &view.plan.changes.deferred {
-            if let Some(change) = deferred::json(what, *why) {
-                let text = format!("{what}: Deferred, because {}", deferred::because(*why));
+        for (subject, reason) in &view.plan.changes.deferred {
+            if let Some(change) = deferred::json(subject, *reason) {
+                let text = format!("{subject}: Deferred, because {}", deferred::because(*reason));
                 self.write(
                     Message::new(text, "deferred_change")
                         .with_text("change", change.to_text(Escape::Minimal)),
@@ -157,10 +157,10 @@ impl Stream {
         }
         let text = object(|fields| {
             for (name, output) in outputs {
-                let mut one = Fields::begin(fields.key(name), Escape::Minimal);
-                one.bool("sensitive", output.sensitive);
-                one.string("action", action_word(output.action));
-                one.end();
+                let mut output_fields = Fields::begin(fields.key(name), Escape::Minimal);
+                output_fields.bool("sensitive", output.sensitive);
+                output_fields.string("action", action_word(output.action));
+                output_fields.end();
             }
         });
         self.write(
@@ -205,13 +205,13 @@ impl Stream {
         let text = object(|fields| {
             for (name, value) in outputs {
                 let sensitive = value.marks().is_sensitive();
-                let mut one = Fields::begin(fields.key(name), Escape::Minimal);
-                one.bool("sensitive", sensitive);
-                one.json("type", &type_json(&value.ty()));
+                let mut output_fields = Fields::begin(fields.key(name), Escape::Minimal);
+                output_fields.bool("sensitive", sensitive);
+                output_fields.json("type", &type_json(&value.ty()));
                 if !sensitive {
-                    one.json("value", &known(value));
+                    output_fields.json("value", &known(value));
                 }
-                one.end();
+                output_fields.end();
             }
         });
         self.write(

@@ -106,18 +106,18 @@ impl Stream {
 
     /// The plan that a run has made, or the state that it has left.
     pub fn test_result(&self, place: TestPlace<'_>, shown: &ShownResult) {
-        let (what, kind, json) = match shown {
+        let (noun, kind, json) = match shown {
             ShownResult::Planned(plan) => ("plan", "test_plan", test_results::planned(plan)),
             ShownResult::Applied { state, plan } => {
                 ("state", "test_state", test_results::applied(state, plan))
             }
         };
         let message = match json {
-            Ok(json) => Message::new(format!("-verbose flag enabled, printing {what}"), kind)
+            Ok(json) => Message::new(format!("-verbose flag enabled, printing {noun}"), kind)
                 .with_text(kind, json.to_string()),
             Err(error) => {
                 let warning =
-                    Diagnostic::warning(format!("Failed to render test {what}"), error.to_string());
+                    Diagnostic::warning(format!("Failed to render test {noun}"), error.to_string());
                 diagnostic_message(&warning, &Sources::new())
             }
         };

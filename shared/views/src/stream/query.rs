@@ -49,9 +49,9 @@ fn result_json(listing: &Listing, result: &ListResult) -> String {
         fields.json("identity", &disclosed(&result.identity));
         fields.raw("identity_version", listing.identity_version);
         fields.string("resource_type", &listing.address.resource.ty);
-        if let Some(found) = &result.object {
-            fields.json("resource_object", &disclosed(found));
-            push_sensitive("sensitive_object_paths", found, fields);
+        if let Some(object) = &result.object {
+            fields.json("resource_object", &disclosed(object));
+            push_sensitive("sensitive_object_paths", object, fields);
         }
         if let Some(generated) = &result.generated {
             fields.string("config", &generated.resource);

@@ -16,15 +16,19 @@ use values::address::ResourceMode;
 /// The value of `test_plan`.
 pub(super) fn planned(plan: &Plan) -> io::Result<Value> {
     let view = PlanView::new(plan);
-    let mut whole = read(|out| plan_json::write_plan(&view, &PlanDocument::default(), out))?;
+    let mut document = read(|out| plan_json::write_plan(&view, &PlanDocument::default(), out))?;
     for name in ["resource_changes", "resource_drift"] {
-        members(&mut whole[name]).for_each(|resource| hide_change(&mut resource["change"]));
+        members(&mut document[name]).for_each(|resource| hide_change(&mut resource["change"]));
     }
-    hide_import_keys(plan, &mut whole["resource_changes"]);
-    members(&mut whole["output_changes"]).for_each(hide_change);
+    hide_import_keys(plan, &mut document["resource_changes"]);
+    members(&mut document["output_changes"]).for_each(hide_change);
     let mut message_body = schemas(plan)?;
     message_body.insert("plan_format_version".into(), plan_json::FORMAT_VERSION.into());
-    Ok(with_parts(message_body, whole, &["output_changes", "resource_changes", "resource_drift"]))
+    Ok(with_parts(
+        message_body,
+        document,
+        &["output_changes", "resource_changes", "resource_drift"],
+    ))
 }
 
 /// The value of `test_state`.
@@ -53,11 +57,14 @@ fn schemas(plan: &Plan) -> io::Result<Map<String, Value>> {
         };
         types.insert(ty.clone(), TypedSchema::from((**schema).clone()));
     }
-    let whole = read(|out| provider_schemas::write_provider_schemas(&providers, out))?;
+    let document = read(|out| provider_schemas::write_provider_schemas(&providers, out))?;
     let mut message_body = Map::new();
     message_body.insert("provider_format_version".into(), provider_schemas::FORMAT_VERSION.into());
-    message_body
-        .extend(whole.get("provider_schemas").map(|all| ("provider_schemas".into(), all.clone())));
+    message_body.extend(
+        document
+            .get("provider_schemas")
+            .map(|schemas| ("provider_schemas".into(), schemas.clone())),
+    );
     Ok(message_body)
 }
 
@@ -67,8 +74,8 @@ fn read(write: impl FnOnce(&mut Vec<u8>) -> io::Result<()>) -> io::Result<Value>
     Ok(stored_json::parse(&String::from_utf8_lossy(&text))?)
 }
 
-fn with_parts(mut message_body: Map<String, Value>, mut whole: Value, names: &[&str]) -> Value {
-    let parts = names.iter().map(|name| ((*name).to_owned(), whole[*name].take()));
+fn with_parts(mut message_body: Map<String, Value>, mut document: Value, names: &[&str]) -> Value {
+    let parts = names.iter().map(|name| ((*name).to_owned(), document[*name].take()));
     message_body.extend(parts.filter(|(_, part)| !part.is_null()));
     message_body.into()
 }

@@ -292,10 +292,12 @@ output "same" {
     let mut plan = crate::reader::read_plan(&plan, &json!({"provider_schemas": {}}));
     plan.schemas = schemas();
     let found = relevant_attributes(&loaded, &plan);
-    let found: Vec<String> =
-        found.iter().map(|found| format!("{} {}", found.resource, found.path)).collect();
+    let attributes: Vec<String> = found
+        .iter()
+        .map(|attribute| format!("{} {}", attribute.resource, attribute.path))
+        .collect();
     assert_eq!(
-        found,
+        attributes,
         [
             "module.m.x_vm.i .input",
             "x_vm.a .id",
@@ -358,7 +360,9 @@ output "empty" {
     let mut plan = crate::reader::read_plan(&plan, &json!({"provider_schemas": {}}));
     plan.schemas = schemas();
     let found = relevant_attributes(&loaded, &plan);
-    let found: Vec<String> =
-        found.iter().map(|found| format!("{} {}", found.resource, found.path)).collect();
-    assert_eq!(found, ["module.m.x_vm.none[0] .input", "x_vm.a .id"]);
+    let attributes: Vec<String> = found
+        .iter()
+        .map(|attribute| format!("{} {}", attribute.resource, attribute.path))
+        .collect();
+    assert_eq!(attributes, ["module.m.x_vm.none[0] .input", "x_vm.a .id"]);
 }

@@ -80,15 +80,17 @@ fn a_refusal_has_a_headline_remedies_and_one_closing_line() {
     );
     assert!(two.contains("\nMend it.\n  aws s3api mend --bucket records\n"), "{two}");
     assert!(two.ends_with("waived instead: allow_insecure = [\"versioning\"].\n"), "{two}");
-    let one = refusal(&["versioning", "lifecycle"]);
-    let one = written(|out| contract::write_refusal(&one, Colour::Plain, out));
+    let refused = refusal(&["versioning", "lifecycle"]);
+    let refusal_text = written(|out| contract::write_refusal(&refused, Colour::Plain, out));
     assert!(
-        one.starts_with("Error: The store s3://records/team-a failed the lifecycle check\n"),
-        "{one}"
+        refusal_text
+            .starts_with("Error: The store s3://records/team-a failed the lifecycle check\n"),
+        "{refusal_text}"
     );
     assert!(
-        one.ends_with("It is listed in allow_insecure, but this check cannot be waived.\n"),
-        "{one}"
+        refusal_text
+            .ends_with("It is listed in allow_insecure, but this check cannot be waived.\n"),
+        "{refusal_text}"
     );
 }
 

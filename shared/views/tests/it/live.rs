@@ -169,12 +169,12 @@ impl Stage {
         let time = Time::default();
         let size = Arc::new(Mutex::new(SIZE));
         let frame = Arc::new(Mutex::new(Vec::new()));
-        let asked = size.clone();
+        let shared_size = size.clone();
         let painted = frame.clone();
         let terminal = LiveTerminal::new(
             Box::new(sink.clone()),
             time.clock(),
-            Box::new(move || *asked.lock().unwrap()),
+            Box::new(move || *shared_size.lock().unwrap()),
             Arc::new(move |_, _| painted.lock().unwrap().clone()),
         );
         Stage { sink, time, size, frame, terminal }
@@ -333,22 +333,22 @@ fn the_board_knows_what_waits_for_what() {
     let waits = || -> Vec<(String, Vec<String>)> {
         board.progressing().unwrap().waiting.into_iter().map(|w| (w.name, w.on)).collect()
     };
-    let named = |name: &str, on: &[&str]| {
+    let waiting_on = |name: &str, on: &[&str]| {
         (name.to_owned(), on.iter().map(|on| (*on).to_owned()).collect::<Vec<_>>())
     };
     assert_eq!(board.progressing().unwrap().total, Some(6));
     assert_eq!(
         waits(),
         [
-            named("test_thing.b", &["test_thing.a"]),
-            named("test_thing.c", &["test_thing.b", "test_thing.a"]),
-            named("test_thing.gone", &["test_thing.went"]),
+            waiting_on("test_thing.b", &["test_thing.a"]),
+            waiting_on("test_thing.c", &["test_thing.b", "test_thing.a"]),
+            waiting_on("test_thing.gone", &["test_thing.went"]),
         ]
     );
     apply("a", Action::Create, None);
     apply("b", Action::Delete, None);
     apply("went", Action::Delete, Some("no"));
-    assert_eq!(waits(), [named("test_thing.c", &["test_thing.b"])]);
+    assert_eq!(waits(), [waiting_on("test_thing.c", &["test_thing.b"])]);
     let now = board.progressing().unwrap();
     assert_eq!((now.done, now.failed, now.to_begin), (2, 1, 3));
     board.end();

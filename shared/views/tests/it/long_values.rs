@@ -51,8 +51,8 @@ fn items(numbers: impl IntoIterator<Item = usize>) -> Vec<String> {
 fn marked_lines(before: &[String], after: &[String]) -> usize {
     let lines = shown_items(json!({"text": before.join("\n")}), json!({"text": after.join("\n")}));
     for (side, other_mark) in [(before, '+'), (after, '-')] {
-        let own = lines.iter().filter(|line| !line.starts_with(other_mark));
-        assert!(own.map(|line| line.trim_start_matches(['+', '-', ' '])).eq(side));
+        let own_lines = lines.iter().filter(|line| !line.starts_with(other_mark));
+        assert!(own_lines.map(|line| line.trim_start_matches(['+', '-', ' '])).eq(side));
     }
     count_marked(&lines)
 }
@@ -89,7 +89,7 @@ fn moved_and_copied_lines_leave_the_others_unmarked() {
 #[test]
 fn values_with_nothing_in_order_are_compared() {
     assert_eq!(marked_lines(&items(0..40_000), &items((0..40_000).rev())), 79_998);
-    let [before, after] = [0..40_000, 40_000..80_000].map(|all| json!({"set": items(all)}));
+    let [before, after] = [0..40_000, 40_000..80_000].map(|range| json!({"set": items(range)}));
     assert_eq!(count_marked(&shown_items(before, after)), 80_000);
 }
 

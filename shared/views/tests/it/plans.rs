@@ -156,14 +156,16 @@ fn drift_is_shown_where_it_matters() {
     );
     drifted["change"]["replace_paths"] = json!([["note"]]);
     let drift_plan = plan(json!([updated()]), json!([drifted]));
-    let all = text(&PlanView::new(&drift_plan));
-    insta::assert_snapshot!(all.split("Unless you have").next().unwrap());
+    let full_text = text(&PlanView::new(&drift_plan));
+    insta::assert_snapshot!(full_text.split("Unless you have").next().unwrap());
 
     let mut view = PlanView::new(&drift_plan);
     let resource = drift_plan.drift[0].address.clone();
     view.relevant = Some(vec![RelevantAttribute { resource, path: Path::attribute("one") }]);
-    let some = text(&view);
-    assert!(some.contains("\"k1\" -> \"k2\"") && !some.contains("\"old\" -> \"new\""));
+    let filtered_text = text(&view);
+    assert!(
+        filtered_text.contains("\"k1\" -> \"k2\"") && !filtered_text.contains("\"old\" -> \"new\"")
+    );
 
     view.relevant = Some(Vec::new());
     assert!(!text(&view).contains("outside of Plumbline"));

@@ -66,9 +66,9 @@ pub(crate) fn read_plan(plan: &Json, schemas: &Json) -> Plan {
 }
 
 fn read_variables(variables: &Json) -> BTreeMap<Arc<str>, Value> {
-    let all = variables.as_object().cloned().unwrap_or_default();
+    let entries = variables.as_object().cloned().unwrap_or_default();
     let of = |v: &Json| read_value(&v["value"], &Type::Dynamic, &Json::Bool(false));
-    all.iter().map(|(k, v)| (k.as_str().into(), of(v))).collect()
+    entries.iter().map(|(k, v)| (k.as_str().into(), of(v))).collect()
 }
 
 fn read_change(change: &Json, schemas: &Schemas) -> ResourceInstanceChange {

@@ -71,8 +71,8 @@ fn without_leak(recorded: &str) -> String {
 
 /// Fails with the first line that differs.
 fn assert_same_lines(case: &Path, got: &str, expected: &str) {
-    for (i, (got, expected)) in got.lines().zip(expected.lines()).enumerate() {
-        assert_eq!(got, expected, "{} line {i}", case.display());
+    for (i, (actual, expected)) in got.lines().zip(expected.lines()).enumerate() {
+        assert_eq!(actual, expected, "{} line {i}", case.display());
     }
     assert_eq!(got.lines().count(), expected.lines().count(), "{}", case.display());
 }
@@ -90,8 +90,8 @@ fn text(case: &Path, colour: Colour) -> String {
 fn text_is_that_of_terraform() {
     for case in cases() {
         let expected = unwrapped(&without_leak(&read(&case, "plan.txt")));
-        let got = text(&case, Colour::Plain);
-        assert_same_lines(&case, &got, &expected);
+        let actual = text(&case, Colour::Plain);
+        assert_same_lines(&case, &actual, &expected);
     }
 }
 
@@ -99,8 +99,8 @@ fn text_is_that_of_terraform() {
 fn colours_are_those_of_terraform() {
     for case in cases() {
         let expected = unwrapped(&without_leak(&read(&case, "colour.txt")));
-        let got = text(&case, Colour::Ansi);
-        assert_same_lines(&case, &got, &expected);
+        let actual = text(&case, Colour::Ansi);
+        assert_same_lines(&case, &actual, &expected);
     }
 }
 
@@ -114,7 +114,7 @@ fn json_of_changes_is_that_of_terraform() {
             .unwrap();
         let got = String::from_utf8(out).unwrap();
         let expected = read(&case, "plan.json");
-        let got = parts(&got);
+        let actual = parts(&got);
         let expected = parts(&expected);
         for key in [
             "format_version",
@@ -128,7 +128,7 @@ fn json_of_changes_is_that_of_terraform() {
             "complete",
             "errored",
         ] {
-            assert_eq!(got.get(key), expected.get(key), "{}: {key}", case.display());
+            assert_eq!(actual.get(key), expected.get(key), "{}: {key}", case.display());
         }
     }
 }

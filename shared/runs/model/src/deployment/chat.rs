@@ -51,7 +51,7 @@ impl ChatTable {
             && self
                 .estates
                 .as_ref()
-                .is_none_or(|all| all.iter().any(|pattern| matches(pattern, estate)))
+                .is_none_or(|patterns| patterns.iter().any(|pattern| matches(pattern, estate)))
     }
 }
 

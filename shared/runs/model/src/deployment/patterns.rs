@@ -56,14 +56,14 @@ fn expand_stage(
             format!("in the stage {name:?}, `estates` is empty; list some, or remove the stage");
         return Err(DeploymentError::Entry { table: "stages".to_owned(), problem });
     }
-    let named: BTreeSet<String> =
+    let listed_names: BTreeSet<String> =
         written.iter().filter_map(Value::as_str).map(str::to_owned).collect();
     expand_list(stage, names, |_| true);
     if let Some(Value::Array(list)) = stage.get_mut(ESTATES) {
         list.retain(|entry| {
             entry
                 .as_str()
-                .is_none_or(|estate| named.contains(estate) || !read_only.contains(estate))
+                .is_none_or(|estate| listed_names.contains(estate) || !read_only.contains(estate))
         });
     }
     Ok(())
@@ -89,12 +89,12 @@ fn expand_environments(estates: &mut Table) -> Result<BTreeMap<String, String>, 
         for environment in environments {
             check_environment(&environment).map_err(wrong)?;
             let name = pattern.replace(PLACEHOLDER, &environment);
-            let mut own = entry.clone();
+            let mut estate_table = entry.clone();
             if let Some(exact) = estates.remove(&name) {
-                merge_estate(&mut own, exact);
+                merge_estate(&mut estate_table, exact);
             }
-            substitute(&mut own, &environment);
-            if expanded.insert(name.clone(), own).is_some() {
+            substitute(&mut estate_table, &environment);
+            if expanded.insert(name.clone(), estate_table).is_some() {
                 return Err(wrong(format!(
                     "the estate {name:?} is defined twice; remove {environment:?} from one list of `{ENVIRONMENTS}`"
                 )));
@@ -126,13 +126,13 @@ fn add_defaults(
                 "{pattern:?} matches no estate of this file; correct it, or add the estate under [estates]"
             ));
         }
-        for (name, own) in estates.iter_mut() {
+        for (name, own_settings) in estates.iter_mut() {
             if patterns.iter().any(|pattern| matches(pattern, name)) {
                 let merged = |environment: &str| {
-                    let mut all = settings.clone();
-                    substitute(&mut all, environment);
-                    merge_estate(&mut all, own.clone());
-                    all
+                    let mut merged = settings.clone();
+                    substitute(&mut merged, environment);
+                    merge_estate(&mut merged, own_settings.clone());
+                    merged
                 };
                 let environment = environments.get(name);
                 if environment.is_none() && merged(PLACEHOLDER) != merged("") {
@@ -140,7 +140,7 @@ fn add_defaults(
                         "it gives {name:?} a value with {PLACEHOLDER}, but that estate has no environment; narrow `{ESTATES}`, or set the value in the estate's table"
                     ));
                 }
-                *own = merged(environment.map_or(PLACEHOLDER, String::as_str));
+                *own_settings = merged(environment.map_or(PLACEHOLDER, String::as_str));
             }
         }
     }

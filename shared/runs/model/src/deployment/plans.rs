@@ -50,10 +50,10 @@ impl fmt::Display for PlanExpiry {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let units =
             [(DAY, "a day", "days"), (3600, "an hour", "hours"), (60, "a minute", "minutes")];
-        let whole = units.into_iter().find(|(length, ..)| self.0 % length == 0);
-        let (length, one, several) = whole.unwrap_or((1, "a second", "seconds"));
+        let whole_unit = units.into_iter().find(|(length, ..)| self.0 % length == 0);
+        let (length, singular, several) = whole_unit.unwrap_or((1, "a second", "seconds"));
         match self.0 / length {
-            1 => f.write_str(one),
+            1 => f.write_str(singular),
             number => write!(f, "{number} {several}"),
         }
     }

@@ -166,7 +166,7 @@ impl PrincipalTable {
 
     /// Whether a login at a host is one of its own.
     pub fn has_login(&self, login: &str) -> bool {
-        self.git_logins.iter().any(|own| own.eq_ignore_ascii_case(login))
+        self.git_logins.iter().any(|own_login| own_login.eq_ignore_ascii_case(login))
     }
 }
 
@@ -177,8 +177,8 @@ pub fn principal_entry<'a>(
     principal: &Principal,
 ) -> Option<&'a PrincipalTable> {
     let name = principal.as_str();
-    if let Some(own) = principals.get(name) {
-        return Some(own);
+    if let Some(exact_entry) = principals.get(name) {
+        return Some(exact_entry);
     }
     let (role, session) = name.rsplit_once('/')?;
     if session.is_empty() || !role.contains(":assumed-role/") {

@@ -137,8 +137,9 @@ impl EstatePatterns {
     /// Whether the patterns match an estate. They never match a trial's built-in estate, which
     /// lacks the files that a deployment's programs expect.
     fn include(&self, estate: &EstateName) -> bool {
-        let is_listed =
-            |all: &Vec<String>| all.iter().any(|pattern| matches(pattern, estate.as_str()));
+        let is_listed = |patterns: &Vec<String>| {
+            patterns.iter().any(|pattern| matches(pattern, estate.as_str()))
+        };
         !is_trial(estate) && self.0.as_ref().is_none_or(is_listed)
     }
 
@@ -167,14 +168,14 @@ impl Deployment {
     /// # Errors
     /// With the cause and the remedy, if the estate may not run it.
     pub fn command(&self, name: &str, estate: &EstateName) -> Result<&CommandTable, String> {
-        let named = format!("plumb.toml prepares the estate {estate} with the command {name:?}");
+        let subject = format!("plumb.toml prepares the estate {estate} with the command {name:?}");
         match self.commands.get(name) {
             Some(table) if table.estates.include(estate) => Ok(table),
             Some(_) => Err(format!(
-                "{named}, but deployment.toml allows that command only for other estates. Add this one to its `estates`."
+                "{subject}, but deployment.toml allows that command only for other estates. Add this one to its `estates`."
             )),
             None => Err(format!(
-                "{named}, but deployment.toml does not define it. Add there:\n\n  [commands.{name:?}]\n  run = \"COMMAND\""
+                "{subject}, but deployment.toml does not define it. Add there:\n\n  [commands.{name:?}]\n  run = \"COMMAND\""
             )),
         }
     }

@@ -12,10 +12,11 @@ impl Deployment {
     /// Spells the names in estates and in `submodules` like their tables.
     pub(super) fn respell_repositories(&mut self) {
         let defined: Vec<String> = self.repositories.keys().cloned().collect();
-        let of_estates = self.estates.values_mut().filter_map(|estate| estate.repository.as_mut());
+        let estate_repositories =
+            self.estates.values_mut().filter_map(|estate| estate.repository.as_mut());
         let submodules =
             self.repositories.values_mut().flat_map(|repository| &mut repository.submodules);
-        for name in of_estates.chain(submodules) {
+        for name in estate_repositories.chain(submodules) {
             if let Some(spelling) = spelling(defined.iter(), name) {
                 spelling.clone_into(name);
             }

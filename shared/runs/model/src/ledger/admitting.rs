@@ -105,7 +105,7 @@ impl Ledger {
         }
     }
 
-    fn reason_to_skip(&self, open: &OpenRun, place: &CommitPosition) -> Option<Skip> {
+    fn reason_to_skip(&self, open: &OpenRun, position: &CommitPosition) -> Option<Skip> {
         let commit = open.commit.as_deref()?;
         if !open.trigger.is_move() {
             return (open.is_behind && open.trigger.follows_branch()).then_some(Skip::Outdated);
@@ -117,7 +117,7 @@ impl Ledger {
             return Some(Skip::Duplicate);
         }
         let may_affect = self.may_be_affected_by(commit)
-            || place.within.is_some()
+            || position.within.is_some()
             || open.reach.contained(&self.changes).next().is_none();
         if !may_affect {
             Some(Skip::Untouched)
@@ -146,10 +146,10 @@ impl Ledger {
     }
 
     /// The commit that a run rolls back, even if the ledger has not seen it applied.
-    fn undone_at(&self, open: &OpenRun, place: &CommitPosition) -> Option<String> {
+    fn undone_at(&self, open: &OpenRun, position: &CommitPosition) -> Option<String> {
         let undone = match self.applied_commit() {
             // A program may read files whose changes are not listed.
-            Some(applied) => place.later.contains(applied).then(|| applied.to_owned()),
+            Some(applied) => position.later.contains(applied).then(|| applied.to_owned()),
             // The later commits may have been applied from the CLI.
             None if open.is_behind => self.position.clone(),
             None => None,
@@ -181,7 +181,7 @@ impl Ledger {
     fn is_lacked(&self, change: &Change, reach: Reach) -> bool {
         // A branch that is restored after a force push has the removed commits again.
         let is_restored = reach.has_lost(change)
-            && reach.contained(&self.changes).any(|own| own.has(&change.commit));
+            && reach.contained(&self.changes).any(|own_change| own_change.has(&change.commit));
         !reach.contains(change) && !is_restored
     }
 

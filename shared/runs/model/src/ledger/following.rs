@@ -77,7 +77,7 @@ impl Ledger {
             self.append(Change { commit: log.start().to_owned(), impact, ..Change::default() });
             self.arrive_at(log.start());
         }
-        for push in moves.chunk_by(|one, next| one.push == next.push) {
+        for push in moves.chunk_by(|previous, next| previous.push == next.push) {
             let is_related =
                 push.iter().any(|step| self.impact_of(estate, step) != Impact::Unaffected);
             for step in push {
@@ -210,16 +210,16 @@ impl Ledger {
         self.changes.splice(0..0, earlier);
     }
 
-    pub(super) fn add_configuration(&mut self, run: &RunId, found: &Configuration) {
+    pub(super) fn add_configuration(&mut self, run: &RunId, configuration: &Configuration) {
         let Some(open) = self.runs.iter_mut().find(|open| open.run == *run) else { return };
-        open.files.add(&found.used, &found.read);
-        self.uses.files.add(&found.used, &found.read);
+        open.files.add(&configuration.used, &configuration.read);
+        self.uses.files.add(&configuration.used, &configuration.read);
         if open.applies_branch() {
             // Only a plan shows whether the estate reads a file that has become another's.
-            if !found.foreign.is_subset(&self.uses.foreign) {
+            if !configuration.foreign.is_subset(&self.uses.foreign) {
                 self.uses.covered = None;
             }
-            self.uses.foreign.clone_from(&found.foreign);
+            self.uses.foreign.clone_from(&configuration.foreign);
         }
         self.judge_again(None);
     }

@@ -80,8 +80,8 @@ impl Ledger {
         if !run.scope.is_full() {
             return false;
         }
-        let Some((own, other)) = run.commit.as_deref().zip(commit) else { return false };
-        if own == other {
+        let Some((own_commit, other)) = run.commit.as_deref().zip(commit) else { return false };
+        if own_commit == other {
             return true;
         }
         let Some(reach) = self.reach_of_commit(other) else { return false };

@@ -167,12 +167,10 @@ impl Ledger {
 
     /// The commits that the estate had before its applied one, newest first.
     pub fn earlier_commits(&self) -> impl Iterator<Item = &str> {
-        let earlier = self
-            .commits
-            .iter()
-            .rev()
-            .filter(|known| known.state == State::Applied)
-            .filter(|known| self.applied_commit().is_some_and(|own| own != known.commit));
+        let earlier =
+            self.commits.iter().rev().filter(|known| known.state == State::Applied).filter(
+                |known| self.applied_commit().is_some_and(|applied| applied != known.commit),
+            );
         earlier.map(|known| &*known.commit)
     }
 
@@ -191,9 +189,9 @@ impl Ledger {
 
     /// The newer commit whose changes a run would undo if it were applied now.
     pub fn rollback_of(&self, run: &RunFacts) -> Option<String> {
-        let known = self.open_run(&run.id).and_then(|open| open.rollback.clone());
-        if known.is_some() || run.commit.is_none() || !run.scope.is_full() {
-            return known;
+        let recorded_rollback = self.open_run(&run.id).and_then(|open| open.rollback.clone());
+        if recorded_rollback.is_some() || run.commit.is_none() || !run.scope.is_full() {
+            return recorded_rollback;
         }
         self.undone_by(self.reach_of(run)).map(str::to_owned)
     }

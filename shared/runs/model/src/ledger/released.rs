@@ -272,12 +272,13 @@ impl ReleasedLedger {
         let listed = self.outcomes.iter().map(|(commit, outcome)| (commit, *outcome));
         for (commit, outcome) in listed.chain(reverted) {
             let reach = ledger.reach_of_commit(commit).unwrap_or(Reach::NOTHING);
-            let known = |state| KnownCommit { commit: commit.clone(), run: None, reach, state };
+            let known_commit =
+                |state| KnownCommit { commit: commit.clone(), run: None, reach, state };
             match outcome {
                 CommitOutcome::Applied | CommitOutcome::Unchanged => {
-                    ledger.commits.push(known(State::Applied));
+                    ledger.commits.push(known_commit(State::Applied));
                 }
-                CommitOutcome::Undone => ledger.commits.push(known(State::Undone)),
+                CommitOutcome::Undone => ledger.commits.push(known_commit(State::Undone)),
                 CommitOutcome::Reverted => ledger.missed.push(MissedPush {
                     push: commit.clone(),
                     files: ChangedPaths::everything(),
@@ -316,9 +317,9 @@ impl ReleasedLedger {
     }
 
     fn holds(&self, related: &Related) -> Vec<(HoldReason, Option<i64>)> {
-        let with =
+        let last_with_outcome =
             |outcome| self.unapplied.iter().rfind(|change| self.outcome(change) == Some(outcome));
-        let declined = with(CommitOutcome::Refused).map(|change| change.run.clone());
+        let declined = last_with_outcome(CommitOutcome::Refused).map(|change| change.run.clone());
         let mut reasons = Vec::from_iter(declined.map(|run| HoldReason::Declined { run }));
         // Format 1 kept flags in the place of the hold. Those of an ended run are in its origin.
         if self.format == 1 {
@@ -347,7 +348,7 @@ impl ReleasedLedger {
                     .origins
                     .get(run)
                     .is_some_and(|origin| origin.rollback.is_some() && origin.is_requested());
-            if is_rollback || with(CommitOutcome::Undone).is_some() {
+            if is_rollback || last_with_outcome(CommitOutcome::Undone).is_some() {
                 reasons.push(HoldReason::RolledBack { to: commit.clone() });
             }
         }

@@ -50,16 +50,16 @@ impl Files {
 impl Uses {
     /// Those of the `changed` files that an estate with these `paths` is known to use.
     pub(super) fn own(&self, paths: &[String], changed: &ChangedPaths) -> ChangedPaths {
-        let mut own = self.used_by(&self.files, changed);
+        let mut own_paths = self.used_by(&self.files, changed);
         for path in paths.iter().map(|path| normalize(Path::new(path))) {
             let counts = |file: &&str| Path::new(file) == path || !self.is_foreign(file);
-            own.add(&changed.at(&path).filter(counts).collect());
+            own_paths.add(&changed.at(&path).filter(counts).collect());
         }
-        own.add(&changed.iter().take(1).filter(|file| file.is_empty()).collect());
+        own_paths.add(&changed.iter().take(1).filter(|file| file.is_empty()).collect());
         if changed.lists(project_settings::FILE) {
-            own.add(&ChangedPaths::from_iter([project_settings::FILE]));
+            own_paths.add(&ChangedPaths::from_iter([project_settings::FILE]));
         }
-        own
+        own_paths
     }
 
     /// Those of the `changed` files that a commit with these `files` uses.

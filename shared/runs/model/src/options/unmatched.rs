@@ -13,17 +13,17 @@ impl RunOptions {
         if !plan.complete || self.targets.is_empty() && self.replace.is_empty() {
             return Diagnostics::new();
         }
-        let mut known: BTreeSet<String> =
+        let mut known_addresses: BTreeSet<String> =
             plan.changes.resources.iter().map(|change| change.address.to_string()).collect();
         let mut warnings: Vec<_> = self
             .replace
             .iter()
-            .filter(|address| !known.contains(*address))
+            .filter(|address| !known_addresses.contains(*address))
             .map(|address| warning("replace", address))
             .collect();
         let recorded = plan.previous.instances.keys().chain(plan.prior.instances.keys());
-        known.extend(recorded.chain(plan.refreshed.keys()).map(ToString::to_string));
-        let targets = self.targets.iter().filter(|target| !matches_any(target, &known));
+        known_addresses.extend(recorded.chain(plan.refreshed.keys()).map(ToString::to_string));
+        let targets = self.targets.iter().filter(|target| !matches_any(target, &known_addresses));
         warnings.extend(targets.map(|target| warning("target", target)));
         warnings.into_iter().collect()
     }

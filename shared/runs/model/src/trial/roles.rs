@@ -42,12 +42,12 @@ pub fn judge_roles(probes: &[Probe]) -> BTreeMap<(String, Purpose), RoleVerdict>
                     verdict.admitted.insert(*place);
                     verdict.through.insert(plan_role.clone());
                 }
-                (Assumption::Failed(why), true) => {
+                (Assumption::Failed(reason), true) => {
                     verdict.refused.insert(*place);
-                    verdict.failure = Some(why.clone());
+                    verdict.failure = Some(reason.clone());
                 }
-                (Assumption::Failed(why) | Assumption::Unknown(why), _) => {
-                    verdict.unchecked.insert(*place, why.clone());
+                (Assumption::Failed(reason) | Assumption::Unknown(reason), _) => {
+                    verdict.unchecked.insert(*place, reason.clone());
                 }
             }
         }

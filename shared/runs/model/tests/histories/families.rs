@@ -307,8 +307,8 @@ fn planted_faults_are_found() {
         ),
         (Fault::EachCommitIsPush, Family { depth: 1, ..DELIVERIES }, Violation::NeedlessOverride),
     ] {
-        let found = family.search(Some(fault));
-        assert!(found.contains_key(&violation), "{fault:?}: {found:?}");
+        let violations = family.search(Some(fault));
+        assert!(violations.contains_key(&violation), "{fault:?}: {violations:?}");
     }
 }
 

@@ -54,12 +54,12 @@ fn files_beside_the_estate_do_not_confirm_its_run_however_many_they_are() {
 
 #[test]
 fn only_a_force_push_of_its_own_files_holds_an_estate() {
-    let own = format!("{DIRECTORY}/main.tf");
-    for (amended, is_held) in [("other/main.tf", false), (&own, true)] {
+    let own_file = format!("{DIRECTORY}/main.tf");
+    for (amended, is_held) in [("other/main.tf", false), (&own_file, true)] {
         let files = || [amended.to_owned()];
         let forced = Move { removed: Some(["b".to_owned()].into()), ..step("b", "c", files()) };
         let (hold, rollback) =
-            first_plan(vec![step("a", "b", files()), forced, step("c", "d", [own.clone()])]);
+            first_plan(vec![step("a", "b", files()), forced, step("c", "d", [own_file.clone()])]);
         assert_eq!((hold.is_some(), rollback.is_some()), (is_held, is_held), "{amended}");
     }
 }

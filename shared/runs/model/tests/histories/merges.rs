@@ -28,12 +28,12 @@ pub(crate) fn plan(ledger: &mut Ledger, name: &str, log: &BranchLog, commit: &st
         requested: 0,
     };
     let within = (commit != log.head()).then(|| log.head().to_owned());
-    let place = CommitPosition { later: within.iter().cloned().collect(), within };
+    let position = CommitPosition { later: within.iter().cloned().collect(), within };
     let paths = [name.into()].into_iter().collect();
     let usage = &PlanUsage { paths, read: None, is_complete: true };
     let estate = Follower { name, paths: &[name.to_owned()], has_authors: true };
     ledger.handle(&Event::BranchMoved { estate, log });
-    ledger.handle(&Event::Proposed(&Proposal { run: run.clone(), place }));
+    ledger.handle(&Event::Proposed(&Proposal { run: run.clone(), place: position }));
     ledger.handle(&Event::Planned { run: &run.id, usage });
     run
 }

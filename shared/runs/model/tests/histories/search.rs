@@ -26,7 +26,7 @@ impl Family {
         }
         let hasher = RandomState::new();
         let mut seen = HashSet::new();
-        let mut found = BTreeMap::new();
+        let mut violations = BTreeMap::new();
         let mut level = vec![(start, self.opening.to_vec())];
         for depth in 1..=self.depth {
             for (before, history) in std::mem::take(&mut level) {
@@ -38,7 +38,7 @@ impl Family {
                     let history = [&history[..], &[action]].concat();
                     match service.oracle.violation.or_else(|| service.violation_at_rest()) {
                         Some(violation) => {
-                            found.entry(violation).or_insert(history);
+                            violations.entry(violation).or_insert(history);
                         }
                         None if depth < self.depth => level.push((service, history)),
                         None => {}
@@ -47,14 +47,14 @@ impl Family {
             }
         }
         println!("{} states to depth {}", seen.len(), self.depth);
-        found
+        violations
     }
 
     pub(crate) fn check(mut self) {
         self.depth += usize::from(std::env::var_os("PLUMB_TEST_SOAK").is_some());
-        let found = self.search(None);
+        let violations = self.search(None);
         let lines: Vec<_> =
-            found.iter().map(|(rule, history)| format!("{rule:?}: {history:?}")).collect();
-        assert!(found.is_empty(), "{}", lines.join("\n"));
+            violations.iter().map(|(rule, history)| format!("{rule:?}: {history:?}")).collect();
+        assert!(violations.is_empty(), "{}", lines.join("\n"));
     }
 }

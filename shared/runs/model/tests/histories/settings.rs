@@ -29,8 +29,9 @@ fn comments_and_new_estates_affect_no_other_estate() {
 fn a_table_affects_the_estates_that_it_defines() {
     assert_eq!(affected(SETTINGS, &SETTINGS.replace(r#""network""#, r#""net""#)), ["network"]);
     assert_eq!(affected(SETTINGS, &SETTINGS.replace(r#""app""#, r#""web""#)), ESTATES[1..]);
-    let one = format!("{SETTINGS}[estates.app-production]\nvar_files = [\"large.tfvars\"]\n");
-    assert_eq!(affected(SETTINGS, &one), ["app-production"]);
+    let with_one_estate =
+        format!("{SETTINGS}[estates.app-production]\nvar_files = [\"large.tfvars\"]\n");
+    assert_eq!(affected(SETTINGS, &with_one_estate), ["app-production"]);
 }
 
 #[test]

@@ -67,8 +67,8 @@ impl Success {
     }
 }
 
-fn overlap(some: &[File], others: &[File]) -> bool {
-    some.iter().any(|file| others.contains(file))
+fn overlap(files: &[File], others: &[File]) -> bool {
+    files.iter().any(|file| others.contains(file))
 }
 
 fn staging_uses_all(git: &Repository, commit: Commit, files: &[File]) -> bool {
@@ -87,16 +87,16 @@ fn rewritten(git: &Repository, stage: Stage, commit: Commit, planned: Commit) ->
 
 /// What production needs if staging has applied a push only together with these fixes of it. `own`
 /// has production's files of that push.
-fn need_after_fixes(git: &Repository, fixes: &[Push], own: &[File], planned: Commit) -> Need {
+fn need_after_fixes(git: &Repository, fixes: &[Push], own_files: &[File], planned: Commit) -> Need {
     let mut are_all_for_both = true;
     let mut is_any_for_production = false;
     for fix in fixes {
         let reaches_production =
-            git.contains(planned, fix.after) && overlap(&fix.touched(git, Production), own);
+            git.contains(planned, fix.after) && overlap(&fix.touched(git, Production), own_files);
         let changed = git.diff(fix.before, fix.after);
         let is_even = changed.contains(&File::StagingVars)
             == changed.contains(&File::ProductionVars)
-            || !own.contains(&File::ProductionVars);
+            || !own_files.contains(&File::ProductionVars);
         are_all_for_both &= reaches_production && is_even;
         is_any_for_production |= reaches_production;
     }
@@ -146,14 +146,14 @@ impl StageTable {
         let pushes = self.pushes(git, applied, planned);
         let lacked = self.pushes(git, staging, planned);
         if lacked.iter().any(|push| !push.touched(git, Staging).is_empty()) {
-            let wanted = git.objects(Staging, planned);
-            let differs = git.objects(Staging, staging) != wanted;
+            let wanted_objects = git.objects(Staging, planned);
+            let differs = git.objects(Staging, staging) != wanted_objects;
             // A force push may have removed a commit that staging had applied.
             let has_passed = git.lost.is_some()
                 && self
                     .successes
                     .iter()
-                    .any(|success| git.objects(Staging, success.commit) == wanted);
+                    .any(|success| git.objects(Staging, success.commit) == wanted_objects);
             let is_ahead = differs && !has_passed && !pushes.is_empty();
             return if is_ahead { Need::Override } else { Need::Either };
         }
@@ -180,19 +180,20 @@ impl StageTable {
             return Need::Continues;
         }
         let files = push.files(git, Staging);
-        let own = push.files(git, Production);
-        if own.is_empty() || touched.iter().any(|file| !files.contains(file)) {
+        let own_files = push.files(git, Production);
+        if own_files.is_empty() || touched.iter().any(|file| !files.contains(file)) {
             return Need::Either;
         }
-        let left = git.diff(push.before, planned);
+        let remaining_files = git.diff(push.before, planned);
         let mut reverts = self.pushes(git, push.before, planned);
         reverts.retain(|revert| {
             overlap(&revert.touched(git, Production), &push.touched(git, Production))
         });
-        if reverts.iter().all(|revert| !overlap(&left, &revert.touched(git, Production))) {
+        if reverts.iter().all(|revert| !overlap(&remaining_files, &revert.touched(git, Production)))
+        {
             return Need::Continues;
         }
-        if !overlap(&left, &own) {
+        if !overlap(&remaining_files, &own_files) {
             return Need::Either;
         }
         let is_used = staging_uses_all(git, first.commit, &files);
@@ -215,6 +216,6 @@ impl StageTable {
         }
         let mut fixes = later;
         fixes.retain(|fix| overlap(&fix.touched(git, Staging), &files));
-        need_after_fixes(git, &fixes, &own, planned)
+        need_after_fixes(git, &fixes, &own_files, planned)
     }
 }

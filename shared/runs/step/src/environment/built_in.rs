@@ -51,7 +51,7 @@ impl BuiltIn {
         let program = function.watchdog.program.to_string_lossy().replace('\'', r"'\''");
         let script = format!("#!/bin/sh\nexec '{program}' {ARGUMENT} {} \"$@\"\n", self.name());
         let path = folder.join(self.name());
-        if std::fs::read(&path).is_ok_and(|found| found == script.as_bytes()) {
+        if std::fs::read(&path).is_ok_and(|content| content == script.as_bytes()) {
             return Ok(path);
         }
         std::fs::create_dir_all(folder)?;

@@ -212,8 +212,8 @@ impl EstateInputs {
 
     /// Puts the tools on the `PATH` of providers and provisioners.
     pub fn set_search_path(&mut self, function: &FunctionEnvironment, path: &SearchPath) {
-        let own = self.environment.get("PATH").map(InputText::expose);
-        self.search_path = Some(path.around(own.or(function.inherited_variable("PATH"))));
+        let own_path = self.environment.get("PATH").map(InputText::expose);
+        self.search_path = Some(path.around(own_path.or(function.inherited_variable("PATH"))));
     }
 
     /// Adds the environment variables that the deployment does not set. They cannot replace its AWS
@@ -314,26 +314,29 @@ impl EstateInputs {
 
     /// The environment of providers and provisioners.
     pub fn environment(&self, inherited: &[(OsString, OsString)]) -> BTreeMap<OsString, OsString> {
-        let mut all: BTreeMap<_, _> = inherited.iter().cloned().collect();
+        let mut variables: BTreeMap<_, _> = inherited.iter().cloned().collect();
         if self.has_own_identity() {
-            all.retain(|name, _| !OWN_IDENTITY.iter().any(|own| name == own));
+            variables.retain(|name, _| {
+                !OWN_IDENTITY.iter().any(|identity_variable| name == identity_variable)
+            });
         }
-        all.extend(self.environment.iter().map(|(name, text)| (name.into(), text.expose().into())));
-        all.extend(self.search_path.iter().map(|path| ("PATH".into(), path.into())));
-        all
+        variables.extend(
+            self.environment.iter().map(|(name, text)| (name.into(), text.expose().into())),
+        );
+        variables.extend(self.search_path.iter().map(|path| ("PATH".into(), path.into())));
+        variables
     }
 
     /// The secrets to hide in all output.
     pub fn secrets(&self) -> Vec<Secret> {
-        let given =
-            self.variables.values().chain(self.environment.values()).filter_map(
-                |text| match text {
-                    InputText::Plain(_) => None,
-                    InputText::Secret(secret) => Some(secret.clone()),
-                },
-            );
+        let secret_inputs = self.variables.values().chain(self.environment.values()).filter_map(
+            |text| match text {
+                InputText::Plain(_) => None,
+                InputText::Secret(secret) => Some(secret.clone()),
+            },
+        );
         let token = self.endpoint.iter().map(|endpoint| endpoint.token.clone());
-        given.chain(token).chain(self.role.iter().flat_map(|role| role.secrets())).collect()
+        secret_inputs.chain(token).chain(self.role.iter().flat_map(|role| role.secrets())).collect()
     }
 }
 

@@ -34,7 +34,7 @@ impl EstateStores {
         let identity = EstateIdentity::new(
             |name| self.variables.get(name).map(String::as_str),
             |name| {
-                process.iter().find(|(own, _)| own == name).and_then(|(_, value)| value.to_str())
+                process.iter().find(|(key, _)| key == name).and_then(|(_, value)| value.to_str())
             },
         );
         EstateStores { identity, ..self }

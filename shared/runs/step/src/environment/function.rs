@@ -282,7 +282,7 @@ impl FunctionEnvironment {
 
     /// A variable that child processes inherit.
     pub fn inherited_variable(&self, name: &str) -> Option<&str> {
-        self.inherited.iter().find(|(own, _)| own == name).and_then(|(_, value)| value.to_str())
+        self.inherited.iter().find(|(key, _)| key == name).and_then(|(_, value)| value.to_str())
     }
 
     /// An HTTPS client that uses the function's proxies.

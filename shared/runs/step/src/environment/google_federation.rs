@@ -68,10 +68,12 @@ impl GoogleFederation {
             copies: Vec::new(),
         };
         for name in VARIABLES {
-            if let Some(given) = get(name).or((name == APPLICATION_DEFAULT).then_some(GCLOUD_FILE))
-                && let Some(text) = federation.redirected(given)
+            if let Some(credentials) =
+                get(name).or((name == APPLICATION_DEFAULT).then_some(GCLOUD_FILE))
+                && let Some(text) = federation.redirected(credentials)
             {
-                let value = if is_inline(given) { text.into() } else { federation.save(&text)? };
+                let value =
+                    if is_inline(credentials) { text.into() } else { federation.save(&text)? };
                 federation.variables.insert(name.into(), value);
             }
         }
@@ -85,8 +87,9 @@ impl GoogleFederation {
 
     /// The redirected text of a configuration. `None` if it does not federate from AWS, or cannot
     /// be read, which the program that uses it reports.
-    fn redirected(&self, given: &str) -> Option<String> {
-        let text = if is_inline(given) { given.to_owned() } else { self.read(given)? };
+    fn redirected(&self, credentials: &str) -> Option<String> {
+        let text =
+            if is_inline(credentials) { credentials.to_owned() } else { self.read(credentials)? };
         let mut configuration: Json = serde_json::from_str(&text).ok()?;
         // An impersonated service account holds the configuration of its caller.
         let mut account = &mut configuration;
@@ -121,8 +124,8 @@ impl GoogleFederation {
     }
 }
 
-fn is_inline(given: &str) -> bool {
-    given.trim_start().starts_with('{')
+fn is_inline(credentials: &str) -> bool {
+    credentials.trim_start().starts_with('{')
 }
 
 struct FederatedProviders {
@@ -169,8 +172,8 @@ impl Provider for FederatedProvider {
             let is_credentials =
                 matches!(step, PathStep::Attribute(name) if &*name == "credentials");
             if is_credentials
-                && let Some(given) = value.as_str()
-                && let Some(text) = self.federation.redirected(given)
+                && let Some(credentials) = value.as_str()
+                && let Some(text) = self.federation.redirected(credentials)
             {
                 Value::string(text).with_marks(value.marks())
             } else {

@@ -90,13 +90,13 @@ impl FunctionEnvironment {
         let host = PluginHost::new(self.watchdog.clone(), variables, timeouts)
             .in_directory(bundle.directory.clone());
         // A store in a cluster is opened for one estate, and a workspace is an estate of its own.
-        let of_workspace = if matches!(project.store, StoreTable::Kubernetes(_)) && name != *estate
-        {
-            Some(self.stores(&name).await?)
-        } else {
-            None
-        };
-        let stores = of_workspace.as_ref().unwrap_or(stores);
+        let workspace_stores =
+            if matches!(project.store, StoreTable::Kubernetes(_)) && name != *estate {
+                Some(self.stores(&name).await?)
+            } else {
+                None
+            };
+        let stores = workspace_stores.as_ref().unwrap_or(stores);
         let remote = Arc::new(self.remote_states(bundle, inputs)?);
         let builtin = Arc::new(BuiltinProvider::new(self.random.clone(), Some(remote.clone())));
         let schemas = self.schemas.clone();
@@ -268,12 +268,12 @@ fn name_of_records(
     bundle: &OpenBundle,
     inputs: &EstateInputs,
 ) -> Result<EstateName, FunctionEnvironmentError> {
-    let mut known = Project::default();
-    let name = inputs.workspace.estate(estate, &known)?;
-    known
+    let mut known_project = Project::default();
+    let name = inputs.workspace.estate(estate, &known_project)?;
+    known_project
         .estates
         .extend(bundle.estates.get(name.as_str()).map(|entry| (name.to_string(), entry.clone())));
-    Ok(inputs.workspace.estate(estate, &known)?)
+    Ok(inputs.workspace.estate(estate, &known_project)?)
 }
 
 struct NoProviders;

@@ -29,14 +29,18 @@ impl StepFolder {
     }
 
     /// The environment of child processes, given the function's own.
-    pub fn child_environment(&self, own: &[(OsString, OsString)]) -> Vec<(OsString, OsString)> {
+    pub fn child_environment(
+        &self,
+        inherited: &[(OsString, OsString)],
+    ) -> Vec<(OsString, OsString)> {
         let replaced = self.variables();
         let is_kept = |name: &OsString| {
             name != RUNTIME_API && !replaced.iter().any(|(replaced, _)| name == replaced)
         };
-        let mut all: Vec<_> = own.iter().filter(|(name, _)| is_kept(name)).cloned().collect();
-        all.extend(replaced.map(|(name, path)| (name.into(), path.into())));
-        all
+        let mut environment: Vec<_> =
+            inherited.iter().filter(|(name, _)| is_kept(name)).cloned().collect();
+        environment.extend(replaced.map(|(name, path)| (name.into(), path.into())));
+        environment
     }
 
     /// Removes everything that an earlier invocation left, and creates the directories again.
@@ -45,7 +49,7 @@ impl StepFolder {
     /// If a file cannot be removed or a directory cannot be created.
     pub fn reset(&self) -> io::Result<()> {
         match fs::symlink_metadata(&self.0) {
-            Ok(found) if found.is_dir() => {
+            Ok(metadata) if metadata.is_dir() => {
                 make_writable(&self.0)?;
                 fs::remove_dir_all(&self.0)?;
             }

@@ -59,12 +59,12 @@ pub fn mirror_key(sha256: &Sha256) -> Result<Key, StoreError> {
 /// Fails unless these bytes are the archive that `deployment.toml` names.
 pub fn verify(tool: &Tool, archive: &[u8]) -> Result<(), ToolError> {
     let expected = tool.sha256.to_string();
-    let found = hex::encode(digest(&SHA256, archive));
-    if found == expected {
+    let actual_digest = hex::encode(digest(&SHA256, archive));
+    if actual_digest == expected {
         return Ok(());
     }
     let problem = format!(
-        "its archive has the SHA-256 {found}, but deployment.toml expects {expected}. Compare both with the checksum that its makers publish"
+        "its archive has the SHA-256 {actual_digest}, but deployment.toml expects {expected}. Compare both with the checksum that its makers publish"
     );
     Err(ToolError::new(tool, problem))
 }
@@ -185,8 +185,8 @@ fn program_folders(tool: &Tool, folder: &Path) -> Result<Vec<PathBuf>, ToolError
     if let Some(bin) = &tool.bin {
         let problem =
             format!("its archive has no folder {bin:?}; correct `bin` in deployment.toml");
-        let found = Some(folder.join(bin)).filter(|bin| bin.is_dir());
-        return Ok(vec![found.ok_or_else(|| ToolError::new(tool, problem))?]);
+        let bin_directory = Some(folder.join(bin)).filter(|bin| bin.is_dir());
+        return Ok(vec![bin_directory.ok_or_else(|| ToolError::new(tool, problem))?]);
     }
     let entries = entries(folder).map_err(|error| ToolError::new(tool, error.to_string()))?;
     let top = match entries.as_slice() {

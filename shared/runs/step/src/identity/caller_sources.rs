@@ -48,7 +48,7 @@ impl CallerSource {
     /// the apply.
     pub(super) fn differing_variable(&self, estate: &DeployedEstate) -> Option<&'static str> {
         let values = self.variables.iter().map(|name| {
-            let value = |own| Option::or(own, estate.environment.get(*name));
+            let value = |step_value| Option::or(step_value, estate.environment.get(*name));
             let planning = value(estate.plan.environment.get(*name));
             (*name, planning, value(estate.apply.environment.get(*name)))
         });

@@ -60,7 +60,7 @@ impl Identities {
             User::Changes => unknown,
             User::Outputs => unknown_in_output,
         };
-        let mut found = Vec::from_iter(unknown(
+        let mut diagnostics = Vec::from_iter(unknown(
             &uses(Credentials::ChosenByApplying),
             &format!(
                 "Its provider chooses credentials with terraform.applying, so the apply would have \
@@ -72,7 +72,7 @@ impl Identities {
                 CALLER_IDENTITY => " Or set plan.role and apply.role instead of these credentials.",
                 _ => "",
             };
-            found.extend(unknown(
+            diagnostics.extend(unknown(
                 &uses(Credentials::Inherited),
                 &format!(
                     "{variable} differs between plan.environment and apply.environment in \
@@ -81,7 +81,7 @@ impl Identities {
                 ),
             ));
         }
-        found
+        diagnostics
     }
 }
 
@@ -90,7 +90,7 @@ fn callers<'u, 'p>(
     usage: &'u Usage<'p>,
     configuration: &Configuration,
     source: &CallerSource,
-    wanted: Credentials,
+    wanted_credentials: Credentials,
 ) -> Vec<&'u IdentityRead<'p>> {
     let mut by_provider = BTreeMap::new();
     usage
@@ -102,7 +102,7 @@ fn callers<'u, 'p>(
                 let credentials = by_provider.entry(provider).or_insert_with_key(|provider| {
                     provider_block::credentials(configuration, provider, source.arguments)
                 });
-                *credentials == wanted
+                *credentials == wanted_credentials
             })
         })
         .collect()
@@ -141,10 +141,10 @@ fn check_placeholders<'p>(
     Roles { planning, applying, owner }: &Roles,
 ) -> Vec<Diagnostic> {
     let role = &applying.arn;
-    let mut found = Vec::new();
+    let mut diagnostics = Vec::new();
     let mut without_id = reads.to_vec();
     without_id.retain(|read| read.text("issuer_id") == Some(UNKNOWN_ROLE_ID));
-    found.extend(unknown(
+    diagnostics.extend(unknown(
         &usage.of_placeholder(&without_id, &["issuer_id"], UNKNOWN_ROLE_ID),
         &format!(
             "The planning role could not read the applying role {role}. Allow it iam:GetRole on \
@@ -153,7 +153,7 @@ fn check_placeholders<'p>(
         ),
     ));
     if !planning.is_same(applying) {
-        found.extend(unknown(
+        diagnostics.extend(unknown(
             &usage.of_placeholder(reads, &["user_id"], UNKNOWN_ROLE_ID),
             &format!(
                 "It contains the unique ID of the applying role {role}, which only that role's own \
@@ -162,8 +162,8 @@ fn check_placeholders<'p>(
             ),
         ));
     }
-    if *owner == RoleOwner::Function && !found.iter().any(Diagnostic::is_error) {
-        found.extend(unknown(
+    if *owner == RoleOwner::Function && !diagnostics.iter().any(Diagnostic::is_error) {
+        diagnostics.extend(unknown(
             &usage.of_placeholder(reads, &SESSION_ATTRIBUTES, FIXED_SESSION),
             &format!(
                 "It contains the name of the apply's session, which Lambda or CodeBuild chooses. \
@@ -173,7 +173,7 @@ fn check_placeholders<'p>(
             ),
         ));
     }
-    found
+    diagnostics
 }
 
 fn report_applying_role<'p>(
@@ -258,7 +258,7 @@ fn unknown_in_output(uses: &Uses, reason_and_remedy: &str) -> Option<Diagnostic>
 
 fn list(names: &[String]) -> String {
     match names.split_at_checked(MAX_NAMED_ATTRIBUTES) {
-        Some((named, rest @ [_, ..])) => format!("{} and {} more", named.join(", "), rest.len()),
+        Some((shown, rest @ [_, ..])) => format!("{} and {} more", shown.join(", "), rest.len()),
         _ => names.join(", "),
     }
 }

@@ -27,8 +27,9 @@ pub(super) fn credentials(
     provider: &ProviderConfigAddress,
     arguments: &[&str],
 ) -> Credentials {
-    let found = configuration.get(&provider.module).zip(configuration.provider_config(provider));
-    let Some((node, block)) = found else { return Credentials::Inherited };
+    let declaration =
+        configuration.get(&provider.module).zip(configuration.provider_config(provider));
+    let Some((node, block)) = declaration else { return Credentials::Inherited };
     let mut selecting: Vec<_> = block
         .config
         .attributes
@@ -54,13 +55,14 @@ pub(super) fn credentials(
 /// The expressions of the wanted arguments, at any depth.
 fn expressions(body: &Body, is_wanted: impl Fn(&str) -> bool) -> Vec<&Expression> {
     let mut pending = vec![body];
-    let mut found = Vec::new();
+    let mut expressions = Vec::new();
     while let Some(body) = pending.pop() {
-        let wanted = body.attributes.iter().filter(|attribute| is_wanted(&attribute.name));
-        found.extend(wanted.map(|attribute| &attribute.expression));
+        let wanted_attributes =
+            body.attributes.iter().filter(|attribute| is_wanted(&attribute.name));
+        expressions.extend(wanted_attributes.map(|attribute| &attribute.expression));
         pending.extend(body.blocks.iter().map(|block| &block.body));
     }
-    found
+    expressions
 }
 
 fn depends_on_applying<'c>(
@@ -78,8 +80,8 @@ fn depends_on_applying<'c>(
             if reference.subject == Subject::Terraform(TerraformAttribute::Applying) {
                 return true;
             }
-            if let Some((node, found)) = definition(configuration, node, &reference) {
-                pending.extend(found.into_iter().map(|expression| (node, expression)));
+            if let Some((node, expressions)) = definition(configuration, node, &reference) {
+                pending.extend(expressions.into_iter().map(|expression| (node, expression)));
             }
         }
     }
@@ -103,12 +105,12 @@ fn definition<'c>(
         Subject::ModuleCall(name) => {
             let child = node.children.get(name)?;
             let outputs = &child.module.outputs;
-            let named = reference.remaining().iter().find_map(|step| match step {
+            let named_output = reference.remaining().iter().find_map(|step| match step {
                 TraversalStep::Attribute { name, .. } => outputs.get(name),
                 _ => None,
             });
-            let all = || outputs.values().map(|output| &output.expression).collect();
-            Some((child, named.map_or_else(all, |output| vec![&output.expression])))
+            let all_outputs = || outputs.values().map(|output| &output.expression).collect();
+            Some((child, named_output.map_or_else(all_outputs, |output| vec![&output.expression])))
         }
         Subject::Resource(resource) if resource.mode == ResourceMode::Ephemeral => {
             Some((node, expressions(&node.module.resources.get(resource)?.config, |_| true)))

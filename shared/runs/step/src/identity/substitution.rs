@@ -158,11 +158,11 @@ pub(super) fn text<'v>(object: &'v Value, attribute: &str) -> Option<&'v str> {
 /// Replaces the attributes that the object has, so that it keeps its type in every version of the
 /// provider.
 fn with_attributes(object: &Value, attributes: &[(&str, &str)]) -> Value {
-    let mut all = object.as_map().cloned().unwrap_or_default();
+    let mut members = object.as_map().cloned().unwrap_or_default();
     for (name, text) in attributes {
-        if let Some(value) = all.get_mut(*name) {
+        if let Some(value) = members.get_mut(*name) {
             *value = Value::string(text);
         }
     }
-    Value::object(all)
+    Value::object(members)
 }

@@ -24,7 +24,7 @@ impl Environment {
         let inherited = inherited.iter().filter_map(|(name, text)| {
             Some((name.to_str()?.to_owned(), Value::string(text.to_str()?)))
         });
-        let given =
+        let variables =
             estate.environment.iter().chain(&estate.plan.environment).map(|(name, input)| {
                 match input {
                     Input::Plain(text) => (name.clone(), Value::string(text)),
@@ -33,14 +33,14 @@ impl Environment {
                     }
                 }
             });
-        let own = ("PLUMB_ESTATE".to_owned(), Value::string(name.as_str()));
-        Environment(Some(inherited.chain(given).chain([own]).collect()))
+        let estate_variable = ("PLUMB_ESTATE".to_owned(), Value::string(name.as_str()));
+        Environment(Some(inherited.chain(variables).chain([estate_variable]).collect()))
     }
 
     /// `None` if the variable is known to be unset.
     pub(super) fn get(&self, name: &str) -> Option<Value> {
-        let Some(known) = &self.0 else { return Some(Value::dynamic()) };
+        let Some(variables) = &self.0 else { return Some(Value::dynamic()) };
         let may_be_set = SET_BY_STEPS.iter().any(|start| name.starts_with(start));
-        known.get(name).cloned().or(may_be_set.then(Value::dynamic))
+        variables.get(name).cloned().or(may_be_set.then(Value::dynamic))
     }
 }

@@ -57,13 +57,13 @@ impl<'a> Reader<'a> {
     pub(super) fn configuration(&self, path: &Path) -> (Value, Vec<Option<PathBuf>>) {
         let Some(body) = self.parse(path) else { return (Value::dynamic(), Vec::new()) };
         let directory = path.parent().unwrap_or(path);
-        let mut own = File::new(self, path, directory, &body);
+        let mut own_file = File::new(self, path, directory, &body);
         let mut merged = Object::new();
         let mut exposed = Object::new();
         let mut includes = Vec::new();
         for block in blocks(&body, "include") {
             let text = |name| {
-                let value = own.evaluate(&block.body.attribute(name)?.expression);
+                let value = own_file.evaluate(&block.body.attribute(name)?.expression);
                 value.as_str().map(str::to_owned)
             };
             let is_merged = text("merge_strategy").as_deref() != Some("no_merge");
@@ -74,12 +74,12 @@ impl<'a> Reader<'a> {
                 merge(&mut merged, settings.clone(), 0);
             }
             let label = block.labels.first().map_or_else(|| "".into(), |label| label.text.clone());
-            own.parents.push((label.clone(), path.clone()));
+            own_file.parents.push((label.clone(), path.clone()));
             exposed.insert(label, settings.map_or(Value::dynamic(), Value::object));
             includes.push(path);
         }
-        own.include = exposed.get("").cloned().unwrap_or_else(|| Value::object(exposed));
-        merge(&mut merged, own.settings(), 0);
+        own_file.include = exposed.get("").cloned().unwrap_or_else(|| Value::object(exposed));
+        merge(&mut merged, own_file.settings(), 0);
         (Value::object(merged), includes)
     }
 
@@ -99,9 +99,10 @@ impl<'a> Reader<'a> {
         if path.extension().is_some_and(|extension| extension == "json") {
             return None;
         }
-        let (body, found) = parse_body(&self.sources, self.sources.add(self.shown(path), text));
-        let is_valid = !found.has_errors();
-        self.errors.borrow_mut().extend(found.into_iter().filter(Diagnostic::is_error));
+        let (body, diagnostics) =
+            parse_body(&self.sources, self.sources.add(self.shown(path), text));
+        let is_valid = !diagnostics.has_errors();
+        self.errors.borrow_mut().extend(diagnostics.into_iter().filter(Diagnostic::is_error));
         is_valid.then_some(body)
     }
 
@@ -110,8 +111,8 @@ impl<'a> Reader<'a> {
     }
 
     fn read_configuration(&self, path: &Path) -> Value {
-        if let Some(known) = self.read.borrow().get(path) {
-            return known.clone();
+        if let Some(cached) = self.read.borrow().get(path) {
+            return cached.clone();
         }
         self.read.borrow_mut().insert(path.to_owned(), Value::dynamic());
         let (settings, _) = with_stack(|| self.configuration(path));
@@ -133,8 +134,8 @@ fn merge(merged: &mut Object, later: Object, depth: usize) {
             1 => name.ends_with("_hook") || &*name == "extra_arguments",
             _ => false,
         };
-        let both = merged.get(&name).and_then(Value::as_map).zip(value.as_map());
-        let value = match both {
+        let both_maps = merged.get(&name).and_then(Value::as_map).zip(value.as_map());
+        let value = match both_maps {
             Some((old, new)) if is_combined => {
                 let mut combined = old.clone();
                 let inner_depth = if &*name == "terraform" { 1 } else { 2 };
@@ -150,8 +151,9 @@ fn merge(merged: &mut Object, later: Object, depth: usize) {
             _ if &*name == "dependencies" => {
                 let paths = |block: &Value| Some(block.attribute("paths")?.as_slice()?.to_vec());
                 let earlier = merged.get(&name).map_or(Some(Vec::new()), paths);
-                let all = earlier.zip(paths(&value)).map(|(a, b)| Value::tuple([a, b].concat()));
-                Value::object([("paths", all.unwrap_or(Value::dynamic()))])
+                let all_paths =
+                    earlier.zip(paths(&value)).map(|(a, b)| Value::tuple([a, b].concat()));
+                Value::object([("paths", all_paths.unwrap_or(Value::dynamic()))])
             }
             _ => value,
         };
@@ -222,7 +224,7 @@ impl<'a> File<'a> {
         match &attribute.expression.kind {
             ExpressionKind::Template(template) if is_wanted => {
                 let parts = template.parts.iter().map(|part| {
-                    let known = match part {
+                    let known_text = match part {
                         TemplatePart::Literal { text, .. } => Some(text.to_string()),
                         TemplatePart::Interpolation(inner) => {
                             let text = Evaluation::new(self).expression_as(inner, &Type::String);
@@ -230,7 +232,7 @@ impl<'a> File<'a> {
                         }
                         TemplatePart::If(_) | TemplatePart::For(_) => None,
                     };
-                    known.unwrap_or_else(|| UNKNOWN.to_owned())
+                    known_text.unwrap_or_else(|| UNKNOWN.to_owned())
                 });
                 Value::string(parts.collect::<String>())
             }
@@ -255,8 +257,8 @@ impl<'a> File<'a> {
     }
 
     fn local(&self, name: &Arc<str>) -> Value {
-        if let Some(known) = self.locals.borrow().get(name) {
-            return known.clone();
+        if let Some(cached) = self.locals.borrow().get(name) {
+            return cached.clone();
         }
         self.locals.borrow_mut().insert(name.clone(), Value::dynamic());
         let local = blocks(self.body, "locals").find_map(|block| block.body.attribute(name));
@@ -295,13 +297,17 @@ impl Scope for File<'_> {
         &self,
         _name: &ProviderFunctionName<'_>,
     ) -> Result<ProviderFunction, Box<Diagnostic>> {
-        let any = ProviderParameter {
+        let any_argument = ProviderParameter {
             name: "argument".into(),
             ty: Type::Dynamic,
             allow_null: true,
             allow_unknown: true,
         };
-        Ok(ProviderFunction { parameters: Vec::new(), variadic: Some(any), returns: Type::Dynamic })
+        Ok(ProviderFunction {
+            parameters: Vec::new(),
+            variadic: Some(any_argument),
+            returns: Type::Dynamic,
+        })
     }
 
     fn call_provider_function(

@@ -49,9 +49,9 @@ impl Caller<'_> {
             first => first.flatten(),
         };
         let otherwise = |problem: String| arguments.get(1).cloned().map(Some).ok_or(problem);
-        let commands = |own: &[&str]| {
-            let all = ["apply", "plan"].iter().chain(own);
-            Some(Value::tuple(all.map(Value::string).collect::<Vec<_>>()))
+        let commands = |extra_commands: &[&str]| {
+            let names = ["apply", "plan"].iter().chain(extra_commands);
+            Some(Value::tuple(names.map(Value::string).collect::<Vec<_>>()))
         };
         Ok(match (name, first) {
             ("get_env", Some(name)) => match self.environment.get(name) {
@@ -101,7 +101,9 @@ impl Caller<'_> {
         let parent = || match self.parents {
             [] => Some(self.directory),
             [(_, only)] => only.as_deref()?.parent(),
-            all => all.iter().find(|(name, _)| Some(&**name) == label)?.1.as_deref()?.parent(),
+            parents => {
+                parents.iter().find(|(name, _)| Some(&**name) == label)?.1.as_deref()?.parent()
+            }
         };
         Some(match function {
             "get_terragrunt_dir" => self.directory.to_owned(),

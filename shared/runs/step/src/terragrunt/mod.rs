@@ -58,16 +58,16 @@ impl Unit {
     /// This unit's direct and indirect dependencies.
     pub fn all_dependencies(&self, environment: &Environment) -> Vec<Unit> {
         let mut seen = BTreeSet::from([self.directory.clone()]);
-        let mut found = Vec::new();
+        let mut units = Vec::new();
         let mut waiting = self.dependencies();
         while let Some(directory) = waiting.pop() {
             if seen.insert(directory.clone()) {
                 let unit = Unit::read(&self.root, &directory, environment);
                 waiting.extend(unit.dependencies());
-                found.push(unit);
+                units.push(unit);
             }
         }
-        found
+        units
     }
 
     /// The directories of the enabled `dependency` blocks whose paths are known.
@@ -98,9 +98,9 @@ impl Unit {
 
     /// The setting or block at a path of names, if it is set.
     pub fn get(&self, path: &[&str]) -> Option<Value> {
-        let found =
+        let setting =
             path.iter().try_fold(self.settings.clone(), |value, name| value.attribute(name));
-        found.filter(|value| !value.is_null())
+        setting.filter(|value| !value.is_null())
     }
 
     /// A setting that is a known string, apart from [`UNKNOWN`].

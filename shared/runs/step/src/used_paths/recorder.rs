@@ -27,11 +27,11 @@ impl Recorder {
     pub(super) fn new(bundle: &OpenBundle) -> Recorder {
         let root = normalize(&bundle.root);
         let directory = root.join(bundle.real_directory());
-        let own = settings_files::own_directory(bundle);
+        let own_directory = settings_files::own_directory(bundle);
         let others = settings_files::for_other_estates(bundle, &Links::default());
         let foreign = others
             .iter()
-            .filter_map(|file| file.strip_prefix(&own).ok())
+            .filter_map(|file| file.strip_prefix(&own_directory).ok())
             .flat_map(Path::ancestors)
             .map(Path::to_owned)
             .collect();
@@ -61,7 +61,7 @@ impl Recorder {
     /// Adds the paths that the strings in a value name. A provider may read any of them. A string
     /// that is unknown names the directory that it is known to begin with.
     pub(super) fn add_arguments(&self, value: &Value) {
-        let prefix = value.refinement().and_then(|known| known.string_prefix.as_deref());
+        let prefix = value.refinement().and_then(|refinement| refinement.string_prefix.as_deref());
         match value.as_str().or_else(|| Some(prefix?.rsplit_once('/')?.0)) {
             Some(text) => self.add_argument(text),
             None => {

@@ -63,7 +63,7 @@ pub(super) async fn prepare<'a>(
     // Only the ephemeral variables are taken from the checkout and the settings. The plan holds the
     // other values.
     let (source, _) = checkout.load(step);
-    let (given, found) = checkout.variables(step, &source, &inputs);
+    let (given_variables, variable_diagnostics) = checkout.variables(step, &source, &inputs);
     // Take the secrets from the unverified plan, because the log is published during the apply. A
     // forged plan could only make it hide more.
     let unverified = &file.contents_for_showing().plan;
@@ -72,8 +72,8 @@ pub(super) async fn prepare<'a>(
     let has_expired = file.contents_for_showing().expires <= environment.clock.seconds();
     let is_first = file.contents_for_showing().lineage.is_none();
     drop(file);
-    if found.has_errors() {
-        return step.misconfigured(&found, &source).await.map(Break);
+    if variable_diagnostics.has_errors() {
+        return step.misconfigured(&variable_diagnostics, &source).await.map(Break);
     }
     let options = step.options();
     let deployed = DeployedState::resolve(step, &mut context, checkout, &source, &inputs).await?;
@@ -89,7 +89,7 @@ pub(super) async fn prepare<'a>(
         dependency_verdicts,
         has_expired,
         deployed,
-        variables: given.values,
+        variables: given_variables.values,
         source,
         key,
         context,

@@ -70,8 +70,8 @@ pub(super) async fn conclude(
     if is_judged {
         verdicts.extend(evaluate_policy(step, deployment, prepared, &saved).await);
         let checked = checks::run(step, deployment, &prepared.checkout, &saved, output);
-        let (found, checked) = Box::pin(checked).await?;
-        verdicts.extend(found);
+        let (check_verdicts, checked) = Box::pin(checked).await?;
+        verdicts.extend(check_verdicts);
         output = checked;
         if !is_read_only && let Some(runner) = runner {
             let durations = deployment.durations(&step.run.estate.0);

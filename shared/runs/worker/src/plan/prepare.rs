@@ -71,17 +71,17 @@ pub(super) async fn prepare(
     let Some(mut diagnostics) = finished? else {
         return planned_outputs::defer_unit(step, &inputs).await.map(Break);
     };
-    let (source, found) = checkout.load(step);
-    diagnostics.extend(found);
+    let (source, load_diagnostics) = checkout.load(step);
+    diagnostics.extend(load_diagnostics);
     if bundle.settings.is_prepared() && !diagnostics.has_errors() {
         diagnostics.extend(preparation::check_providers(&checkout, &source.configuration));
     }
-    let (given, found) = checkout.variables(step, &source, &inputs);
+    let (given_variables, variable_diagnostics) = checkout.variables(step, &source, &inputs);
     let module = &source.configuration.root.module;
-    diagnostics.extend(found);
+    diagnostics.extend(variable_diagnostics);
     diagnostics.extend(variables::check_requested(&step.state.request.options, module));
     diagnostics.extend(settings.check_variables(module));
-    diagnostics.extend(given.refuse_missing(module));
+    diagnostics.extend(given_variables.refuse_missing(module));
     if diagnostics.has_errors() {
         return step.misconfigured(&diagnostics, &source).await.map(Break);
     }
@@ -121,7 +121,7 @@ pub(super) async fn prepare(
     Ok(Continue(Prepared {
         context,
         source,
-        variables: given.values,
+        variables: given_variables.values,
         new_estate: if selected.is_new { NewEstate::Declared } else { NewEstate::NotDeclared },
         is_scratch,
         state_name,

@@ -69,8 +69,8 @@ impl Dependency {
             };
             match states.outputs(request.clone()).await {
                 Err(RemoteStateError::Absent { .. }) => {}
-                found => {
-                    outputs = found.map_err(|error| failed(error.to_string()))?;
+                result => {
+                    outputs = result.map_err(|error| failed(error.to_string()))?;
                     planned = states.planned_change(&request);
                     // A deferred estate is only a guess for a state that does not exist.
                     if !outputs.is_empty()
@@ -172,12 +172,12 @@ pub(crate) async fn check(
 
 /// Adds the dependencies' verdicts to the engine's. The engine would otherwise report that a plan
 /// without remote states uses no other estates.
-pub(crate) fn add_verdicts(verdicts: &mut Vec<Verdict>, of_dependencies: Vec<Verdict>) {
-    if !of_dependencies.is_empty() {
+pub(crate) fn add_verdicts(verdicts: &mut Vec<Verdict>, dependency_verdicts: Vec<Verdict>) {
+    if !dependency_verdicts.is_empty() {
         verdicts.retain(|verdict| {
             (verdict.stage, verdict.outcome) != (Stage::Upstream, Outcome::NotChecked)
                 || verdict.remedy.is_some()
         });
     }
-    verdicts.extend(of_dependencies);
+    verdicts.extend(dependency_verdicts);
 }

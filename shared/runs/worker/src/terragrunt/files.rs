@@ -48,43 +48,52 @@ pub(super) struct UnitFiles {
 }
 
 impl UnitFiles {
-    pub(super) fn read(found: &[u8], unit: &Path, checkout: &Path) -> Result<UnitFiles, String> {
-        let found: Vec<DiscoveredUnit> = serde_json::from_slice(found).unwrap_or_default();
-        let own = found.into_iter().find(|file| file.path == Path::new("."));
-        let own = own.ok_or("`terragrunt find` does not list it. Check that it has a terragrunt.hcl, and that no filter excludes it")?;
+    pub(super) fn read(
+        find_output: &[u8],
+        unit: &Path,
+        checkout: &Path,
+    ) -> Result<UnitFiles, String> {
+        let discovered: Vec<DiscoveredUnit> =
+            serde_json::from_slice(find_output).unwrap_or_default();
+        let own = discovered.into_iter().find(|file| file.path == Path::new("."));
+        let own_unit = own.ok_or("`terragrunt find` does not list it. Check that it has a terragrunt.hcl, and that no filter excludes it")?;
         let resolve = |path: PathBuf| normalize(&unit.join(path));
         let rendered: BTreeSet<PathBuf> = OWN_FILES
             .map(PathBuf::from)
             .into_iter()
-            .chain(own.include.into_values())
+            .chain(own_unit.include.into_values())
             .map(resolve)
             .collect();
-        Ok(UnitFiles::new(&rendered, own.reading.into_iter().map(resolve).collect(), checkout))
+        Ok(UnitFiles::new(&rendered, own_unit.reading.into_iter().map(resolve).collect(), checkout))
     }
 
     pub(super) fn of_parsed(unit: &Unit) -> UnitFiles {
-        let own = OWN_FILES.map(|name| unit.directory.join(name));
-        let rendered = unit.includes.iter().flatten().cloned().chain(own).collect();
+        let own_files = OWN_FILES.map(|name| unit.directory.join(name));
+        let rendered = unit.includes.iter().flatten().cloned().chain(own_files).collect();
         let read = unit.read.iter().filter(|path| path.starts_with(&unit.root));
         UnitFiles::new(&rendered, read.cloned().collect(), &unit.root)
     }
 
-    fn new(rendered: &BTreeSet<PathBuf>, mut all: BTreeSet<PathBuf>, checkout: &Path) -> UnitFiles {
-        all.extend(rendered.iter().cloned());
+    fn new(
+        rendered: &BTreeSet<PathBuf>,
+        mut all_files: BTreeSet<PathBuf>,
+        checkout: &Path,
+    ) -> UnitFiles {
+        all_files.extend(rendered.iter().cloned());
         let is_configuration = |path: &&PathBuf| {
             rendered.contains(*path)
                 || [".hcl", ".hcl.json"]
                     .iter()
                     .any(|extension| path.to_string_lossy().ends_with(extension))
         };
-        let files = all.iter().filter(is_configuration).filter_map(|path| {
+        let files = all_files.iter().filter(is_configuration).filter_map(|path| {
             Some(File {
                 name: path.strip_prefix(checkout).unwrap_or(path).to_owned(),
                 text: language::encoding::read_to_string(path).ok()?,
                 is_rendered: rendered.contains(path),
             })
         });
-        UnitFiles { configuration: files.collect(), paths: all.into_iter().collect() }
+        UnitFiles { configuration: files.collect(), paths: all_files.into_iter().collect() }
     }
 
     /// The name of each configuration file, and its lines that are not comments.

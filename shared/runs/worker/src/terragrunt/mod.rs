@@ -245,14 +245,14 @@ pub(crate) fn refuse_ephemeral(
     with_unit: &engine_apply::context::Variables,
     without_unit: &engine_apply::context::Variables,
 ) -> Diagnostics {
-    let value = |given: &engine_apply::context::Variables, name: &str| {
-        given.get(name).map(|input| input.value.clone())
+    let value = |variables: &engine_apply::context::Variables, name: &str| {
+        variables.get(name).map(|input| input.value.clone())
     };
-    let given =
+    let set_by_unit =
         module.variables.values().filter(|variable| variable.ephemeral).filter(|variable| {
             value(with_unit, &variable.name) != value(without_unit, &variable.name)
         });
-    let refusals = given.map(|variable| {
+    let refusals = set_by_unit.map(|variable| {
         let detail = format!(
             "Terragrunt sets the ephemeral variable \"{}\", but does not run again for the apply. Set it in `variables` in deployment.toml.",
             variable.name

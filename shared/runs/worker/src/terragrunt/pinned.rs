@@ -79,10 +79,10 @@ impl PinnedSources {
         } else if !self.mapped.is_empty() {
             let entries = self.mapped.iter().map(|address| format!("{address}=./{PINNED_ARCHIVE}"));
             let mut map = OsString::from(entries.collect::<Vec<_>>().join(","));
-            if let Some(given) =
-                variables.get(OsStr::new(SOURCE_MAP)).filter(|given| !given.is_empty())
+            if let Some(source_map) =
+                variables.get(OsStr::new(SOURCE_MAP)).filter(|source_map| !source_map.is_empty())
             {
-                map.extend([OsStr::new(","), given]);
+                map.extend([OsStr::new(","), source_map]);
             }
             variables.insert(SOURCE_MAP.into(), map);
         }

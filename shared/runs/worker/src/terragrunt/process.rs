@@ -115,7 +115,7 @@ impl<'a> Terragrunt<'a> {
     ) -> Result<(), StepError> {
         let variables = self.variables.clone();
         let program = Program { words, directory: self.unit, variables, time_out: TIME_OUT };
-        let ran = tokio::select! {
+        let outcome = tokio::select! {
             ran = program.run(step.environment) => ran?,
             error = self.calls.serve(&self.listener) => return Err(machine(error)),
         };
@@ -125,7 +125,7 @@ impl<'a> Terragrunt<'a> {
             .flat_map(|read| read.outputs.values())
             .chain(&self.calls.replaced)
             .for_each(|output| step.redactor.add_marked(output));
-        let finished = ran.redact(&step.redactor);
+        let finished = outcome.redact(&step.redactor);
         let remedy = match finished.end {
             End::Success => {
                 return self.calls.failure.take().map_or(Ok(()), |failure| Err(refusal(failure)));

@@ -101,7 +101,7 @@ fn parse_extra_arguments(block: &Value) -> Option<ExtraArguments> {
     Some(ExtraArguments {
         commands: strings(block, "commands")?,
         arguments: strings(block, "arguments"),
-        env_vars: names.map(|all| all.map(|name| (name.to_string(), String::new())).collect()),
+        env_vars: names.map(|names| names.map(|name| (name.to_string(), String::new())).collect()),
         required_var_files: strings(block, "required_var_files"),
         optional_var_files: strings(block, "optional_var_files"),
     })
@@ -154,27 +154,27 @@ impl Rendered {
     pub(super) fn refusals(&self, destroys: bool) -> Vec<String> {
         let is_set = |text: &Option<String>| text.as_ref().is_some_and(|text| !text.is_empty());
         let last = if destroys { DESTROY } else { APPLY };
-        let mut found = Vec::new();
+        let mut refusals = Vec::new();
         if destroys && self.prevent_destroy == Some(true) {
-            found.push("it sets `prevent_destroy`. Remove that to destroy it".to_owned());
+            refusals.push("it sets `prevent_destroy`. Remove that to destroy it".to_owned());
         }
         let excludes = |block: &ExcludeBlock| {
             let actions = ["all", "all_except_output", PLAN, last];
             block.condition && actions.iter().any(|action| has(&block.actions, action))
         };
         if self.exclude.as_ref().is_some_and(excludes) {
-            found.push("its `exclude` block applies. Remove the block, or remove the estate from deployment.toml".to_owned());
+            refusals.push("its `exclude` block applies. Remove the block, or remove the estate from deployment.toml".to_owned());
         }
         if is_set(&self.iam_role) {
-            found.push(format!(
+            refusals.push(format!(
                 "it sets `iam_role`. Set plan.role and apply.role in deployment.toml, and iam_role = {UNLESS_DEPLOYED} ? ROLE : \"\""
             ));
         }
         if is_set(&self.download_dir) {
-            found.push("it sets `download_dir`. Use TG_DOWNLOAD_DIR instead".to_owned());
+            refusals.push("it sets `download_dir`. Use TG_DOWNLOAD_DIR instead".to_owned());
         }
-        found.extend(self.terraform.iter().flat_map(|terraform| terraform.refusals(last)));
-        found
+        refusals.extend(self.terraform.iter().flat_map(|terraform| terraform.refusals(last)));
+        refusals
     }
 
     fn extra_arguments(&self) -> impl Iterator<Item = &ExtraArguments> {
@@ -226,7 +226,7 @@ impl TerraformBlock {
     /// Refuses hooks and extra arguments that cannot work if Terragrunt runs only before the plan.
     /// `last` is `apply` or `destroy`, whichever would make the changes.
     fn refusals(&self, last: &str) -> Vec<String> {
-        let mut found = Vec::new();
+        let mut refusals = Vec::new();
         let hooks = [
             ("before_hook", &self.before_hook),
             ("after_hook", &self.after_hook),
@@ -239,7 +239,7 @@ impl TerraformBlock {
                 let is_lost =
                     if kind == "before_hook" { applies && !plans } else { applies || plans };
                 if is_lost && hook.condition != Some(false) {
-                    found.push(format!(
+                    refusals.push(format!(
                         "its {kind} {name:?} would never run, because Terragrunt runs only before the plan. Use a check or a provisioner instead, or add `if = {UNLESS_DEPLOYED}` to the hook"
                     ));
                 }
@@ -249,22 +249,22 @@ impl TerraformBlock {
             let plans = has(&block.commands, PLAN);
             let applies = has(&block.commands, APPLY);
             match block.has_effect() {
-                Ok(true) if plans != applies => found.push(format!(
+                Ok(true) if plans != applies => refusals.push(format!(
                     "its extra_arguments {name:?} set variables for only one of `plan` and `apply`, but the plan is what is applied. List both in `commands`"
                 )),
-                Err(problem) if plans || applies => found.push(problem),
+                Err(problem) if plans || applies => refusals.push(problem),
                 _ => {}
             }
             let mut names = block.env_vars.iter().flat_map(BTreeMap::keys);
             let is_refused =
                 |name: &&String| name.starts_with("TF_CLI_ARGS") || *name == "TF_WORKSPACE";
             if plans && let Some(variable) = names.find(is_refused) {
-                found.push(format!(
+                refusals.push(format!(
                     "its extra_arguments {name:?} set {variable}, which is not supported. Use `arguments`, or `workspace` in plumb.toml"
                 ));
             }
         }
-        found
+        refusals
     }
 }
 

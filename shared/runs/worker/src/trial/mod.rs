@@ -25,7 +25,7 @@ pub(crate) async fn probe(
     if stage(step).is_none() {
         return Ok(());
     }
-    let own = match name {
+    let own_step = match name {
         StepName::Apply => TrialStep::Apply,
         StepName::Validate => TrialStep::Validate,
         _ if step.draft.is_some() => TrialStep::Preview,
@@ -33,12 +33,12 @@ pub(crate) async fn probe(
     };
     let deployment = step.environment.deployment().await?;
     let probe = Probe {
-        place: StepLocation { on_long_runner: runner.compute.is_long(), step: own },
+        place: StepLocation { on_long_runner: runner.compute.is_long(), step: own_step },
         can_hand_over: runner.can_hand_over(),
         build_timeout: runner.build_timeout(),
         has_records_in_cluster: step.environment.has_records_in_cluster(),
-        roles: roles::try_all(step.environment, &deployment, &step.run.run, own).await,
-        uploads: match own {
+        roles: roles::try_all(step.environment, &deployment, &step.run.run, own_step).await,
+        uploads: match own_step {
             TrialStep::Apply => Some(uploads::try_all(step).await),
             _ => None,
         },

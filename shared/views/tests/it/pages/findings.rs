@@ -93,7 +93,7 @@ pub(super) fn forty_estates(text: &str) -> DriftReport {
     };
     let event = Some(text.to_owned());
     let other_principals = vec![text.to_owned()];
-    let named = Finding {
+    let attributed = Finding {
         attribution: Some(Attribution { event, other_principals, ..attribution(text, text) }),
         configuration: Some(edit(&text.replace('`', ""), Some(text))),
         automatic_revert: Some(AutomaticRevert::Started { run: text.to_owned() }),
@@ -109,7 +109,7 @@ pub(super) fn forty_estates(text: &str) -> DriftReport {
         estate("shop", vec![Finding { action: Action::Create, ..gone }, replaced]),
         estate("storage", tags),
         estate("batch", vec![acknowledged, scaled]),
-        estate("tools", vec![named]),
+        estate("tools", vec![attributed]),
         failed,
         EstateDrift::new("sandbox", Vec::new()),
     ];
@@ -198,8 +198,8 @@ fn only_a_static_page_says_that_it_has_no_buttons() {
 fn a_page_may_send_forms_only_if_it_has_some() {
     let with_forms = served(&forty_estates("x"));
     assert!(with_forms.content_policy.ends_with("form-action 'self'"));
-    let without = served(&DriftReport::new(vec![estate("clean", Vec::new())]));
-    assert!(without.content_policy.ends_with("form-action 'none'"));
+    let clean_page = served(&DriftReport::new(vec![estate("clean", Vec::new())]));
+    assert!(clean_page.content_policy.ends_with("form-action 'none'"));
 }
 
 #[test]

@@ -43,14 +43,21 @@ fn tag(text: &str) -> (String, &str) {
             let end = value.find('"').unwrap();
             if attribute == "href" {
                 let address = &value[..end];
-                let known = ["#", "https://", "http://", "data:,", "../", "./"];
-                assert!(known.iter().any(|known| address.starts_with(known)), "{address}");
+                let allowed_prefixes = ["#", "https://", "http://", "data:,", "../", "./"];
+                assert!(
+                    allowed_prefixes.iter().any(|prefix| address.starts_with(prefix)),
+                    "{address}"
+                );
             }
             if ["action", "formaction"].contains(&&*attribute) {
                 // A form must post to a relative path, never to another host or a script.
                 let address = &value[..end];
-                let own = |byte: u8| byte.is_ascii_alphanumeric() || b"-._~%/".contains(&byte);
-                assert!(address.bytes().all(own) && !address.starts_with('/'), "{address}");
+                let is_path_byte =
+                    |byte: u8| byte.is_ascii_alphanumeric() || b"-._~%/".contains(&byte);
+                assert!(
+                    address.bytes().all(is_path_byte) && !address.starts_with('/'),
+                    "{address}"
+                );
             }
             rest = &value[end + 1..];
         } else {

@@ -37,9 +37,9 @@ fn decision_page(run: &RunReport) -> String {
     String::from_utf8(out).unwrap()
 }
 
-fn refusal_page(why: &str, back: Option<RunPage<'_>>) -> String {
+fn refusal_page(reason: &str, back: Option<RunPage<'_>>) -> String {
     let mut out = Vec::new();
-    write_refusal_page(why, back, &mut out).unwrap();
+    write_refusal_page(reason, back, &mut out).unwrap();
     String::from_utf8(out).unwrap()
 }
 

@@ -399,25 +399,27 @@ pub(super) fn drift() -> DriftReport {
 
 /// Replaces every externally supplied string in a run with `text`.
 pub(super) fn with_texts(mut run: RunReport, text: &str) -> RunReport {
-    let own = || text.to_owned();
-    run.estate = own();
-    run.status = own();
-    run.run = Some(own());
+    let owned_text = || text.to_owned();
+    run.estate = owned_text();
+    run.status = owned_text();
+    run.run = Some(owned_text());
     for fact in &mut run.facts {
-        fact.name = own();
-        fact.value = own();
+        fact.name = owned_text();
+        fact.value = owned_text();
     }
     for step in &mut run.path {
-        step.name = own();
-        step.note = own();
+        step.name = owned_text();
+        step.note = owned_text();
     }
     if let Some(next) = &mut run.next {
-        next.sentence = own();
-        next.commands.iter_mut().for_each(|(what, command)| (*what, *command) = (own(), own()));
+        next.sentence = owned_text();
+        next.commands
+            .iter_mut()
+            .for_each(|(purpose, command)| (*purpose, *command) = (owned_text(), owned_text()));
     }
-    run.messages.iter_mut().for_each(|message| message.text = own());
+    run.messages.iter_mut().for_each(|message| message.text = owned_text());
     for verdict in &mut run.verdicts {
-        verdict.message = own();
+        verdict.message = owned_text();
         for field in [
             &mut verdict.address,
             &mut verdict.path,
@@ -425,16 +427,16 @@ pub(super) fn with_texts(mut run: RunReport, text: &str) -> RunReport {
             &mut verdict.actual,
             &mut verdict.remedy,
         ] {
-            *field = Some(own());
+            *field = Some(owned_text());
         }
         verdict.waived_by = Some(Principal::from_stored(text));
     }
     if let Some(plan) = &mut run.plan {
-        plan.id = Some(own());
+        plan.id = Some(owned_text());
         for change in plan.changes.iter_mut().chain(&mut plan.drift) {
             change.address = format!("module.x.{text}");
             change.module = "module.x".to_owned();
-            change.ty = own();
+            change.ty = owned_text();
             change.action = Action::DeleteThenCreate;
             for field in [
                 &mut change.moved_from,
@@ -443,12 +445,12 @@ pub(super) fn with_texts(mut run: RunReport, text: &str) -> RunReport {
                 &mut change.reason,
                 &mut change.holds,
             ] {
-                *field = Some(own());
+                *field = Some(owned_text());
             }
             with_text(&mut change.rows, text);
         }
         for output in &mut plan.outputs {
-            output.name = own();
+            output.name = owned_text();
             with_text(&mut output.rows, text);
         }
         for resource in &mut plan.resources {

@@ -38,7 +38,7 @@ impl AccessTokens {
         random: &dyn Random,
     ) -> Result<(AccessTokens, Vec<NewToken>), OwnerFileError> {
         let mut tokens = AccessTokens::default();
-        let mut made = Vec::new();
+        let mut new_tokens = Vec::new();
         for principal in principals {
             let path = folder.join(encode(principal));
             let token = match owner_file::read(&path)? {
@@ -50,14 +50,14 @@ impl AccessTokens {
                     // Read it back, because another process may have created it first.
                     let empty = || OwnerFileError::Empty { path: path.clone() };
                     let token = owner_file::read(&path)?.ok_or_else(empty)?;
-                    made.push(NewToken { principal: principal.to_owned(), path });
+                    new_tokens.push(NewToken { principal: principal.to_owned(), path });
                     token
                 }
             };
             let digest = Sha256::digest(token.as_bytes()).into();
             tokens.principals.insert(digest, Principal::from_stored(principal));
         }
-        Ok((tokens, made))
+        Ok((tokens, new_tokens))
     }
 
     /// The principal that a token belongs to.
