@@ -70,12 +70,13 @@ impl<'a> From<&'a Context> for Origin<'a> {
 /// time.
 pub fn deadline(context: &Context, clock: &dyn Clock) -> Deadline {
     let now = clock.now();
-    let given = i64::try_from(context.deadline)
+    let lambda_deadline = i64::try_from(context.deadline)
         .ok()
         .and_then(|milliseconds| Timestamp::from_millisecond(milliseconds).ok());
-    let end = given.map_or(now, |given| given.saturating_sub(RESERVE).unwrap_or(given));
-    let whole = Duration::try_from(end.duration_since(now)).unwrap_or_default();
-    Deadline { end, threshold: whole.div_f64(2.0).min(Deadline::THRESHOLD) }
+    let end = lambda_deadline
+        .map_or(now, |deadline| deadline.saturating_sub(RESERVE).unwrap_or(deadline));
+    let time_left = Duration::try_from(end.duration_since(now)).unwrap_or_default();
+    Deadline { end, threshold: time_left.div_f64(2.0).min(Deadline::THRESHOLD) }
 }
 
 /// Runs a step, and logs its result and its metrics.

@@ -28,16 +28,16 @@ fn main() {
         let ours = measure(Path::new(env!("CARGO_BIN_EXE_plumb")), shape, instances);
         let theirs = terraform.then(|| measure(Path::new("terraform"), shape, instances.min(1000)));
         for (i, (step, _)) in STEPS.iter().enumerate() {
-            let own = ours[i].as_secs_f64();
+            let our_seconds = ours[i].as_secs_f64();
             match &theirs {
                 Some(theirs) if instances <= 1000 => {
                     let other = theirs[i].as_secs_f64();
                     println!(
-                        "{shape:7} {instances:6} {step:12} plumb {own:7.2} s CPU, terraform {other:7.2} s CPU, ratio {:.1}",
-                        other / own
+                        "{shape:7} {instances:6} {step:12} plumb {our_seconds:7.2} s CPU, terraform {other:7.2} s CPU, ratio {:.1}",
+                        other / our_seconds
                     );
                 }
-                _ => println!("{shape:7} {instances:6} {step:12} plumb {own:7.2} s CPU"),
+                _ => println!("{shape:7} {instances:6} {step:12} plumb {our_seconds:7.2} s CPU"),
             }
         }
     }

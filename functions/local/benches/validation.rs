@@ -31,11 +31,11 @@ fn measure(blocks: usize, beside: bool) {
         cpu_time(program, &["init", "-input=false"], folder.path());
         cpu_time(program, &["validate"], folder.path())
     };
-    let own = validate(Path::new(env!("CARGO_BIN_EXE_plumb"))).as_secs_f64();
-    print!("{:.1} MB, {blocks} blocks: plumb {own:.2} s CPU", text.len() as f64 / 1e6);
+    let our_seconds = validate(Path::new(env!("CARGO_BIN_EXE_plumb"))).as_secs_f64();
+    print!("{:.1} MB, {blocks} blocks: plumb {our_seconds:.2} s CPU", text.len() as f64 / 1e6);
     if beside && is_on_path("terraform") {
         let other = validate(Path::new("terraform")).as_secs_f64();
-        print!(", terraform {other:.2} s CPU, ratio {:.1}", other / own);
+        print!(", terraform {other:.2} s CPU, ratio {:.1}", other / our_seconds);
     }
     println!();
 }

@@ -109,8 +109,8 @@ pub(crate) fn missing_file(environment: &ProcessEnvironment) -> Option<Diagnosti
 
 /// The configuration files to read. Later files take precedence.
 pub(crate) fn files(environment: &ProcessEnvironment, dialect: Dialect) -> Vec<PathBuf> {
-    if let Some(named) = named_file(environment) {
-        return vec![named];
+    if let Some(file) = named_file(environment) {
+        return vec![file];
     }
     let Some(home) = environment.home() else { return Vec::new() };
     let mut files: Vec<PathBuf> = std::fs::read_dir(home.join(SETTINGS))

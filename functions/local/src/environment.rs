@@ -57,13 +57,13 @@ impl ProcessEnvironment {
     /// Returns `$PWD`, which keeps the names of symbolic links, if it leads to the directory
     /// `resolved`, and otherwise `resolved`. Go's `os.Getwd` does the same for Terraform.
     pub(crate) fn as_entered(&self, resolved: &Path) -> PathBuf {
-        let named = self
+        let shell_directory = self
             .get("PWD")
             .map(Path::new)
             .filter(|pwd| pwd.is_absolute())
             .map(normalize)
             .filter(|pwd| pwd.canonicalize().is_ok_and(|path| path == resolved));
-        named.unwrap_or_else(|| resolved.to_owned())
+        shell_directory.unwrap_or_else(|| resolved.to_owned())
     }
 
     pub(crate) fn home(&self) -> Option<PathBuf> {
@@ -75,7 +75,7 @@ impl ProcessEnvironment {
     pub(crate) fn provider_cache(&self) -> Option<PathBuf> {
         let directory = match self.get("PLUMB_CACHE_DIR") {
             Some("off") => return None,
-            Some(named) => self.started_in.join(named),
+            Some(path) => self.started_in.join(path),
             None => {
                 let xdg = self.get("XDG_CACHE_HOME").map(PathBuf::from);
                 let places = [xdg, self.home().map(|home| home.join(".cache"))];

@@ -123,12 +123,12 @@ impl Flags {
     ///
     /// # Errors
     /// If a flag is unknown or unsupported, or its value is missing or not a valid boolean.
-    pub(crate) fn parse(arguments: &[String], known: &[Flag]) -> Result<Flags, UsageError> {
+    pub(crate) fn parse(arguments: &[String], known_flags: &[Flag]) -> Result<Flags, UsageError> {
         let mut flags = Flags::default();
         let anywhere = |argument: &str| {
             let name =
                 ANYWHERE.into_iter().find(|name| argument.strip_prefix('-') == Some(name))?;
-            known.iter().any(|known| known.name() == name).then_some(name)
+            known_flags.iter().any(|known_flag| known_flag.name() == name).then_some(name)
         };
         flags
             .given
@@ -153,10 +153,14 @@ impl Flags {
                 None => (text, None),
             };
             let flag = || name.to_owned();
-            let Some(found) = known.iter().find(|known| known.name() == name) else {
-                return Err(UsageError::Undefined { flag: flag(), similar: similar(name, known) });
+            let Some(definition) = known_flags.iter().find(|known_flag| known_flag.name() == name)
+            else {
+                return Err(UsageError::Undefined {
+                    flag: flag(),
+                    similar: similar(name, known_flags),
+                });
             };
-            match *found {
+            match *definition {
                 Flag::SwitchOr(name, word) if value.as_deref() == Some(word) => {
                     flags.given.push((name, word.to_owned()));
                 }
@@ -164,7 +168,7 @@ impl Flags {
                     let value = value.unwrap_or_else(|| "true".to_owned());
                     let on = parse_bool(&value)
                         .ok_or_else(|| UsageError::NotABool { flag: flag(), value })?;
-                    match found {
+                    match definition {
                         Flag::Ignored(_) => flags.ignored.push(name),
                         _ => flags.given.push((name, on.to_string())),
                     }
@@ -173,7 +177,7 @@ impl Flags {
                     let value = value
                         .or_else(|| arguments.next().cloned())
                         .ok_or_else(|| UsageError::MissingValue { flag: flag() })?;
-                    match found {
+                    match definition {
                         Flag::IgnoredValue(_) => flags.ignored.push(name),
                         _ => flags.given.push((name, value)),
                     }
@@ -235,12 +239,12 @@ impl Flags {
 }
 
 /// The supported flag that `name` may be a typo of.
-fn similar(name: &str, known: &[Flag]) -> Option<&'static str> {
-    let names = known
+fn similar(name: &str, known_flags: &[Flag]) -> Option<&'static str> {
+    let names = known_flags
         .iter()
         .filter(|flag| matches!(flag, Flag::Switch(_) | Flag::SwitchOr(..) | Flag::Value(_)))
         .map(|flag| flag.name());
-    suggest(name, names.filter(|known| known.chars().next() == name.chars().next()))
+    suggest(name, names.filter(|candidate| candidate.chars().next() == name.chars().next()))
 }
 
 fn parse_bool(text: &str) -> Option<bool> {
@@ -257,10 +261,10 @@ mod tests {
 
     #[test]
     fn no_color_stands_anywhere_and_other_flags_before_the_arguments() {
-        let known = [Flag::Switch("json"), Flag::Switch("no-color")];
+        let known_flags = [Flag::Switch("json"), Flag::Switch("no-color")];
         let parse = |words: &[&str]| {
             let words: Vec<String> = words.iter().map(|word| (*word).to_owned()).collect();
-            Flags::parse(&words, &known).unwrap()
+            Flags::parse(&words, &known_flags).unwrap()
         };
         let flags = parse(&["-json", "a.tfplan", "-no-color"]);
         assert!(flags.switch("no-color", false) && flags.switch("json", false));

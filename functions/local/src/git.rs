@@ -55,28 +55,29 @@ pub(crate) fn repository(top: &Path, recorded: &Repository) -> Repository {
         urls.retain(|(name, _)| *name == "origin");
     }
     let names = urls.iter().filter_map(|(_, url)| repository_name(url.split(' ').next()?));
-    let mut own = Repository { names: names.collect(), ..Repository::default() };
+    let mut repository = Repository { names: names.collect(), ..Repository::default() };
     let [is_shallow, head] = &lines(&["rev-parse", "--is-shallow-repository", "HEAD"])[..] else {
-        return own;
+        return repository;
     };
-    own.commits.push(head.clone());
-    if relation(&own, recorded) != Relation::Same && !recorded.commits.is_empty() {
+    repository.commits.push(head.clone());
+    if relation(&repository, recorded) != Relation::Same && !recorded.commits.is_empty() {
         let is_hash = |text: &&str| text.bytes().all(|byte| byte.is_ascii_hexdigit());
         let hashes = recorded.commits.iter().map(String::as_str).filter(is_hash);
         let present = ["rev-list", "--no-walk", "--ignore-missing"].into_iter().chain(hashes);
-        own.commits.extend(lines(&present.collect::<Vec<_>>()));
+        repository.commits.extend(lines(&present.collect::<Vec<_>>()));
         // A shallow clone lacks its commit's parents, but knows their hashes.
         let commit = lines(&["cat-file", "commit", "HEAD"]);
         let fields = commit.iter().take_while(|line| !line.is_empty());
-        own.commits
+        repository
+            .commits
             .extend(fields.filter_map(|field| Some(field.strip_prefix("parent ")?.to_owned())));
     }
     if is_shallow == "false"
-        && (recorded.roots.is_empty() || relation(&own, recorded) != Relation::Same)
+        && (recorded.roots.is_empty() || relation(&repository, recorded) != Relation::Same)
     {
-        own.roots.extend(lines(&["rev-list", "--max-parents=0", "HEAD"]));
+        repository.roots.extend(lines(&["rev-list", "--max-parents=0", "HEAD"]));
     }
-    own
+    repository
 }
 
 /// The `HOST/PATH` of a remote's URL, without credentials. `None` for a local path.

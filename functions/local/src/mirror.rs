@@ -94,8 +94,11 @@ async fn place(
         return Ok(Box::new(MirrorObject::connect(object, workspace, &*store_environment).await?));
     }
     let path = table.path.clone().unwrap_or_default();
-    let named = workspace.state_file(&path.to_string_lossy(), WORKSPACES_BESIDE);
-    Ok(Box::new(MirrorFile { path: session.directory.origin().join(&named), name: named }))
+    let state_file = workspace.state_file(&path.to_string_lossy(), WORKSPACES_BESIDE);
+    Ok(Box::new(MirrorFile {
+        path: session.directory.origin().join(&state_file),
+        name: state_file,
+    }))
 }
 
 /// A state mirror in a local file. A file has no conditional write, so the writer checks the result

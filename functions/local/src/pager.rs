@@ -13,10 +13,10 @@ const LESS: &str = "FRX";
 /// Writes through the pager in an interactive terminal, and to standard output otherwise.
 pub(crate) fn write(
     environment: &ProcessEnvironment,
-    wanted: bool,
+    is_wanted: bool,
     write: impl FnOnce(&mut dyn Write) -> io::Result<()>,
 ) {
-    let pager = if wanted { pager(environment) } else { None };
+    let pager = if is_wanted { pager(environment) } else { None };
     match pager.and_then(|pager| start(&pager, environment)) {
         Some(child) => through(child, write),
         None => {

@@ -194,13 +194,17 @@ impl PlanVerifier for VerificationKeys {
         };
         // The key's name comes from an unverified plan, so show it only if it is short and plain.
         let plain = |byte: u8| byte.is_ascii_alphanumeric() || b":/_-".contains(&byte);
-        let named = &signature.key;
-        if self.keys.iter().any(is_signer) || named.len() > 200 || !named.bytes().all(plain) {
+        let signing_key = &signature.key;
+        if self.keys.iter().any(is_signer)
+            || signing_key.len() > 200
+            || !signing_key.bytes().all(plain)
+        {
             return None;
         }
-        let by_kms = named.len() != 16 || !named.bytes().all(|byte| byte.is_ascii_hexdigit());
+        let by_kms =
+            signing_key.len() != 16 || !signing_key.bytes().all(|byte| byte.is_ascii_hexdigit());
         let (problem, remedy) = match (&self.home, by_kms) {
-            (KeyHome::Kms(name), true) if name == named => return None,
+            (KeyHome::Kms(name), true) if name == signing_key => return None,
             (KeyHome::Kms(name), _) => (
                 format!("that key does not match plans.hmac_key, which is {name} here"),
                 "set the same plans.hmac_key in the job that plans and in the job that applies, then make a new plan".to_owned(),
@@ -222,7 +226,7 @@ impl PlanVerifier for VerificationKeys {
                 "apply the plan in the directory where it was made, or plan again if it was made before the state was migrated. To plan in one job and apply in another, keep the records in a shared store ([store.s3] or [store.kubernetes] in plumb.toml), which then holds the key too, or set plans.hmac_key to a KMS key".to_owned(),
             ),
         };
-        let message = format!("the plan was signed with the key {named}, but {problem}");
+        let message = format!("the plan was signed with the key {signing_key}, but {problem}");
         Some(Verdict::reject(Stage::Authenticity, RejectCode::Unauthentic, message).remedy(remedy))
     }
 }

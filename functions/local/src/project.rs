@@ -39,10 +39,11 @@ impl LocatedProject {
         let project = parsed.map_err(invalid)?;
         let relative = directory.strip_prefix(&root).unwrap_or(Path::new(""));
         // The estate's `directory` may be a symbolic link to the working directory.
-        let named = name.and_then(|name| project.estates.get(name)).map(|table| &*table.directory);
+        let estate_directory =
+            name.and_then(|name| project.estates.get(name)).map(|table| &*table.directory);
         let leads_here =
             |path: &&Path| root.join(path).canonicalize().is_ok_and(|target| target == directory);
-        let relative = named.filter(leads_here).unwrap_or(relative);
+        let relative = estate_directory.filter(leads_here).unwrap_or(relative);
         let selection = EstateSelection { directory: relative, name };
         let estate = project.select(selection).map_err(|error| unselected(&file, &error))?;
         // Otherwise a renamed root module would silently lose its variable files and policies.
@@ -133,12 +134,12 @@ fn invalid(file: &Path, error: &ProjectError) -> Failure {
 
 /// The file is valid, or absent, but does not say which estate to use.
 fn unselected(file: &Path, error: &ProjectError) -> Failure {
-    let found = if file.exists() {
+    let file_status = if file.exists() {
         format!("Using {}", file.display())
     } else {
         format!("No {} was found", project_settings::FILE)
     };
-    Failure::error("Failed to select an estate", format!("{found}: {error}"))
+    Failure::error("Failed to select an estate", format!("{file_status}: {error}"))
 }
 
 /// The folder and text of the nearest `plumb.toml`. If there is none, the directory itself and an

@@ -92,18 +92,18 @@ pub(crate) async fn install(
 ) -> Result<(), Failure> {
     let mut requirements = requirements(configuration)?;
     for module in tested {
-        for (provider, wanted) in self::requirements(module)? {
-            let all = requirements.entry(provider).or_default();
-            *all = all.clone().and(&wanted);
+        for (provider, module_constraints) in self::requirements(module)? {
+            let all_constraints = requirements.entry(provider).or_default();
+            *all_constraints = all_constraints.clone().and(&module_constraints);
         }
     }
     // An object that the configuration no longer has still needs its provider to be destroyed.
-    let of_objects = match &options.existing {
+    let object_providers = match &options.existing {
         ExistingObjects::Recorded => recorded(session).await?,
         ExistingObjects::Read(providers) => providers.clone(),
         ExistingObjects::Ignored | ExistingObjects::Elsewhere => BTreeSet::new(),
     };
-    for provider in of_objects {
+    for provider in object_providers {
         requirements.entry(configuration.current_provider(&provider)).or_default();
     }
     let locks = session.directory.locks()?;
@@ -285,7 +285,8 @@ pub(crate) fn refused(errors: &[InstallError]) -> Diagnostics {
     errors
         .iter()
         .map(|error| {
-            // If the message ends with a command, add no full stop, so that the command can be copied.
+            // If the message ends with a command, add no full stop, so that the command can be
+            // copied.
             let text = error.to_string();
             let detail = if text.lines().last().is_some_and(|last| last.starts_with(' ')) {
                 text

@@ -223,11 +223,11 @@ impl Reporter {
             let warnings = warnings.into_iter().map(WarningGroup::into_one).collect();
             self.write_diagnostics(self.messages, &warnings, sources);
         }
-        let more = errors.len().saturating_sub(SHOWN_ERRORS);
+        let omitted = errors.len().saturating_sub(SHOWN_ERRORS);
         let errors: Diagnostics = errors.into_iter().take(SHOWN_ERRORS).collect();
         self.write_diagnostics(Channel::Stderr, &errors, sources);
-        if more > 0 {
-            to_stderr(&format!("\n{more} more errors are not shown. Fix these first.\n"));
+        if omitted > 0 {
+            to_stderr(&format!("\n{omitted} more errors are not shown. Fix these first.\n"));
         }
     }
 

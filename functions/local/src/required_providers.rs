@@ -16,7 +16,7 @@ pub(crate) fn check(
 ) -> Result<(), Failure> {
     let mut unlocked = String::new();
     let mut absent = String::new();
-    for (provider, wanted) in configuration.provider_requirements() {
+    for (provider, constraints) in configuration.provider_requirements() {
         if provider.is_builtin() || packages.is_under_development(&provider) {
             continue;
         }
@@ -27,7 +27,7 @@ pub(crate) fn check(
             continue;
         };
         let version = lock.version.to_string().parse().ok();
-        let refused = wanted.iter().find(|requirement| {
+        let refused = constraints.iter().find(|requirement| {
             version.as_ref().is_some_and(|version| !requirement.constraints.matches(version))
         });
         if let Some(requirement) = refused {
@@ -47,7 +47,7 @@ pub(crate) fn check(
         let changes_registry = |locked: &values::address::ProviderAddress| {
             configuration.current_provider(locked) != *locked
         };
-        let how = if packages.locks.0.is_empty() {
+        let advice = if packages.locks.0.is_empty() {
             format!(
                 "To make the initial dependency selections that will initialize the dependency lock file, run:\n  {PLUMB} init"
             )
@@ -63,7 +63,7 @@ pub(crate) fn check(
         return Err(Failure::error(
             "Inconsistent dependency lock file",
             format!(
-                "The following dependency selections recorded in the lock file are inconsistent with the current configuration:{unlocked}\n\n{how}"
+                "The following dependency selections recorded in the lock file are inconsistent with the current configuration:{unlocked}\n\n{advice}"
             ),
         ));
     }

@@ -329,13 +329,13 @@ impl Session {
     /// The estates whose outputs this directory can read. Errors in `plumb.toml` are left to the
     /// commands that need it.
     pub(crate) fn known_estates(&self) -> KnownEstates {
-        let here = &self.directory.path;
+        let working_directory = &self.directory.path;
         let (project, root) = match self.project() {
             Ok(located) => (located.project, located.root),
-            Err(_) => (Project::default(), here.clone()),
+            Err(_) => (Project::default(), working_directory.clone()),
         };
         KnownEstates {
-            working_directory: here.clone(),
+            working_directory: working_directory.clone(),
             project,
             root,
             store: STORE.into(),
@@ -387,7 +387,8 @@ impl Session {
     ) -> Environment {
         let selected = self.workspace.as_str();
         // Commands that depend on the backend or on plumb.toml have reported their errors by now.
-        let named = self.estate_backend().map(|backend| backend.workspace_value(selected));
+        let workspace_value =
+            self.estate_backend().map(|backend| backend.workspace_value(selected));
         let limits =
             self.default_project().map(|located| located.project.limits).unwrap_or_default();
         let limits = CallLimits { limits, refreshes: parallelism.refreshes() };
@@ -400,7 +401,7 @@ impl Session {
             providers: limited(providers, limits),
             hooks,
             parallelism: parallelism.get(),
-            workspace: named.as_deref().unwrap_or(selected).into(),
+            workspace: workspace_value.as_deref().unwrap_or(selected).into(),
         }
     }
 

@@ -45,10 +45,10 @@ mod tests {
             let key = Key::new(format!("{estate}/r/i/{address}{last}")).unwrap();
             spill.keep(&key, last.as_bytes()).unwrap()
         };
-        let one = keep("1");
+        let first = keep("1");
         let other = keep("2");
-        assert_ne!(keep("1"), one);
-        assert_eq!(std::fs::read(one).unwrap(), b"1");
+        assert_ne!(keep("1"), first);
+        assert_eq!(std::fs::read(first).unwrap(), b"1");
         assert_eq!(std::fs::read(other).unwrap(), b"2");
     }
 }

@@ -100,8 +100,8 @@ impl StoredToken {
         let host = &self.host;
         let environment = &session.environment;
         let mut objections = Vec::new();
-        let of_environment = Credentials::of_environment(environment.variables());
-        if of_environment.token(host).is_some() {
+        let environment_credentials = Credentials::of_environment(environment.variables());
+        if environment_credentials.token(host).is_some() {
             let detail = format!(
                 "A TF_TOKEN_... environment variable sets a token for {host}, which takes precedence over the stored token."
             );
@@ -170,9 +170,10 @@ impl StoredToken {
         }
         let text = serde_json::to_string_pretty(&content).map_err(|error| failed(&error))? + "\n";
         let folder = path.parent().unwrap_or(path);
-        let made = std::fs::DirBuilder::new().recursive(true).mode(0o700).create(folder);
+        let created = std::fs::DirBuilder::new().recursive(true).mode(0o700).create(folder);
         // As in Terraform, a link is replaced: it may lead into a repository of dotfiles.
-        made.and_then(|()| whole_file::replace(path, text.as_bytes(), Readers::Owner))
+        created
+            .and_then(|()| whole_file::replace(path, text.as_bytes(), Readers::Owner))
             .map_err(|error| failed(&error))
     }
 }

@@ -27,11 +27,11 @@ impl StoreEnvironment for ProcessStoreEnvironment {
     /// Finds the kubeconfig file as kubectl does. If there is none, assumes that this runs in a
     /// Pod.
     fn cluster(&self, context: Option<&str>) -> ClusterAccess {
-        let named =
+        let first_path =
             self.0.get("KUBECONFIG").and_then(|paths| paths.split(':').find(|p| !p.is_empty()));
         let usual =
             || self.0.home().map(|home| home.join(".kube/config")).filter(|path| path.exists());
-        match named.map(PathBuf::from).or_else(usual) {
+        match first_path.map(PathBuf::from).or_else(usual) {
             Some(path) => ClusterAccess::Kubeconfig { path, context: context.map(str::to_owned) },
             None => ClusterAccess::in_pod(|name| self.variable(name)),
         }
@@ -72,8 +72,8 @@ impl StoreEnvironment for RememberedProfiles {
     async fn aws(&self, profile: Option<&str>) -> SdkConfig {
         let mut loaded = self.loaded.lock().await;
         let key = profile.map(str::to_owned);
-        if let Some(known) = loaded.get(&key) {
-            return known.clone();
+        if let Some(cached) = loaded.get(&key) {
+            return cached.clone();
         }
         let cache = IdentityCache::lazy().load_timeout(LOGIN_TIMEOUT).build();
         let sdk = self.process.aws(profile).await.into_builder().identity_cache(cache).build();

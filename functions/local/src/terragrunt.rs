@@ -30,9 +30,9 @@ impl WorkingCopy {
         directory: &Path,
         environment: &ProcessEnvironment,
     ) -> Option<WorkingCopy> {
-        let named = |folder: &&Path| folder.file_name().is_some_and(|name| name == CACHE);
+        let is_cache = |folder: &&Path| folder.file_name().is_some_and(|name| name == CACHE);
         let marked = || directory.ancestors().find(|folder| folder.join(COPY_MARKER).is_file());
-        let own_cache = directory.ancestors().find(named);
+        let own_cache = directory.ancestors().find(is_cache);
         let cache = own_cache.or_else(marked)?.to_owned();
         let unit = match environment.get(UNIT_VARIABLE) {
             Some(unit) => Path::new(unit).canonicalize().ok(),

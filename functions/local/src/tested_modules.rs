@@ -55,19 +55,19 @@ impl<'a> TestedModules<'a> {
 
     /// Reads the modules of a file's runs.
     pub(crate) fn of_runs(&mut self, file: &TestFile) -> (ModulesOfRuns, Diagnostics) {
-        let mut found = ModulesOfRuns::new();
+        let mut modules = ModulesOfRuns::new();
         let mut diagnostics = Diagnostics::new();
         for run in &file.runs {
             match self.for_run(file, run) {
-                Ok(module) => found.extend(module.map(|module| (run.name.clone(), module))),
+                Ok(module) => modules.extend(module.map(|module| (run.name.clone(), module))),
                 Err(problems) => diagnostics.extend(problems),
             }
         }
         if !diagnostics.has_errors() {
-            let tested = |run: &Run| found.get(&run.name).map_or(self.root, Arc::as_ref);
+            let tested = |run: &Run| modules.get(&run.name).map_or(self.root, Arc::as_ref);
             diagnostics.extend(file.check_provider_types(|run| &tested(run).root.module));
         }
-        (found, diagnostics)
+        (modules, diagnostics)
     }
 
     fn for_run(
@@ -78,8 +78,8 @@ impl<'a> TestedModules<'a> {
         let Some(call) = &run.module else { return Ok(None) };
         let path = file.manifest_path().child(call.name.clone());
         let directory = installed_directory(&self.manifest, &path, call).map_err(|error| *error)?;
-        if let Some(known) = self.known.get(&directory) {
-            return Ok(Some(known.clone()));
+        if let Some(cached) = self.known.get(&directory) {
+            return Ok(Some(cached.clone()));
         }
         let called = self.manifest.below(&path);
         let options =

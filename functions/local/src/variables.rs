@@ -67,19 +67,19 @@ pub(crate) async fn values_for(
     let module = &source.configuration.root.module;
     let inputs = inputs(session, arguments)?;
     let fail = |diagnostics| Failure::Diagnostics(diagnostics, sources.clone());
-    let (mut given, mut diagnostics) =
+    let (mut given_values, mut diagnostics) =
         given_values_for(module, &*session.directory.files, Path::new(""), &inputs, sources);
     if diagnostics.has_errors() {
         return Err(fail(diagnostics));
     }
-    let (mut resolved, mut found) = given.resolve(module, sources);
+    let (mut resolved, mut resolve_diagnostics) = given_values.resolve(module, sources);
     resolved.missing.retain(&is_needed);
-    if input && !found.has_errors() && !resolved.missing.is_empty() {
-        ask(session, module, &resolved.missing, &mut given).await?;
-        (resolved, found) = given.resolve(module, sources);
+    if input && !resolve_diagnostics.has_errors() && !resolved.missing.is_empty() {
+        ask(session, module, &resolved.missing, &mut given_values).await?;
+        (resolved, resolve_diagnostics) = given_values.resolve(module, sources);
         resolved.missing.retain(&is_needed);
     }
-    diagnostics.extend(found);
+    diagnostics.extend(resolve_diagnostics);
     diagnostics.extend(resolved.refuse_missing(module));
     if diagnostics.has_errors() {
         Err(fail(diagnostics))
@@ -113,10 +113,10 @@ pub(crate) fn given(
     let sources = &source.configuration.sources;
     let inputs = inputs(session, arguments)?;
     let module = &source.configuration.root.module;
-    let (given, mut diagnostics) =
+    let (given_values, mut diagnostics) =
         given_values_for(module, &*session.directory.files, Path::new(""), &inputs, sources);
-    let (resolved, found) = given.resolve(module, sources);
-    diagnostics.extend(found);
+    let (resolved, resolve_diagnostics) = given_values.resolve(module, sources);
+    diagnostics.extend(resolve_diagnostics);
     if diagnostics.has_errors() {
         Err(Failure::Diagnostics(diagnostics, sources.clone()))
     } else {
@@ -128,7 +128,7 @@ async fn ask(
     session: &Session,
     module: &Module,
     missing: &[Arc<str>],
-    given: &mut RootValues,
+    given_values: &mut RootValues,
 ) -> Result<(), Failure> {
     let mut names = missing.to_vec();
     names.sort();
@@ -154,7 +154,7 @@ async fn ask(
                 format!("Could not read a value for the root module input variable \"{name}\": {error}. Set it with -var or -var-file."),
             )
         })?;
-        given.insert_text(name, answer, ValueSource::Prompt);
+        given_values.insert_text(name, answer, ValueSource::Prompt);
     }
     Ok(())
 }

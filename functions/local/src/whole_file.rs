@@ -85,7 +85,7 @@ pub(crate) fn folder_of(path: &Path) -> &Path {
 }
 
 fn is_pipe(path: &Path) -> bool {
-    path.metadata().is_ok_and(|found| found.file_type().is_fifo())
+    path.metadata().is_ok_and(|metadata| metadata.file_type().is_fifo())
 }
 
 /// Opens an existing file for writing. A pipe without a reader fails with `ENXIO`.

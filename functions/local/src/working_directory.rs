@@ -48,9 +48,9 @@ pub(crate) struct WorkingDirectory {
     implied_mirrors: Vec<PathBuf>,
 }
 
-fn unreadable(what: &str, path: &Path, error: &io::Error) -> Failure {
+fn unreadable(subject: &str, path: &Path, error: &io::Error) -> Failure {
     Failure::error(
-        format!("Failed to read {what}"),
+        format!("Failed to read {subject}"),
         format!("The file {} could not be read: {error}.", path.display()),
     )
 }
@@ -351,8 +351,8 @@ pub(crate) fn has_configuration(directory: &Path) -> bool {
 /// Keeps a store's directory out of version control: it holds sensitive values and keys.
 pub(crate) fn ignore(store: &Path) {
     let ignore = store.join(".gitignore");
-    let wanted = store.is_dir() && !ignore.exists();
-    if wanted && let Err(error) = std::fs::write(&ignore, "*\n") {
+    let needs_ignore_file = store.is_dir() && !ignore.exists();
+    if needs_ignore_file && let Err(error) = std::fs::write(&ignore, "*\n") {
         tracing::warn!("{} could not be written: {error}", ignore.display());
     }
 }

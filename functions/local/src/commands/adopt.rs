@@ -36,7 +36,9 @@ async fn adopt(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     let address = address(text)?;
     let from = flags.value("from");
     let run = flags.value("run").map(RunId::from_stored);
-    if [id.is_some(), from.is_some(), run.is_some()].iter().filter(|given| **given).count() > 1 {
+    if [id.is_some(), from.is_some(), run.is_some()].iter().filter(|is_given| **is_given).count()
+        > 1
+    {
         let detail = "Give only one of an object ID, -from and -run.";
         return Err(UsageError::other("Conflicting arguments", detail).into());
     }
@@ -81,16 +83,17 @@ async fn object(
     }
     let (source, mut diagnostics) = session.configuration()?;
     let sources = source.configuration.sources.clone();
-    let (values, found) = variables::of_command(session, flags, &source).await?;
-    diagnostics.extend(found);
+    let (values, variable_diagnostics) = variables::of_command(session, flags, &source).await?;
+    diagnostics.extend(variable_diagnostics);
     let context = session
         .prepare(Purpose::Change, NewEstate::NotDeclared, Parallelism::Default)
         .await?
         .context;
     let request =
         ObjectRequest { source, variables: values, address: address.clone(), id: id.to_owned() };
-    let (adopted, found) = adopt::adopt_object(&context, request, &session.principal()).await?;
-    diagnostics.extend(found);
+    let (adopted, adoption_diagnostics) =
+        adopt::adopt_object(&context, request, &session.principal()).await?;
+    diagnostics.extend(adoption_diagnostics);
     session.reporter.diagnostics(&diagnostics, &sources);
     Ok(adopted)
 }

@@ -145,8 +145,8 @@ pub(super) async fn apply(session: &Session, flags: &Flags, kind: Kind) -> Resul
             .outputs
             .values()
             .any(|output| !output.after.is_wholly_known());
-        let asked = !auto_approve && (applyable || completes);
-        if asked && !approved(session, &operation, flags).await? {
+        let needs_confirmation = !auto_approve && (applyable || completes);
+        if needs_confirmation && !approved(session, &operation, flags).await? {
             return Ok(1);
         }
         let Planned { context, mut outcome, ephemeral, .. } = planned;
@@ -163,12 +163,13 @@ pub(super) async fn apply(session: &Session, flags: &Flags, kind: Kind) -> Resul
             outcome.saved.plan.keep_outputs_that_are_unknown();
         }
         session.reporter.work_begins(Some(outcome.plan()));
-        let plan = PlanToApply::InMemory { plan: Box::new(outcome.saved), paused: asked };
+        let plan =
+            PlanToApply::InMemory { plan: Box::new(outcome.saved), paused: needs_confirmation };
         let outcome =
             execute(session, &operation, &context, plan, ephemeral, &ApplySettings::default())
                 .await?;
         // Another run wrote records between the plan and the transaction, so plan again.
-        if is_stale(&outcome) && (asked || attempt < ATTEMPTS) {
+        if is_stale(&outcome) && (needs_confirmation || attempt < ATTEMPTS) {
             attempt += 1;
             session.reporter.say("\nThe state changed after this plan was made. Planning again.\n");
             continue;
@@ -178,8 +179,8 @@ pub(super) async fn apply(session: &Session, flags: &Flags, kind: Kind) -> Resul
 }
 
 /// The planning mode of `destroy`. Fails if a flag has selected a mode.
-fn destroying(given: PlanMode) -> Result<PlanMode, UsageError> {
-    let detail = match given {
+fn destroying(selected_mode: PlanMode) -> Result<PlanMode, UsageError> {
+    let detail = match selected_mode {
         PlanMode::Normal => return Ok(PlanMode::Destroy),
         PlanMode::Destroy => {
             format!(
@@ -241,14 +242,15 @@ async fn ephemeral(
 ) -> Result<Variables, Failure> {
     let needed = !plan.ephemeral_variables.is_empty() || !operation.variables.is_empty();
     let (source, _) = source::from_bundle(&plan.bundle);
-    let given = match variables::given(session, &source, operation.variables.clone()) {
-        Ok((given, _)) => given,
+    let given_values = match variables::given(session, &source, operation.variables.clone()) {
+        Ok((values, _)) => values,
         // No value is needed, and automatically loaded ones are read only to warn about
         // differences.
         Err(_) if !needed => return Ok(Variables::new()),
         Err(failure) => return Err(failure),
     };
-    for (name, input) in given.iter().filter(|(name, _)| !plan.ephemeral_variables.contains(*name))
+    for (name, input) in
+        given_values.iter().filter(|(name, _)| !plan.ephemeral_variables.contains(*name))
     {
         if plan.plan.variables.get(name) == Some(&input.value) {
             continue;

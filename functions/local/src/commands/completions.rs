@@ -217,22 +217,22 @@ pub(super) async fn complete(line: &str, environment: ProcessEnvironment) -> u8 
         }
     }
     let (front, typed) = answer.typed;
-    let more = match answer.kind {
+    let extra_lines = match answer.kind {
         Candidates::None => Vec::new(),
         Candidates::Files => vec![":files".to_owned()],
         Candidates::Directories => vec![":directories".to_owned()],
         Candidates::Words(words) => words.iter().map(|word| format!("{front}{word}")).collect(),
         kind => {
-            let found = tokio::time::timeout(
+            let lookup = tokio::time::timeout(
                 REQUEST_TIMEOUT,
                 recorded(kind, answer.invocation, environment),
             );
-            let found = found.await.ok().flatten().unwrap_or_default();
-            found.into_iter().map(|name| format!("{front}{name}")).collect()
+            let recorded_names = lookup.await.ok().flatten().unwrap_or_default();
+            recorded_names.into_iter().map(|name| format!("{front}{name}")).collect()
         }
     };
-    let wanted = format!("{front}{typed}");
-    for candidate in more.iter().filter(|c| c.starts_with(':') || c.starts_with(&wanted)) {
+    let prefix = format!("{front}{typed}");
+    for candidate in extra_lines.iter().filter(|c| c.starts_with(':') || c.starts_with(&prefix)) {
         out.push_str(candidate);
         out.push('\n');
     }
@@ -253,35 +253,37 @@ struct Completion {
 
 impl Completion {
     fn at_cursor(before: &[String], current: &str) -> Completion {
-        let mut place =
+        let mut completion =
             Completion { typed: (String::new(), current.to_owned()), ..Completion::default() };
         let mut before = before.iter().map(String::as_str).peekable();
         while let Some(flag) = before.next_if(|word| word.starts_with('-')) {
             match flag.trim_start_matches('-').split_once('=') {
-                Some(("chdir", directory)) => place.invocation.directory = Some(directory.into()),
-                Some(("estate", name)) => place.invocation.estate = Some(name.to_owned()),
+                Some(("chdir", directory)) => {
+                    completion.invocation.directory = Some(directory.into())
+                }
+                Some(("estate", name)) => completion.invocation.estate = Some(name.to_owned()),
                 _ => {}
             }
         }
         let Some(first) = before.next() else {
             if current.starts_with('-') {
-                place.flags(GLOBAL.iter());
+                completion.flags(GLOBAL.iter());
             } else {
-                place.commands("");
+                completion.commands("");
             }
-            return place;
+            return completion;
         };
         let mut name = vec![first.to_owned()];
         if command_table::is_group(first) {
             match before.next_if(|word| !word.starts_with('-')) {
                 Some(second) => name.push(second.to_owned()),
-                None => place.commands(&format!("{first} ")),
+                None => completion.commands(&format!("{first} ")),
             }
         }
         if let Some(command) = command_table::command(&name) {
-            place.arguments(command, &before.collect::<Vec<_>>());
+            completion.arguments(command, &before.collect::<Vec<_>>());
         }
-        place
+        completion
     }
 
     /// Offers the next word of each command whose name starts with `words`.
@@ -331,9 +333,9 @@ impl Completion {
     fn flags(&mut self, mut flags: impl Iterator<Item = &'static FlagEntry>) {
         let typed = self.typed.1.clone();
         if let Some((name, value)) = typed.split_once('=') {
-            let found = flags.find(|entry| name.trim_start_matches('-') == entry.flag.name());
+            let flag_entry = flags.find(|entry| name.trim_start_matches('-') == entry.flag.name());
             self.typed = (format!("{name}="), value.to_owned());
-            self.kind = found
+            self.kind = flag_entry
                 .map(|entry| match entry.flag {
                     Flag::Switch(_) => Candidates::Words(&["true", "false"]),
                     _ => entry.takes,

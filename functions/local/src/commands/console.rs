@@ -37,26 +37,28 @@ async fn console(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     session.reporter.diagnostics(&warnings, &sources);
     let arguments = variables::arguments(flags);
     let plans = flags.switch("plan", false);
-    let (variables, found) = if plans {
+    let (variables, variable_diagnostics) = if plans {
         variables::values(session, &source, arguments, false).await?
     } else {
         variables::given(session, &source, arguments)?
     };
-    session.reporter.diagnostics(&found, &sources);
+    session.reporter.diagnostics(&variable_diagnostics, &sources);
     let state = recorded(session).await?;
     let providers = session.providers(&session.directory.locks()?)?;
     let environment = session.engine(providers, Vec::new(), Parallelism::Default);
     let context = Context::new(environment, Stop::new());
     let basis = if plans {
         let options = PlanOptions::default();
-        let (plan, found) = context.plan(&configuration, variables.clone(), state, options).await;
-        session.reporter.diagnostics(&found, &sources);
+        let (plan, plan_diagnostics) =
+            context.plan(&configuration, variables.clone(), state, options).await;
+        session.reporter.diagnostics(&plan_diagnostics, &sources);
         Basis::Planned(Arc::new(plan))
     } else {
         Basis::Recorded(state)
     };
-    let (inspection, found) = context.inspect(&configuration, variables, basis).await;
-    session.reporter.diagnostics(&found, &sources);
+    let (inspection, inspection_diagnostics) =
+        context.inspect(&configuration, variables, basis).await;
+    session.reporter.diagnostics(&inspection_diagnostics, &sources);
     let Some(inspection) = inspection else { return Ok(1) };
     let console = Console { session, inspection, sources };
     let code =

@@ -33,9 +33,9 @@ pub(super) fn parse(flags: &Flags, clock: &dyn Clock) -> Result<Option<Deadline>
         )
     };
     let length = text.parse::<SignedDuration>().map_err(|_| invalid())?;
-    let whole = Duration::try_from(length).ok().filter(|whole| !whole.is_zero());
+    let duration = Duration::try_from(length).ok().filter(|duration| !duration.is_zero());
     let end = clock.now().checked_add(length).map_err(|_| invalid())?;
-    let threshold = Deadline::threshold_of(whole.ok_or_else(invalid)?);
+    let threshold = Deadline::threshold_of(duration.ok_or_else(invalid)?);
     Ok(Some(Deadline { end, threshold }))
 }
 

@@ -31,9 +31,9 @@ async fn dismiss(session: &Session, flags: &Flags) -> Result<u8, Failure> {
         &terms,
     )
     .await?;
-    let what = if dismissed == 1 { "the unresolved change" } else { "all unresolved changes" };
+    let subject = if dismissed == 1 { "the unresolved change" } else { "all unresolved changes" };
     session.reporter.say(&format!(
-        "Dismissed {what} of {address}. If an object was created, Plumbline does not track it.\n"
+        "Dismissed {subject} of {address}. If an object was created, Plumbline does not track it.\n"
     ));
     Ok(0)
 }

@@ -71,32 +71,33 @@ pub(super) fn find(
 ) -> Option<PathBuf> {
     let name = invocation.estate.as_ref()?;
     let command = invocation.command.first()?.as_str();
-    let here = invocation.directory.as_deref().unwrap_or(Path::new(".")).canonicalize().ok()?;
+    let current_directory =
+        invocation.directory.as_deref().unwrap_or(Path::new(".")).canonicalize().ok()?;
     // An invalid plumb.toml, an unknown name and a missing directory are reported by the command.
-    let (root, project) = project::locate(&here, environment).ok()?;
-    let there = root.join(&project.estates.get(name)?.directory).canonicalize().ok()?;
-    let is_in_estate = || {
-        project
-            .estates
-            .values()
-            .map(|table| root.join(&table.directory))
-            .any(|directory| directory.canonicalize().is_ok_and(|path| path == here))
-    };
+    let (root, project) = project::locate(&current_directory, environment).ok()?;
+    let estate_directory = root.join(&project.estates.get(name)?.directory).canonicalize().ok()?;
+    let is_in_estate =
+        || {
+            project.estates.values().map(|table| root.join(&table.directory)).any(|directory| {
+                directory.canonicalize().is_ok_and(|path| path == current_directory)
+            })
+        };
     // The two options then name different estates, and either may be the mistake.
     let is_contradicted = invocation.directory.is_some() && is_in_estate();
     let is_for_deployment = flags.value("remote").is_some()
         || command == "runs"
             && (environment.get(REMOTE_VARIABLE).is_some() || flags.switch("html", false));
-    let shows_file_here =
-        command == "show" && flags.positional.first().is_some_and(|file| here.join(file).is_file());
+    let shows_file_here = command == "show"
+        && flags.positional.first().is_some_and(|file| current_directory.join(file).is_file());
     let needs_it = ESTATE_COMMANDS.contains(&command)
-        || MODULE_COMMANDS.contains(&command) && (!has_configuration(&here) || is_in_estate());
-    let stays = there == here
+        || MODULE_COMMANDS.contains(&command)
+            && (!has_configuration(&current_directory) || is_in_estate());
+    let stays = estate_directory == current_directory
         || is_contradicted
         || is_for_deployment
         || shows_file_here
-        || WorkingCopy::detect(&here, environment).is_some();
-    (needs_it && !stays).then_some(there)
+        || WorkingCopy::detect(&current_directory, environment).is_some();
+    (needs_it && !stays).then_some(estate_directory)
 }
 
 /// A directory that has a configuration is not checked, because `PLUMB_ESTATE` may stay set while a

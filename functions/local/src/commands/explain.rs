@@ -93,12 +93,13 @@ fn write(
     flags: &Flags,
     configuration: &Configuration,
     plan: &SavedPlan,
-    given: &GivenVariables,
+    given_variables: &GivenVariables,
     address: &ResourceInstance,
 ) -> Result<u8, Failure> {
-    let explanation = explain(configuration, plan, given, address).map_err(|unexplained| {
-        Diagnostic::error("No such resource instance", unexplained.to_string())
-    })?;
+    let explanation =
+        explain(configuration, plan, given_variables, address).map_err(|unexplained| {
+            Diagnostic::error("No such resource instance", unexplained.to_string())
+        })?;
     let colour = session.reporter.text.colour;
     session.reporter.write(|out| {
         if flags.switch("json", false) {

@@ -37,10 +37,10 @@ pub(super) fn run(invocation: &Invocation, environment: ProcessEnvironment) -> u
         work.list = true;
         work.write = false;
     }
-    let here = [".".to_owned()];
+    let default_targets = [".".to_owned()];
     match &flags.positional[..] {
         _ if from_stdin => work.standard_input(),
-        [] => work.paths(&session, &here),
+        [] => work.paths(&session, &default_targets),
         paths => work.paths(&session, paths),
     }
     if !work.check || listed && !work.diagnostics.has_errors() {
@@ -100,8 +100,8 @@ impl Work {
     }
 
     /// Formats a file or directory from the command line. Returns whether it exists.
-    fn path(&mut self, session: &Session, named: &str) -> bool {
-        let path = relative(&session.directory.path, Path::new(named));
+    fn path(&mut self, session: &Session, target: &str) -> bool {
+        let path = relative(&session.directory.path, Path::new(target));
         let Ok(metadata) = std::fs::metadata(&path) else {
             self.refuse(
                 format!("No file or directory at {}", path.display()),
@@ -211,6 +211,6 @@ fn is_ignored(name: &str) -> bool {
 }
 
 /// Makes a path relative to the working directory, resolving `.` and `..` without following links.
-fn relative(working_directory: &Path, named: &Path) -> PathBuf {
-    relative_path(working_directory, &normalize(&working_directory.join(named)))
+fn relative(working_directory: &Path, target: &Path) -> PathBuf {
+    relative_path(working_directory, &normalize(&working_directory.join(target)))
 }

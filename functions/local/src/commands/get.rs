@@ -18,8 +18,8 @@ async fn get(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     flags.at_most(0, "To specify a working directory, use the global -chdir flag.")?;
     let sources = Arc::new(Sources::new());
     let (root, mut diagnostics) = session.read_root(&sources);
-    let (tests, found) = test_files(session, flags, &sources);
-    diagnostics.extend(found);
+    let (tests, test_diagnostics) = test_files(session, flags, &sources);
+    diagnostics.extend(test_diagnostics);
     if diagnostics.has_errors() {
         return Err(Failure::Diagnostics(diagnostics, sources));
     }

@@ -43,8 +43,8 @@ async fn import(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     let (source, mut diagnostics) = session.configuration()?;
     let sources = source.configuration.sources.clone();
     check_declared(&source.configuration, &address)?;
-    let (values, found) = variables::of_command(session, flags, &source).await?;
-    diagnostics.extend(found);
+    let (values, variable_diagnostics) = variables::of_command(session, flags, &source).await?;
+    diagnostics.extend(variable_diagnostics);
     if flags.value("backup").is_some()
         && let Some(recorded) = Editable::find(session).await?
     {
@@ -56,9 +56,9 @@ async fn import(session: &Session, flags: &Flags) -> Result<u8, Failure> {
         .context;
     context.environment.hooks = vec![Arc::new(Importing(session.reporter.clone()))];
     let request = ObjectRequest { source, variables: values, address, id: id.clone() };
-    let (imported, found) =
+    let (imported, import_diagnostics) =
         handlers::state_edits::import::import(&context, request, session.principal()).await?;
-    diagnostics.extend(found);
+    diagnostics.extend(import_diagnostics);
     session.reporter.diagnostics(&diagnostics, &sources);
     let Some(imported) = imported else { return Ok(1) };
     session.register(&session.workspace, Occasion::Change).await?;
@@ -72,14 +72,14 @@ async fn import(session: &Session, flags: &Flags) -> Result<u8, Failure> {
 }
 
 fn check_mode(address: &ResourceInstance) -> Result<(), Failure> {
-    let what = match address.resource.mode {
+    let kind = match address.resource.mode {
         ResourceMode::Managed => return Ok(()),
         ResourceMode::Data => "a data resource",
         ResourceMode::Ephemeral => "an ephemeral resource",
         ResourceMode::List => "a list resource",
     };
     let detail =
-        format!("A managed resource address is required. Importing into {what} is not allowed.");
+        format!("A managed resource address is required. Importing into {kind} is not allowed.");
     Err(Failure::error("Invalid target resource address", detail))
 }
 
@@ -100,7 +100,7 @@ fn check_declared(
     if configuration.resource(&address.config()).is_some() {
         return Ok(());
     }
-    let place = if module == ModulePath::root() {
+    let module_name = if module == ModulePath::root() {
         "the root module".to_owned()
     } else {
         address.module.to_string()
@@ -108,7 +108,7 @@ fn check_declared(
     let ty = &address.resource.ty;
     let name = &address.resource.name;
     let detail = format!(
-        "Before importing this resource, please create its configuration in {place}. For example:\n\nresource {ty:?} {name:?} {{\n  # (resource arguments)\n}}"
+        "Before importing this resource, please create its configuration in {module_name}. For example:\n\nresource {ty:?} {name:?} {{\n  # (resource arguments)\n}}"
     );
     let summary =
         format!("resource address {:?} does not exist in the configuration.", address.to_string());

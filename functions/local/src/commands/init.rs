@@ -135,8 +135,8 @@ fn tested_modules(
 ) -> Result<Vec<Arc<Configuration>>, Failure> {
     let sources = &root.sources;
     let (files, mut diagnostics) = test_files(session, flags, sources);
-    let (modules, found) = TestedModules::new(session, root)?.add_files(&files);
-    diagnostics.extend(found);
+    let (modules, module_diagnostics) = TestedModules::new(session, root)?.add_files(&files);
+    diagnostics.extend(module_diagnostics);
     if diagnostics.has_errors() {
         Err(invalid_configuration(session, diagnostics, sources.clone()))
     } else {
@@ -185,8 +185,11 @@ async fn configure_backend(
     }
     let project = session.default_project()?;
     if flags.switch("reconfigure", false) || !arguments.is_empty() {
-        let given = backend::given(&session.directory, settings.storage.as_ref(), &arguments)?;
-        session.directory.note_backend(project.estate.name.clone(), given.to_note().as_bytes())?;
+        let backend_settings =
+            backend::given(&session.directory, settings.storage.as_ref(), &arguments)?;
+        session
+            .directory
+            .note_backend(project.estate.name.clone(), backend_settings.to_note().as_bytes())?;
     }
     if flags.switch("reconfigure", false) || flags.switch("new-estate", false) {
         saved_answer::forget(session)?;
@@ -298,13 +301,13 @@ async fn first_contact(
             return Ok(ExistingObjects::Ignored);
         }
     }
-    let known = match session.estate(Opening::Existing).await? {
+    let has_records = match session.estate(Opening::Existing).await? {
         Some((estate, _)) => estate.read_header().await.map_err(RunError::from)?.is_some(),
         None => false,
     };
     let files = RootFolder(&*session.directory.files);
     let workspace = session.workspace.as_str();
-    match check_existing_state(known, backend, &files, workspace, new_estate) {
+    match check_existing_state(has_records, backend, &files, workspace, new_estate) {
         Ok(()) => {}
         Err(error @ ExistingStateError::MayExist { .. }) => {
             let detail = format!("Planning is blocked because {error}.");
@@ -313,7 +316,7 @@ async fn first_contact(
         }
         Err(error) => return Err(RunError::from(error).into()),
     }
-    if !known && let Some((estate, contract)) = session.estate(Opening::Create).await? {
+    if !has_records && let Some((estate, contract)) = session.estate(Opening::Create).await? {
         let (_, noticed) = handlers::contract::first_contact(&estate, contract.as_ref()).await?;
         session.reporter.report(noticed);
         session.register(&session.workspace, Occasion::Change).await?;

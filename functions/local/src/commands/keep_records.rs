@@ -48,8 +48,10 @@ async fn move_workspace(session: &Session, module: &RootModule) -> Result<(), Fa
     to.follow_backend().await.map_err(RunError::from)?;
     session.reporter.report(migrated.warnings);
     if migrated.records.is_some() {
-        let place = target.describe(&module.checkout);
-        session.reporter.say(&format!("Moved the records from {} to {place}.\n", from.location()));
+        let location = target.describe(&module.checkout);
+        session
+            .reporter
+            .say(&format!("Moved the records from {} to {location}.\n", from.location()));
     }
     Ok(())
 }

@@ -143,9 +143,9 @@ async fn owner(
     service: &Url,
     token: &Token,
 ) -> Result<String, Failure> {
-    let failed = |why: String| {
+    let failed = |reason: String| {
         let detail =
-            format!("The host {host} could not verify the token: {why}. Nothing was stored.");
+            format!("The host {host} could not verify the token: {reason}. Nothing was stored.");
         Failure::error("Token is invalid", detail)
     };
     let url = service.join("account/details").map_err(|error| failed(error.to_string()))?;

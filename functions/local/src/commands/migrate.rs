@@ -281,14 +281,14 @@ async fn hand_over(
         Some(Err(error)) => (None, Some(MissingPointer::from_backend_error(error))),
         None => (None, None),
     };
-    let place = format!("{} (estate {})", to.location(), to.name());
+    let destination = format!("{} (estate {})", to.location(), to.name());
     session.reporter.say(&match taken.records {
         None => format!(
-            "The state in {name} was already migrated to {place}.\n{}",
+            "The state in {name} was already migrated to {destination}.\n{}",
             pointer.unwrap_or_default()
         ),
         Some(count) => format!(
-            "Migrated {name} to {place}.\nRecords copied and verified: {count}. {}\nRun \"{PLUMB} plan\" to confirm that there are no changes.\nOnce you apply with Plumbline, stop using Terraform on this state, because Terraform does not see Plumbline's changes.\n",
+            "Migrated {name} to {destination}.\nRecords copied and verified: {count}. {}\nRun \"{PLUMB} plan\" to confirm that there are no changes.\nOnce you apply with Plumbline, stop using Terraform on this state, because Terraform does not see Plumbline's changes.\n",
             pointer.as_deref().unwrap_or("The Terraform state was not modified.\n")
         ),
     });

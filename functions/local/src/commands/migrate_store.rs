@@ -166,9 +166,9 @@ fn source(module: &RootModule, from: &str, name: Option<&str>) -> Result<Locatio
 /// The estate's name in a directory store. It is the default name of an estate that has a store to
 /// itself, unless the directory has records only under the configured name.
 fn name_in(module: &RootModule, directory: &Path) -> Result<EstateName, OpenError> {
-    let own = module.name()?;
+    let own_name = module.name()?;
     let unnamed = module.workspace.estate(&unnamed_estate()?, &Project::default())?;
     let estates = estates_in(directory);
     let has = |name: &EstateName| estates.contains(&encode(name.as_str()));
-    Ok(if has(&own) && !has(&unnamed) { own } else { unnamed })
+    Ok(if has(&own_name) && !has(&unnamed) { own_name } else { unnamed })
 }

@@ -207,8 +207,8 @@ pub(crate) fn run(invocation: &Invocation, environment: ProcessEnvironment) -> u
 /// Parses a command's flags according to the command table. On a usage error, prints it and returns
 /// the exit code.
 fn parsed(invocation: &Invocation) -> Result<Flags, u8> {
-    let known = command_table::known_flags(&invocation.command);
-    Flags::parse(&invocation.arguments, &known).map_err(|error| {
+    let known_flags = command_table::known_flags(&invocation.command);
+    Flags::parse(&invocation.arguments, &known_flags).map_err(|error| {
         reporter::usage_error(&error, Some(&invocation.name()));
         1
     })
@@ -220,7 +220,7 @@ fn begin(invocation: &Invocation, environment: ProcessEnvironment) -> Result<(Se
     let name = invocation.name();
     let flags = parsed(invocation)?;
     for ignored in &flags.ignored {
-        let why = match *ignored {
+        let reason = match *ignored {
             "lock" | "lock-timeout" => {
                 "Plumbline has no state lock, and writes each record with compare-and-swap"
                     .to_owned()
@@ -232,7 +232,7 @@ fn begin(invocation: &Invocation, environment: ProcessEnvironment) -> Result<(Se
             }
             _ => "Plumbline does not check remote versions".to_owned(),
         };
-        reporter::to_stderr(&format!("Note: -{ignored} has no effect: {why}.\n"));
+        reporter::to_stderr(&format!("Note: -{ignored} has no effect: {reason}.\n"));
     }
     let prints = command_table::command(&invocation.command)
         .map(|command| command.prints)

@@ -123,8 +123,8 @@ impl Operation {
 /// The instances that `-replace` names.
 fn replaced(flags: &Flags) -> Result<Vec<ResourceInstance>, UsageError> {
     let addresses = flags.all(&["replace"]).map(|(_, text)| {
-        let invalid = |why: String| {
-            UsageError::other(&format!("Invalid force-replace address {text:?}"), why)
+        let invalid = |reason: String| {
+            UsageError::other(&format!("Invalid force-replace address {text:?}"), reason)
         };
         let address: ResourceInstance =
             text.parse().map_err(|e: AddressError| invalid(format!("{}.", e.reason)))?;
@@ -140,9 +140,9 @@ fn replaced(flags: &Flags) -> Result<Vec<ResourceInstance>, UsageError> {
 
 /// The action that `-invoke` names.
 fn invoked(flags: &Flags) -> Result<Option<ActionInstance>, UsageError> {
-    let mut given = flags.all(&["invoke"]).map(|(_, text)| text);
-    let Some(text) = given.next() else { return Ok(None) };
-    if given.next().is_some() {
+    let mut addresses = flags.all(&["invoke"]).map(|(_, text)| text);
+    let Some(text) = addresses.next() else { return Ok(None) };
+    if addresses.next().is_some() {
         return Err(UsageError::other(
             "Invalid arguments",
             "Only one action can be invoked at a time.",
@@ -162,8 +162,8 @@ fn invoked(flags: &Flags) -> Result<Option<ActionInstance>, UsageError> {
 fn targets(flags: &Flags, flag: &str, file_flag: &str) -> Result<Vec<Target>, UsageError> {
     let mut texts: Vec<String> = flags.all(&[flag]).map(|(_, text)| text.to_owned()).collect();
     for (_, path) in flags.all(&[file_flag]) {
-        let invalid = |why: String| {
-            UsageError::other(&format!("Invalid -{file_flag}"), format!("{path} {why}."))
+        let invalid = |reason: String| {
+            UsageError::other(&format!("Invalid -{file_flag}"), format!("{path} {reason}."))
         };
         let bytes =
             std::fs::read(path).map_err(|error| invalid(format!("could not be read: {error}")))?;
@@ -267,16 +267,18 @@ async fn load_and_plan(
 ) -> Result<Planned, Failure> {
     let (mut source, warnings) = session.configuration()?;
     let arguments = operation.variables.clone();
-    let (values, found) = variables::values(session, &source, arguments, operation.input).await?;
+    let (values, variable_diagnostics) =
+        variables::values(session, &source, arguments, operation.input).await?;
     let mut diagnostics = warnings;
-    diagnostics.extend(found);
+    diagnostics.extend(variable_diagnostics);
     let module = &source.configuration.root.module;
     let ephemeral = values
         .iter()
         .filter(|(name, _)| module.variables.get(*name).is_some_and(|v| v.ephemeral))
         .map(|(name, value)| (name.clone(), value.clone()))
         .collect();
-    let given = values.iter().map(|(name, value)| (name.clone(), value.source.clone())).collect();
+    let given_variables =
+        values.iter().map(|(name, value)| (name.clone(), value.source.clone())).collect();
     let PreparedEstate { mut context, new_estate, read_only } =
         session.prepare(purpose, operation.new_estate, operation.parallelism).await?;
     session.reporter.report(session.terraform_state()?.workspace_warning(&source.bundle).await);
@@ -296,9 +298,12 @@ async fn load_and_plan(
         )
         .await;
         session.reporter.work_ended();
-        let (resources, found) = made?;
-        if found.has_errors() {
-            return Err(Failure::Diagnostics(found, source.configuration.sources.clone()));
+        let (resources, generation_diagnostics) = made?;
+        if generation_diagnostics.has_errors() {
+            return Err(Failure::Diagnostics(
+                generation_diagnostics,
+                source.configuration.sources.clone(),
+            ));
         }
         if !resources.is_empty() {
             generated_configuration::write(path, &resources)?;
@@ -311,8 +316,8 @@ async fn load_and_plan(
     let sources = configuration.sources.clone();
     let located = session.project()?;
     let plans = &located.project.plans;
-    let of_estate = located.estate.settings.as_ref().and_then(|estate| estate.refresh);
-    let scope = plans.refresh_scope(operation.refresh.or(of_estate));
+    let estate_refresh = located.estate.settings.as_ref().and_then(|estate| estate.refresh);
+    let scope = plans.refresh_scope(operation.refresh.or(estate_refresh));
     let refresh = RefreshSettings { scope, access: IndexAccess::ReadWrite };
     session.reporter.work_begins(None);
     let suspected_drift = match scope {
@@ -358,7 +363,16 @@ async fn load_and_plan(
         policy::evaluate(session, &session.project()?, &outcome.saved).await?
     };
     policy::tell(session, outcome.saved.id.as_str(), &policy);
-    Ok(Planned { context, outcome, configuration, given, ephemeral, generated, policy, read_only })
+    Ok(Planned {
+        context,
+        outcome,
+        configuration,
+        given: given_variables,
+        ephemeral,
+        generated,
+        policy,
+        read_only,
+    })
 }
 
 /// The error for an operation that the user interrupted.
@@ -409,9 +423,9 @@ pub(super) fn tolerated_drift(verdicts: &[Verdict]) -> impl Iterator<Item = Diag
         .filter(|v| matches!(v.stage, Stage::Resources | Stage::Upstream))
         .filter(|verdict| verdict.outcome == Outcome::Warn)
         .map(|verdict| {
-            let place =
+            let location =
                 [&verdict.address, &verdict.path].map(|part| part.as_deref().unwrap_or_default());
-            let detail = format!("{}: {}.", place.concat(), verdict.message);
+            let detail = format!("{}: {}.", location.concat(), verdict.message);
             Diagnostic::warning("A value differs from the plan", detail)
         })
 }

@@ -33,20 +33,24 @@ async fn output(session: &Session, flags: &Flags) -> Result<u8, Failure> {
         let detail = "You must give the name of a single output value when using the -raw option.";
         return Err(UsageError::other("Output name required", detail).into());
     }
-    let all = read(session).await?;
+    let all_outputs = read(session).await?;
     let reporter = &session.reporter;
     let Some(name) = name else {
-        if all.is_empty() && !json {
+        if all_outputs.is_empty() && !json {
             reporter.report([no_outputs()]);
             return Ok(0);
         }
         reporter.write(|out| {
-            if json { outputs::write_all_json(&all, out) } else { outputs::write_all(&all, out) }
+            if json {
+                outputs::write_all_json(&all_outputs, out)
+            } else {
+                outputs::write_all(&all_outputs, out)
+            }
         });
         return Ok(0);
     };
-    let Some(value) = all.get(&**name) else {
-        if all.is_empty() && !json {
+    let Some(value) = all_outputs.get(&**name) else {
+        if all_outputs.is_empty() && !json {
             reporter.report([no_outputs()]);
             return Ok(0);
         }

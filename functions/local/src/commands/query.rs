@@ -46,8 +46,9 @@ async fn query(session: &Session, flags: &Flags) -> Result<u8, Failure> {
         ));
     }
     let arguments = variables::arguments(flags);
-    let (values, found) = variables::values(session, &source, arguments, false).await?;
-    diagnostics.extend(found);
+    let (values, variable_diagnostics) =
+        variables::values(session, &source, arguments, false).await?;
+    diagnostics.extend(variable_diagnostics);
     session.reporter.diagnostics(&diagnostics, &sources);
     signals::listen(session.stop.clone(), session.reporter.clone(), signals::QUERIES);
     session.reporter.keep_ticking();
@@ -56,13 +57,14 @@ async fn query(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     let context = Context::new(environment, session.stop.clone());
     let recorded = console::recorded(session).await?;
     let options = QueryOptions { generate: file.is_some() };
-    let (listings, found) = context.query(configuration, values, recorded, options).await;
+    let (listings, query_diagnostics) =
+        context.query(configuration, values, recorded, options).await;
     if matches!(session.reporter.output_format, OutputFormat::Human(_)) {
         let colour = session.reporter.text.colour;
         session.reporter.write(|out| write_listings(&listings, colour, out));
     }
-    session.reporter.diagnostics(&found, &sources);
-    if found.has_errors() {
+    session.reporter.diagnostics(&query_diagnostics, &sources);
+    if query_diagnostics.has_errors() {
         return Ok(1);
     }
     if let Some(file) = file {

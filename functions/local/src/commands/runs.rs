@@ -67,7 +67,7 @@ async fn all(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     let mut deployed = remote::DeployedRuns::default();
     if has_deployment {
         match remote::deployed_runs(session, flags).await {
-            Ok(found) => deployed = found,
+            Ok(deployed_runs) => deployed = deployed_runs,
             Err(_) => to_stderr(
                 "Warning: the deployment's runs cannot be read, so only the applies in the record store are listed. To see why, add -remote=URL.\n",
             ),

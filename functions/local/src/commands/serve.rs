@@ -69,7 +69,7 @@ async fn serve(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     }
     let local = deployment(&root, project).map_err(not_set_up)?;
     let settings = settings(&local)?;
-    let (tokens, made) = tokens(session, &local, &settings)?;
+    let (tokens, new_tokens) = tokens(session, &local, &settings)?;
     let executions = DirectoryStore::open(local.executions(), Opening::Create).await;
     let executions: Arc<dyn RecordStore> = Arc::new(executions.map_err(cannot_be_kept)?);
     let _alone = alone(&*executions, &local).await?;
@@ -80,8 +80,8 @@ async fn serve(session: &Session, flags: &Flags) -> Result<u8, Failure> {
         Failure::error("Failed to listen", detail)
     })?;
     let address = listener.local_addr().unwrap_or(address);
-    let here = format!("http://{address}");
-    let api = session.environment.get(API_VARIABLE).unwrap_or(&here).to_owned();
+    let local_url = format!("http://{address}");
+    let api = session.environment.get(API_VARIABLE).unwrap_or(&local_url).to_owned();
     let log = Arc::new(Log(session.reporter.clone()));
     let store_environment = session.store_environment();
     let environments = environments(session, &local, &api);
@@ -113,9 +113,9 @@ async fn serve(session: &Session, flags: &Flags) -> Result<u8, Failure> {
         session.clock.clone(),
         session.random.clone(),
     );
-    welcome(&log, &local, &api, &made);
-    if address.ip().is_unspecified() && api == here {
-        log.line(&format!("Links and recommended commands name {here}. Set {API_VARIABLE} to the address at which other machines reach this server."));
+    welcome(&log, &local, &api, &new_tokens);
+    if address.ip().is_unspecified() && api == local_url {
+        log.line(&format!("Links and recommended commands name {local_url}. Set {API_VARIABLE} to the address at which other machines reach this server."));
     }
     executions_of_steps.get_or_init(|| workflow.clone());
     let resumed = workflow.resume().await.map_err(cannot_be_kept)?;
@@ -140,7 +140,7 @@ async fn serve(session: &Session, flags: &Flags) -> Result<u8, Failure> {
             "Other commands need -remote, because the address was not saved: {error}"
         ));
     });
-    log.line(&format!("Listening on {here}"));
+    log.line(&format!("Listening on {local_url}"));
     let first = signals.next().await;
     log.line(
         "Stopping after the changes in flight finish. Unfinished runs resume when plumb serve restarts. Interrupt again to exit immediately.",
@@ -353,7 +353,7 @@ fn schedules(
 ) -> Result<JoinSet<()>, Failure> {
     // Estates with the same schedule share one scan.
     let mut together = BTreeMap::<&str, (Schedule, Vec<String>)>::new();
-    let of_project = local
+    let project_estates = local
         .project
         .estates
         .iter()
@@ -362,7 +362,7 @@ fn schedules(
         .estates
         .iter()
         .filter_map(|(name, estate)| Some((name, &estate.schedule.as_ref()?.text)));
-    for (name, text) in of_project.chain(deployed).collect::<BTreeMap<_, _>>() {
+    for (name, text) in project_estates.chain(deployed).collect::<BTreeMap<_, _>>() {
         let schedule = Schedule::parse(text).map_err(|error| {
             Failure::error(format!("Invalid {FILE}"), format!("[estates.{name}]: {error}."))
         })?;
@@ -389,9 +389,9 @@ fn schedules(
     Ok(scheduled)
 }
 
-fn welcome(log: &Log, local: &LocalDeployment, api: &str, made: &[NewToken]) {
+fn welcome(log: &Log, local: &LocalDeployment, api: &str, new_tokens: &[NewToken]) {
     // Never print the tokens themselves, because this output may end up in shared logs.
-    for NewToken { principal, path } in made {
+    for NewToken { principal, path } in new_tokens {
         log.line(&format!("Created a token for {principal} in {}", path.display()));
     }
     let estates: Vec<&str> = local.project.estates.keys().map(String::as_str).collect();

@@ -32,23 +32,23 @@ async fn addresses(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     let state = reading.state;
     let found: Vec<ResourceInstance> = match flags.positional.as_slice() {
         [] => state.instances.keys().cloned().collect(),
-        given => {
-            let mut found = Vec::new();
-            for text in given {
+        patterns => {
+            let mut matches = Vec::new();
+            for text in patterns {
                 let target = record_edit::target(text)?;
-                found.extend(select(&state, &target).map_err(RunError::from)?);
+                matches.extend(select(&state, &target).map_err(RunError::from)?);
             }
-            found
+            matches
         }
     };
     let wanted = flags.value("id");
     let has_id = |address: &&ResourceInstance| {
         let instance = state.instances.get(*address);
         let id = instance.and_then(|i| i.current.as_ref()).and_then(identifier);
-        wanted.is_none_or(|wanted| id.as_deref() == Some(wanted))
+        wanted.is_none_or(|wanted_id| id.as_deref() == Some(wanted_id))
     };
-    let found: Vec<_> = found.iter().filter(has_id).collect();
-    session.reporter.write(|out| state_text::write_list(found, out));
+    let addresses: Vec<_> = found.iter().filter(has_id).collect();
+    session.reporter.write(|out| state_text::write_list(addresses, out));
     Ok(0)
 }
 

@@ -44,8 +44,8 @@ async fn test(session: &Session, flags: &Flags) -> Result<u8, Failure> {
         OutputFormat::Json(stream) => {
             for warning in &superfluous {
                 let file = warning.subject.map(|span| sources.name(span.file));
-                let place = TestPlace { file: file.as_deref().unwrap_or_default(), run: None };
-                stream.test_diagnostics(place, [warning], &sources);
+                let location = TestPlace { file: file.as_deref().unwrap_or_default(), run: None };
+                stream.test_diagnostics(location, [warning], &sources);
             }
             stream.test_summary(summary);
         }

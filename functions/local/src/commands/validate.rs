@@ -74,14 +74,16 @@ async fn check(session: &Session, flags: &Flags) -> Result<(Diagnostics, Arc<Sou
         .extend(backend.and_then(|backend| backend.unknown_kind("Unsupported backend type")));
     let mut modules = vec![source.configuration.clone()];
     if !diagnostics.has_errors() && !flags.switch("no-tests", false) {
-        let (files, found) = test_files(session, flags, &sources);
-        diagnostics.extend(found);
+        let (files, file_diagnostics) = test_files(session, flags, &sources);
+        diagnostics.extend(file_diagnostics);
         let expected =
             files.iter().flat_map(|file| &file.runs).flat_map(|run| &run.expect_failures);
-        diagnostics
-            .extend(expected.filter_map(|named| Some(*parse_expected_failure(named).err()?)));
-        let (tested, found) = TestedModules::new(session, &source.configuration)?.add_files(&files);
-        diagnostics.extend(found);
+        diagnostics.extend(
+            expected.filter_map(|reference| Some(*parse_expected_failure(reference).err()?)),
+        );
+        let (tested, module_diagnostics) =
+            TestedModules::new(session, &source.configuration)?.add_files(&files);
+        diagnostics.extend(module_diagnostics);
         // Skip downloaded modules, which the user cannot fix.
         let installed = session.directory.modules();
         let root = &source.configuration.root.module.directory;

@@ -12,7 +12,7 @@ pub(super) fn run(invocation: &Invocation, environment: ProcessEnvironment) -> u
         Ok(begun) => begun,
         Err(code) => return code,
     };
-    let own = env!("CARGO_PKG_VERSION");
+    let plumb_version = env!("CARGO_PKG_VERSION");
     let platform = Platform::current().to_string();
     // Print the version even if the lock file is unreadable.
     let locks = session.directory.locks().unwrap_or_default();
@@ -20,7 +20,7 @@ pub(super) fn run(invocation: &Invocation, environment: ProcessEnvironment) -> u
         let selections: serde_json::Map<String, serde_json::Value> =
             locks.0.iter().map(|(a, l)| (a.to_string(), l.version.to_string().into())).collect();
         let document = json!({
-            "plumbline_version": own,
+            "plumbline_version": plumb_version,
             "terraform_version": TERRAFORM_VERSION,
             "platform": platform,
             "provider_selections": selections,
@@ -34,9 +34,11 @@ pub(super) fn run(invocation: &Invocation, environment: ProcessEnvironment) -> u
     let stands_in = ["terraform", "tofu"].iter().any(|name| environment.invoked_as == *name)
         || (invocation.version && terragrunt::may_be_caller(&session.directory.path));
     let mut text = if stands_in {
-        format!("Terraform v{TERRAFORM_VERSION}\non {platform}\n{NAME} v{own}\n")
+        format!("Terraform v{TERRAFORM_VERSION}\non {platform}\n{NAME} v{plumb_version}\n")
     } else {
-        format!("{NAME} v{own}\non {platform}\nimplements Terraform v{TERRAFORM_VERSION}\n")
+        format!(
+            "{NAME} v{plumb_version}\non {platform}\nimplements Terraform v{TERRAFORM_VERSION}\n"
+        )
     };
     for (address, lock) in &locks.0 {
         text.push_str(&format!("+ provider {address} v{}\n", lock.version));

@@ -244,11 +244,11 @@ fn not_empty(workspace: &WorkspaceName, reading: &EstateReading) -> Failure {
 
 /// The display names of a state's objects. With `managed`, data sources are left out.
 fn objects(state: &State, managed: bool) -> impl Iterator<Item = String> {
-    let wanted = state
+    let instances = state
         .instances
         .iter()
         .filter(move |(address, _)| !managed || address.resource.mode == ResourceMode::Managed);
-    wanted.flat_map(|(address, instance)| {
+    instances.flat_map(|(address, instance)| {
         let current = instance.current.iter().map(|_| address.to_string());
         let deposed =
             instance.deposed.keys().map(|key| format!("{address} (deposed object {key})"));

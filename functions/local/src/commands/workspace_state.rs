@@ -82,7 +82,7 @@ async fn delete_locked(
     estate: Option<&Estate>,
 ) -> Result<(), Failure> {
     let Some(held) = state.read().await.map_err(failed)? else { return Ok(()) };
-    let place = state.place();
+    let location = state.place();
     let file = held.content.clone();
     if file.is_empty() || lookup.is_dangling(&file).await {
         return state.delete(held).await.map_err(failed);
@@ -99,19 +99,19 @@ async fn delete_locked(
                 );
                 return Err(Failure::error(NOT_DELETED, detail));
             }
-            accounted_serial(estate, &header, &place, &file).await.map_err(failed)?;
+            accounted_serial(estate, &header, &location, &file).await.map_err(failed)?;
             if was_set_aside(&header, &file) {
                 let detail = format!(
-                    "Terraform's state in {place} has objects that the records may lack. Destroy them with Terraform, or add -force to delete only the records."
+                    "Terraform's state in {location} has objects that the records may lack. Destroy them with Terraform, or add -force to delete only the records."
                 );
                 return Err(Failure::error("Workspace is not empty", detail));
             }
         }
         None => {
-            require_own_pointer(None, &place, &file).map_err(RunError::from)?;
+            require_own_pointer(None, &location, &file).map_err(RunError::from)?;
             if !state_file::read(&file).is_ok_and(|state| state.instances.is_empty()) {
                 let detail = format!(
-                    "Terraform's state in {place} is not empty and has not been migrated. Delete the workspace with Terraform. If its objects still exist, you can also select it and run `{PLUMB} migrate`."
+                    "Terraform's state in {location} is not empty and has not been migrated. Delete the workspace with Terraform. If its objects still exist, you can also select it and run `{PLUMB} migrate`."
                 );
                 return Err(Failure::error("Workspace is not empty", detail));
             }

@@ -72,12 +72,12 @@ impl Session {
             .settings
             .as_ref()
             .is_some_and(|table| project.project.shares_directory(&table.directory));
-        let own = BackendNote::Plumb(project.estate.name.clone());
+        let own_note = BackendNote::Plumb(project.estate.name.clone());
         let has_own = self.names_estate()
             && (project.table().configures_backend()
-                || self.directory.backend_note_file(&own).is_file());
+                || self.directory.backend_note_file(&own_note).is_file());
         let terraform = (!is_shared && !has_own).then_some(BackendNote::Terraform);
-        let notes = terraform.into_iter().chain([own]).collect();
+        let notes = terraform.into_iter().chain([own_note]).collect();
         Backend::from_block(&self.directory, storage.as_ref(), defined, notes)
     }
 }
@@ -155,11 +155,11 @@ impl Backend {
     /// Where a Terraform state may exist. `settings` belong to the module that has the backend
     /// block.
     pub(crate) fn configured(&self, settings: &Settings) -> ConfiguredBackend {
-        let mut named = self.merged().location().0;
-        if self.block.kind != BackendSettings::LOCAL || named.is_empty() {
+        let mut location = self.merged().location().0;
+        if self.block.kind != BackendSettings::LOCAL || location.is_empty() {
             return source::configured_backend(settings);
         }
-        let mut take = |name, otherwise: &str| named.remove(name).unwrap_or(otherwise.into());
+        let mut take = |name, otherwise: &str| location.remove(name).unwrap_or(otherwise.into());
         ConfiguredBackend::Local {
             path: take("path", "terraform.tfstate"),
             workspace_dir: take("workspace_dir", WORKSPACES_BESIDE),
@@ -177,27 +177,27 @@ pub(crate) fn given(
     storage: Option<&Storage>,
     arguments: &[&str],
 ) -> Result<BackendSettings, Failure> {
-    let mut given = BackendSettings::empty(&BackendSettings::of_storage(storage).kind);
+    let mut settings = BackendSettings::empty(&BackendSettings::of_storage(storage).kind);
     for argument in arguments.iter().filter(|argument| !argument.is_empty()) {
         match argument.split_once('=') {
-            Some((name, value)) => given = given.with_argument(name, value),
+            Some((name, value)) => settings = settings.with_argument(name, value),
             None => {
-                let read = read_file(directory, argument, &given.kind)?;
-                given = given.overridden_by(read);
+                let read = read_file(directory, argument, &settings.kind)?;
+                settings = settings.overridden_by(read);
             }
         }
     }
     // Ignoring a misspelt path would mean looking for existing state in the wrong place.
     if storage.is_some()
-        && given.kind == BackendSettings::LOCAL
-        && let Some(name) = given.names().find(|name| !Block::LOCAL_ARGUMENTS.contains(name))
+        && settings.kind == BackendSettings::LOCAL
+        && let Some(name) = settings.names().find(|name| !Block::LOCAL_ARGUMENTS.contains(name))
     {
         let detail = format!(
             "The backend configuration argument {name:?} given on the command line is not expected for the selected backend type."
         );
         return Err(Failure::error("Invalid backend configuration argument", detail));
     }
-    Ok(given)
+    Ok(settings)
 }
 
 fn read_file(

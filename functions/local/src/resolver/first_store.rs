@@ -23,15 +23,16 @@ impl Session {
             )
         };
         let shared = "Set a shared store in plumb.toml, such as [store.s3] or [store.kubernetes]";
-        let own = "To keep the records in this checkout, add an empty [store.dir] table.";
+        let checkout_advice =
+            "To keep the records in this checkout, add an empty [store.dir] table.";
         // A damaged estate has records, and must stay repairable.
         let origin = self.resolver().origin(&resolution.location).await;
         if origin.is_ok_and(|origin| origin.is_none_or(|origin| !origin.has_history)) {
-            let detail = format!("{}\n\n{shared}. {own}", problem("would be"));
+            let detail = format!("{}\n\n{shared}. {checkout_advice}", problem("would be"));
             return Some(Diagnostic::error("No shared store for the records", detail));
         }
         to_stderr(&format!(
-            "Warning: The records are only in this checkout. {} {shared}, and run `{} migrate-store -from={STORE}`. {own}\n",
+            "Warning: The records are only in this checkout. {} {shared}, and run `{} migrate-store -from={STORE}`. {checkout_advice}\n",
             problem("are"),
             Remedy::Program
         ));

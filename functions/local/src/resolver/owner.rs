@@ -35,8 +35,8 @@ impl Session {
     /// # Errors
     /// If the records cannot be written.
     pub(super) async fn name_owner(&self, resolution: &Resolution) -> Result<(), Failure> {
-        if let Some((own, _)) = self.open(&resolution.location, Opening::Existing).await? {
-            own.replace_owner(&resolution.module.owner()?).await.map_err(RunError::from)?;
+        if let Some((estate, _)) = self.open(&resolution.location, Opening::Existing).await? {
+            estate.replace_owner(&resolution.module.owner()?).await.map_err(RunError::from)?;
         }
         Ok(())
     }

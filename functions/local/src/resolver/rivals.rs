@@ -13,7 +13,7 @@ use std::path::Path;
 
 /// The other estates that lead to the module's state.
 pub(super) fn find(session: &Session, module: &RootModule) -> Vec<String> {
-    let Some(own) = module.backend.state_digest(&module.workspace, &module.directory) else {
+    let Some(own_digest) = module.backend.state_digest(&module.workspace, &module.directory) else {
         return Vec::new();
     };
     // A workspace that `plumb.toml` gives this estate is not selected for the others.
@@ -21,7 +21,8 @@ pub(super) fn find(session: &Session, module: &RootModule) -> Vec<String> {
         module.table().is_none_or(|table| table.workspace.is_none()).then_some(&module.workspace);
     let leads_here = |table: &EstateTable| {
         let workspace = table.workspace.as_ref().or(selected).cloned().unwrap_or_default();
-        state_of(session, &module.root, &module.project, table, &workspace).as_ref() == Some(&own)
+        state_of(session, &module.root, &module.project, table, &workspace).as_ref()
+            == Some(&own_digest)
     };
     module
         .others()

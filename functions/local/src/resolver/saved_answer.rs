@@ -83,7 +83,7 @@ pub(super) async fn check(session: &Session, resolution: &Resolution) -> Result<
     entries.retain(|entry| entry.is_of(session, &resolution.module.estate));
     let own = entries.iter().rfind(|entry| entry.is_of_workspace(session, resolution));
     match (own, entries.last()) {
-        (Some(own), _) => compare(session, resolution, own).await?,
+        (Some(own_entry), _) => compare(session, resolution, own_entry).await?,
         // This workspace has no entry. Use another's, because all workspaces share one backend and
         // one configured store.
         (None, Some(last)) => {

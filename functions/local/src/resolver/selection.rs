@@ -45,9 +45,9 @@ pub(crate) struct PreparedEstate {
 
 /// Reports that a command uses Terraform's state. Text goes to standard error, because programs
 /// parse standard output.
-pub(crate) fn note_read_only(session: &Session, place: &str) {
+pub(crate) fn note_read_only(session: &Session, location: &str) {
     let note = format!(
-        "Note: reading Terraform's state in {place}. To apply with Plumbline, run \"{PLUMB} migrate\" first.\n"
+        "Note: reading Terraform's state in {location}. To apply with Plumbline, run \"{PLUMB} migrate\" first.\n"
     );
     match session.reporter.output_format {
         OutputFormat::Json(_) => session.reporter.say(&note),
@@ -84,11 +84,11 @@ impl Session {
         resolution: &Resolution,
         intent: Intent,
     ) -> Result<Selection, Failure> {
-        let own =
+        let own_estate =
             self.open(&resolution.location, Opening::Existing).await?.map(|(estate, _)| estate);
         let terraform = self.terraform_state()?;
         let facts = CommandFacts::new(self, resolution);
-        let select = || facts.lookup().select(&terraform, own.as_ref(), intent);
+        let select = || facts.lookup().select(&terraform, own_estate.as_ref(), intent);
         let mut selection = match select().await {
             // Another checkout has replaced the records in their shared store, as
             // `workspace delete` and `workspace new` do. The file in this checkout still points to

@@ -12,11 +12,11 @@ pub(super) fn principal(
     tokens: &AccessTokens,
     header: &str,
 ) -> Option<(Principal, Authentication)> {
-    let (scheme, given) = header.split_once(' ')?;
+    let (scheme, credentials) = header.split_once(' ')?;
     let (token, authentication) = match scheme.to_ascii_lowercase().as_str() {
-        "bearer" => (given.trim().to_owned(), Authentication::Explicit),
+        "bearer" => (credentials.trim().to_owned(), Authentication::Explicit),
         "basic" => {
-            let decoded = String::from_utf8(STANDARD.decode(given.trim()).ok()?).ok()?;
+            let decoded = String::from_utf8(STANDARD.decode(credentials.trim()).ok()?).ok()?;
             (decoded.split_once(':')?.1.to_owned(), Authentication::Ambient)
         }
         _ => return None,
@@ -47,18 +47,18 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let (tokens, made) = AccessTokens::open(folder.path(), ["ada"], &Ones).unwrap();
         let token = std::fs::read_to_string(&made[0].path).unwrap();
-        let who = |header: String| principal(&tokens, &header);
-        let ada = |how| Some((Principal::from_stored("ada"), how));
-        assert_eq!(who(format!("Bearer {token}")), ada(Authentication::Explicit));
-        assert_eq!(who(format!("bearer {token}")), ada(Authentication::Explicit));
-        assert_eq!(who(format!("Bearer {token}1")), None);
-        assert_eq!(who(token.clone()), None);
+        let authenticate = |header: String| principal(&tokens, &header);
+        let ada = |method| Some((Principal::from_stored("ada"), method));
+        assert_eq!(authenticate(format!("Bearer {token}")), ada(Authentication::Explicit));
+        assert_eq!(authenticate(format!("bearer {token}")), ada(Authentication::Explicit));
+        assert_eq!(authenticate(format!("Bearer {token}1")), None);
+        assert_eq!(authenticate(token.clone()), None);
         let basic = |text: String| format!("Basic {}", STANDARD.encode(text));
-        assert_eq!(who(basic(format!("anybody:{token}"))), ada(Authentication::Ambient));
-        assert_eq!(who(basic(format!("{token}:anything"))), None);
-        assert_eq!(who(basic(token.clone())), None);
+        assert_eq!(authenticate(basic(format!("anybody:{token}"))), ada(Authentication::Ambient));
+        assert_eq!(authenticate(basic(format!("{token}:anything"))), None);
+        assert_eq!(authenticate(basic(token.clone())), None);
         // Existing tokens are kept.
-        let (_, made) = AccessTokens::open(folder.path(), ["ada"], &Ones).unwrap();
-        assert!(made.is_empty());
+        let (_, new_tokens) = AccessTokens::open(folder.path(), ["ada"], &Ones).unwrap();
+        assert!(new_tokens.is_empty());
     }
 }

@@ -264,12 +264,12 @@ impl Steps {
         }
         if waits {
             let directory = self.directories.get(&estate).map(|path| path.display());
-            let place = directory.map(|path| format!(" -chdir={path}")).unwrap_or_default();
-            let how = format!(
-                "waiting for approval: plumb{place} -estate={estate} approve -remote={} {run}",
+            let chdir = directory.map(|path| format!(" -chdir={path}")).unwrap_or_default();
+            let advice = format!(
+                "waiting for approval: plumb{chdir} -estate={estate} approve -remote={} {run}",
                 self.api
             );
-            self.log.for_run(&estate, &run, &how);
+            self.log.for_run(&estate, &run, &advice);
         }
         Ok(response)
     }

@@ -64,10 +64,10 @@ impl HttpServer {
         let stopped = stopping.clone();
         loop {
             let next = async {
-                let place = room.clone().acquire_owned().await.ok();
-                (place, self.listener.accept().await)
+                let permit = room.clone().acquire_owned().await.ok();
+                (permit, self.listener.accept().await)
             };
-            let (place, accepted) = tokio::select! {
+            let (permit, accepted) = tokio::select! {
                 next = next => next,
                 _ = stopping.wait_for(|stopping| *stopping) => break,
             };
@@ -78,7 +78,7 @@ impl HttpServer {
                     let stopped = stopped.clone();
                     connections.spawn(async move {
                         connection(stream, responder, stopped).await;
-                        drop(place);
+                        drop(permit);
                     });
                 }
                 Err(_) => tokio::time::sleep(ACCEPT_RETRY_DELAY).await,
@@ -191,9 +191,9 @@ fn headers(head: &Parts) -> BTreeMap<String, String> {
     for (name, value) in text.filter_map(|(name, value)| Some((name, value.to_str().ok()?))) {
         headers
             .entry(name.as_str().to_owned())
-            .and_modify(|all| {
-                all.push(',');
-                all.push_str(value);
+            .and_modify(|values| {
+                values.push(',');
+                values.push_str(value);
             })
             .or_insert_with(|| value.to_owned());
     }

@@ -52,11 +52,12 @@ impl Scheduler {
         let clock = &self.clock;
         while let Some(next) = job.next(clock.now()) {
             loop {
-                let left = Duration::try_from(next.duration_since(clock.now())).unwrap_or_default();
-                if left.is_zero() {
+                let time_left =
+                    Duration::try_from(next.duration_since(clock.now())).unwrap_or_default();
+                if time_left.is_zero() {
                     break;
                 }
-                clock.sleep(left.min(MAX_SLEEP)).await;
+                clock.sleep(time_left.min(MAX_SLEEP)).await;
             }
             let Err(error) = self.start(&job, next).await else { continue };
             self.log.line(&match &job {

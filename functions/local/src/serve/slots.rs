@@ -47,9 +47,9 @@ impl Slots {
         let lowest = self.free.lock().unwrap_or_else(PoisonError::into_inner).pop_first();
         let (number, environment) = lowest?;
         let environment = environment.unwrap_or_else(|| {
-            let made = Arc::new((self.make)(number));
-            self.made.lock().unwrap_or_else(PoisonError::into_inner).push(made.clone());
-            made
+            let environment = Arc::new((self.make)(number));
+            self.made.lock().unwrap_or_else(PoisonError::into_inner).push(environment.clone());
+            environment
         });
         let slot = Slot { number, environment, slots: self.clone(), _permit: permit };
         // An environment created after `hand_over` was not asked to stop, so it must not be used.
@@ -60,14 +60,14 @@ impl Slots {
     /// start.
     pub(crate) fn hand_over(&self) {
         self.permits.close();
-        let made = self.made.lock().unwrap_or_else(PoisonError::into_inner);
-        made.iter().for_each(|environment| environment.handover.ask());
+        let environments = self.made.lock().unwrap_or_else(PoisonError::into_inner);
+        environments.iter().for_each(|environment| environment.handover.ask());
     }
 
     /// Cancels the changes that are still in flight after [`Slots::hand_over`].
     pub(crate) fn cancel_changes(&self) {
-        let made = self.made.lock().unwrap_or_else(PoisonError::into_inner);
-        made.iter().for_each(|environment| environment.handover.cancel_changes());
+        let environments = self.made.lock().unwrap_or_else(PoisonError::into_inner);
+        environments.iter().for_each(|environment| environment.handover.cancel_changes());
     }
 }
 

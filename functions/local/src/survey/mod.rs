@@ -125,16 +125,16 @@ fn with_early_variables(module: &Module) -> Arc<Module> {
 fn collect_remote_states(
     node: &ModuleNode,
     scope: &Arc<EarlyScope<'_>>,
-    found: &mut Vec<(String, Option<RemoteState>)>,
+    remote_states: &mut Vec<(String, Option<RemoteState>)>,
 ) {
     for (address, block) in &node.module.resources {
         if address.mode == ResourceMode::Data && &*address.ty == "terraform_remote_state" {
-            found.push((address.to_string(), state_of(block, scope)));
+            remote_states.push((address.to_string(), state_of(block, scope)));
         }
     }
     for (call, child) in &node.children {
         let scope = scope.child(call, with_early_variables(&child.module));
-        collect_remote_states(child, &scope, found);
+        collect_remote_states(child, &scope, remote_states);
     }
 }
 

@@ -90,8 +90,8 @@ impl Unit {
         unit
     }
 
-    fn note_unread_file(&mut self, what: &str) {
-        self.unread.push(what.to_owned());
+    fn note_unread_file(&mut self, description: &str) {
+        self.unread.push(description.to_owned());
         self.has_source = true;
         self.backend.get_or_insert_with(|| BackendSettings::empty(UNKNOWN_BACKEND));
     }

@@ -20,7 +20,7 @@ fn issued() -> Page {
 }
 
 /// Follows a run. Returns the tokens that the deployment saw, and the number of requests to GitHub.
-fn follow(given: &str, github_responds: Page) -> (CommandOutput, Vec<String>, usize) {
+fn follow(initial_token: &str, github_responds: Page) -> (CommandOutput, Vec<String>, usize) {
     let api = Site::start_plain();
     let github = Site::start_plain();
     let run = json!({
@@ -31,15 +31,19 @@ fn follow(given: &str, github_responds: Page) -> (CommandOutput, Vec<String>, us
     github.put("/token", github_responds);
     let environment = [
         ("PLUMB_REMOTE", &*api.url("")),
-        ("PLUMB_TOKEN", given),
+        ("PLUMB_TOKEN", initial_token),
         ("ACTIONS_ID_TOKEN_REQUEST_URL", &*github.url("/token?api-version=2.0")),
         ("ACTIONS_ID_TOKEN_REQUEST_TOKEN", "canary-job"),
     ];
-    let ran = Scene::new(&[]).run_with(&["logs", "-follow", "r1"], &environment, "");
-    assert!(!ran.stdout.contains("canary") && !ran.stderr.contains("canary"), "{}", ran.stderr);
-    let asked = github.take_visits();
+    let output = Scene::new(&[]).run_with(&["logs", "-follow", "r1"], &environment, "");
     assert!(
-        asked.iter().all(|request| request.authorization.as_deref() == Some("Bearer canary-job"))
+        !output.stdout.contains("canary") && !output.stderr.contains("canary"),
+        "{}",
+        output.stderr
+    );
+    let visits = github.take_visits();
+    assert!(
+        visits.iter().all(|request| request.authorization.as_deref() == Some("Bearer canary-job"))
     );
     let mut seen: Vec<_> = api
         .take_visits()
@@ -48,26 +52,31 @@ fn follow(given: &str, github_responds: Page) -> (CommandOutput, Vec<String>, us
         .map(|header| header.replace("Bearer ", ""))
         .collect();
     seen.dedup();
-    (ran, seen, asked.len())
+    (output, seen, visits.len())
 }
 
 #[test]
 fn only_an_expiring_token_of_the_job_is_replaced() {
     let foreign = token("https://login.example.com", 0);
-    for (given, sent, requests) in [
+    for (initial_token, sent, requests) in [
         (token(GITHUB, 0), token(GITHUB, FAR), 1),
         (token(GITHUB, FAR - 1), token(GITHUB, FAR - 1), 0),
         (foreign.clone(), foreign, 1),
         ("opaque".to_owned(), "opaque".to_owned(), 0),
     ] {
-        let (ran, seen, asked) = follow(&given, issued());
-        assert_eq!((ran.code, seen, asked), (0, vec![sent], requests), "{}", ran.stderr);
+        let (output, seen, token_requests) = follow(&initial_token, issued());
+        assert_eq!(
+            (output.code, seen, token_requests),
+            (0, vec![sent], requests),
+            "{}",
+            output.stderr
+        );
     }
 }
 
 #[test]
 fn a_failed_renewal_is_named() {
-    let (ran, seen, _) = follow(&token(GITHUB, 0), Page::status(403));
-    ran.assert_refused("GitHub Actions did not renew it");
+    let (output, seen, _) = follow(&token(GITHUB, 0), Page::status(403));
+    output.assert_refused("GitHub Actions did not renew it");
     assert!(seen.is_empty());
 }

@@ -66,8 +66,8 @@ fn applied() -> Scene {
     scene
 }
 
-fn changes(ran: &CommandOutput) -> Vec<String> {
-    let runs = ran.json()["runs"].as_array().unwrap().clone();
+fn changes(output: &CommandOutput) -> Vec<String> {
+    let runs = output.json()["runs"].as_array().unwrap().clone();
     runs.iter()
         .filter(|run| run["state"] == "decided")
         .map(|run| run["decision"].to_string())

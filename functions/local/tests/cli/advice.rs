@@ -66,9 +66,9 @@ pub(crate) fn paste(scene: &Scene, command: &str, environment: &[(&str, &str)]) 
 #[track_caller]
 fn follow(scene: &Scene, ran: &CommandOutput, words: &str) -> CommandOutput {
     let command = printed_command(&format!("{}{}", ran.stdout, ran.stderr), words);
-    let ran = paste(scene, &command, &[]);
-    assert_eq!(ran.code, 0, "{command}\n{}\n{}", ran.stdout, ran.stderr);
-    ran
+    let output = paste(scene, &command, &[]);
+    assert_eq!(output.code, 0, "{command}\n{}\n{}", output.stdout, output.stderr);
+    output
 }
 
 #[test]

@@ -5,10 +5,14 @@ const ONE: (&str, &str) = ("main.tf", "resource \"terraform_data\" \"a\" {}\n");
 #[test]
 fn only_yes_approves() {
     let scene = Scene::new(&[ONE]);
-    let asked = scene.run_with(&["apply"], &[], "y\n");
-    assert_eq!(asked.code, 1);
-    assert!(asked.stdout.contains("Only 'yes' will be accepted to approve."), "{}", asked.stdout);
-    assert!(asked.stdout.contains("Apply cancelled."));
+    let prompted = scene.run_with(&["apply"], &[], "y\n");
+    assert_eq!(prompted.code, 1);
+    assert!(
+        prompted.stdout.contains("Only 'yes' will be accepted to approve."),
+        "{}",
+        prompted.stdout
+    );
+    assert!(prompted.stdout.contains("Apply cancelled."));
     assert_eq!(scene.succeed(&["state", "list"]).stdout, "");
     assert_eq!(scene.run_with(&["apply"], &[], "yes\n").code, 0);
     assert_eq!(scene.succeed(&["state", "list"]).stdout, "terraform_data.a\n");
@@ -34,9 +38,9 @@ fn missing_variables_are_asked_for() {
         "main.tf",
         "variable \"who\" {\n  description = \"Whom to greet\"\n}\noutput \"who\" {\n  value = var.who\n}\n",
     )]);
-    let asked = scene.run_with(&["apply", "-auto-approve"], &[], "the world\n");
-    assert_eq!(asked.code, 0, "{}", asked.stderr);
-    assert!(asked.stdout.contains("var.who\n  Whom to greet\n\n  Enter a value: "));
+    let prompted = scene.run_with(&["apply", "-auto-approve"], &[], "the world\n");
+    assert_eq!(prompted.code, 0, "{}", prompted.stderr);
+    assert!(prompted.stdout.contains("var.who\n  Whom to greet\n\n  Enter a value: "));
     assert_eq!(scene.succeed(&["output", "-raw", "who"]).stdout, "the world");
     scene.run(&["plan", "-input=false"]).assert_refused("No value for required variable");
     assert_eq!(scene.run_with(&["plan"], &[("TF_VAR_who", "me")], "").code, 0);

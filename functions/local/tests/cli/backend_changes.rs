@@ -33,9 +33,9 @@ fn development() -> Scene {
 fn after_another_state_was_asked_for_no_command_takes_the_records() {
     let scene = development();
     scene.succeed(&["plan", "-destroy", "-out=plan"]);
-    let ran = scene.run(&["init", "-reconfigure", "-backend-config=prod.json"]);
-    ran.assert_refused(CHANGED);
-    assert!(!ran.stderr.contains("canary"), "{}", ran.stderr);
+    let output = scene.run(&["init", "-reconfigure", "-backend-config=prod.json"]);
+    output.assert_refused(CHANGED);
+    assert!(!output.stderr.contains("canary"), "{}", output.stderr);
     for command in [
         &["plan"][..],
         &["apply", "plan"],
@@ -112,9 +112,9 @@ fn an_address_in_the_environment_counts_without_its_password() {
     for address in ["http://a:canary@HOST/dev", "http://a:new@HOST/dev?token=t"] {
         assert!(apply(address).stdout.contains("Apply complete"));
     }
-    let ran = apply("http://a:canary@HOST/prod");
-    ran.assert_refused(CHANGED);
-    assert!(!ran.stderr.contains("canary"), "{}", ran.stderr);
+    let output = apply("http://a:canary@HOST/prod");
+    output.assert_refused(CHANGED);
+    assert!(!output.stderr.contains("canary"), "{}", output.stderr);
 }
 
 #[test]
@@ -159,9 +159,9 @@ fn settings_that_cannot_be_read_are_refused() {
     scene.run(&["init", "-backend-config=wrong.hcl"]).assert_refused("Variables not allowed");
     scene.run(&["init", "-backend-config=none.hcl"]).assert_refused("Failed to read file");
     scene.write(".terraform/plumb-backend/default.json", b"{\"backend\": \"canary\"}");
-    let ran = scene.run(&["plan"]);
-    ran.assert_refused("-reconfigure");
-    assert!(!ran.stderr.contains("canary"), "{}", ran.stderr);
+    let output = scene.run(&["plan"]);
+    output.assert_refused("-reconfigure");
+    assert!(!output.stderr.contains("canary"), "{}", output.stderr);
     scene.succeed(&["init", "-reconfigure"]);
 }
 

@@ -45,9 +45,9 @@ fn given_keys_assume_the_role_and_the_role_reads() {
     assert!(scene.succeed(&["plan"]).stdout.contains("theirs"));
     let [assumed, records, read] = &*aws.take_visits() else { panic!("not three requests") };
     assert!(assumed.authorization.as_ref().unwrap().contains("=GIVEN/"));
-    let asked = String::from_utf8_lossy(&assumed.body);
+    let request_body = String::from_utf8_lossy(&assumed.body);
     for field in ["RoleArn=reader", "ExternalId=ours", "Tags.member.1.Key=team"] {
-        assert!(asked.contains(field), "{asked}");
+        assert!(request_body.contains(field), "{request_body}");
     }
     for request in [records, read] {
         assert!(request.authorization.as_ref().unwrap().contains("=ASSUMED/"));

@@ -24,12 +24,12 @@ fn contents() -> [(&'static str, Vec<u8>); 4] {
 }
 
 #[track_caller]
-fn assert_clear(scene: &Scene, arguments: &[&str], what: &str) {
-    let ran = scene.run(arguments);
-    assert_eq!(ran.code, 1, "{what}: {arguments:?}\n{}\n{}", ran.stdout, ran.stderr);
-    assert!(ran.stderr.contains("Error: "), "{what}: {}", ran.stderr);
-    assert!(!ran.stderr.contains("panicked"), "{what}: {}", ran.stderr);
-    assert!(ran.stderr.len() < 80_000, "{what}: {} bytes of errors", ran.stderr.len());
+fn assert_clear(scene: &Scene, arguments: &[&str], label: &str) {
+    let output = scene.run(arguments);
+    assert_eq!(output.code, 1, "{label}: {arguments:?}\n{}\n{}", output.stdout, output.stderr);
+    assert!(output.stderr.contains("Error: "), "{label}: {}", output.stderr);
+    assert!(!output.stderr.contains("panicked"), "{label}: {}", output.stderr);
+    assert!(output.stderr.len() < 80_000, "{label}: {} bytes of errors", output.stderr.len());
 }
 
 #[test]
@@ -44,12 +44,12 @@ fn plans() {
     cases.push(("cut off", good[..good.len() / 2].to_vec()));
     cases.push(("one bit", flipped));
     cases.push(("empty", Vec::new()));
-    for (what, content) in cases {
+    for (label, content) in cases {
         scene.write("bad.bin", &content);
         for command in
             [&["apply", "bad.bin"][..], &["show", "bad.bin"], &["validate", "-plan=bad.bin"]]
         {
-            assert_clear(&scene, command, what);
+            assert_clear(&scene, command, label);
         }
     }
     scene.run(&["apply", "nowhere.bin"]).assert_refused("nowhere.bin");
@@ -58,18 +58,18 @@ fn plans() {
 
 #[test]
 fn configurations() {
-    for (what, content) in contents() {
+    for (label, content) in contents() {
         let scene = Scene::new(&[]);
         scene.write("main.tf", &content);
         for command in ["init", "validate", "plan"] {
-            assert_clear(&scene, &[command], what);
+            assert_clear(&scene, &[command], label);
         }
     }
     let scene = Scene::new(&[]);
     let deep = String::from_utf8(nested()).unwrap();
     scene.write("main.tf", format!("output \"x\" {{\n  value = {deep}\n}}\n").as_bytes());
-    let ran = scene.run(&["validate"]);
-    assert!(matches!(ran.code, 0 | 1), "{}", ran.stderr);
+    let output = scene.run(&["validate"]);
+    assert!(matches!(output.code, 0 | 1), "{}", output.stderr);
 }
 
 #[test]
@@ -78,10 +78,10 @@ fn records() {
     scene.succeed(&["apply", "-auto-approve"]);
     let record = ".plumb/records/default/r/i/terraform_5fdata.a.record";
     let good = scene.read(record);
-    for (what, content) in contents() {
+    for (label, content) in contents() {
         scene.write(record, &content);
         for command in ["plan", "show"] {
-            assert_clear(&scene, &[command], what);
+            assert_clear(&scene, &[command], label);
         }
     }
     scene.write(record, &good);
@@ -90,11 +90,11 @@ fn records() {
 
 #[test]
 fn lock_files() {
-    for (what, content) in contents() {
+    for (label, content) in contents() {
         let scene = Scene::new(&[("main.tf", ONE)]);
         scene.write(".terraform.lock.hcl", &content);
         for command in ["init", "plan"] {
-            assert_clear(&scene, &[command], what);
+            assert_clear(&scene, &[command], label);
         }
     }
 }
@@ -112,11 +112,11 @@ fn keys_that_others_can_read() {
 #[test]
 fn of_the_two_errors_about_a_name_without_attribute_one_has_a_place() {
     let scene = Scene::new(&[("main.tf", "output \"o\" { value = var }\n")]);
-    let said = scene.run(&["validate"]).stderr;
+    let stderr = scene.run(&["validate"]).stderr;
     assert_eq!(
-        (said.matches("Error: ").count(), said.matches("on main.tf").count()),
+        (stderr.matches("Error: ").count(), stderr.matches("on main.tf").count()),
         (2, 1),
-        "{said}"
+        "{stderr}"
     );
 }
 

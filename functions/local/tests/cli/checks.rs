@@ -31,9 +31,9 @@ fn conditions_are_told_of_as_terraform_tells_of_them() {
     }
 }
 
-fn assert_same(place: &str, ours: &Value, theirs: &Value) {
+fn assert_same(label: &str, ours: &Value, theirs: &Value) {
     let list = |checks: &Value| checks.as_array().cloned().unwrap_or_default();
-    assert_eq!(list(ours), list(theirs), "{place}");
+    assert_eq!(list(ours), list(theirs), "{label}");
 }
 
 #[test]

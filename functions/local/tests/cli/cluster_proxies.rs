@@ -16,8 +16,8 @@ fn a_cluster_in_no_proxy_is_reached_directly() {
     // `NO_PROXY=$NO_PROXY,HOST` leaves an empty entry.
     for no_proxy in [listed.clone(), format!(",{listed}")] {
         let environment = [("HTTPS_PROXY", &*url), ("HTTP_PROXY", &*url), ("NO_PROXY", &*no_proxy)];
-        let ran = scene.run_with(&["apply", "-auto-approve"], &environment, "");
-        assert_eq!(ran.code, 0, "{}", ran.stderr);
+        let output = scene.run_with(&["apply", "-auto-approve"], &environment, "");
+        assert_eq!(output.code, 0, "{}", output.stderr);
     }
     assert_eq!(proxy.take_visits(), []);
     assert!(!server.world.secrets("team").is_empty());
@@ -37,7 +37,7 @@ fn another_cluster_is_reached_through_the_proxy_with_its_password() {
 
     // NO_PROXY names the proxy itself, which must not switch it off.
     let environment = [("HTTP_PROXY", &*proxy.url("me:p%40ss@")), ("NO_PROXY", "127.0.0.1")];
-    let ran = scene.run_with(&["apply", "-auto-approve"], &environment, "");
-    assert_eq!(ran.code, 0, "{}", ran.stderr);
+    let output = scene.run_with(&["apply", "-auto-approve"], &environment, "");
+    assert_eq!(output.code, 0, "{}", output.stderr);
     assert!(!server.world.secrets("team").is_empty());
 }

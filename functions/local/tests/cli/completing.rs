@@ -25,14 +25,14 @@ fn commands_flags_and_names_in_the_records_are_offered() {
     assert_eq!(offered(&scene, "plumb plan -out"), ["-out="]);
     assert_eq!(offered(&scene, "plumb plan -out=p"), [":files"]);
     assert_eq!(offered(&scene, "plumb apply "), [":files"]);
-    let both = ["terraform_data.a[\"x y\"]", "terraform_data.a[\"z\"]"];
-    assert_eq!(offered(&scene, "plumb state show "), both);
-    assert_eq!(offered(&scene, "plumb explain -json 'terraform_data.a[\"z"), [both[1]]);
+    let both_addresses = ["terraform_data.a[\"x y\"]", "terraform_data.a[\"z\"]"];
+    assert_eq!(offered(&scene, "plumb state show "), both_addresses);
+    assert_eq!(offered(&scene, "plumb explain -json 'terraform_data.a[\"z"), [both_addresses[1]]);
     assert_eq!(
         offered(&scene, "plumb plan -target=terraform_data.a"),
-        both.map(|address| format!("-target={address}"))
+        both_addresses.map(|address| format!("-target={address}"))
     );
-    assert_eq!(offered(&scene, "plumb plan -replace terraform_data.a"), both);
+    assert_eq!(offered(&scene, "plumb plan -replace terraform_data.a"), both_addresses);
     assert_eq!(offered(&scene, "plumb explain terraform_data.b "), [":files"]);
     assert_eq!(offered(&scene, "plumb output "), ["o"]);
     scene.succeed(&["workspace", "new", "staging"]);
@@ -41,8 +41,8 @@ fn commands_flags_and_names_in_the_records_are_offered() {
     assert_eq!(offered(&scene, "plumb completions "), ["bash", "zsh", "fish"]);
     // Without records, nothing is offered and no error is printed.
     let empty = Scene::new(&[]);
-    let ran = empty.succeed(&["__complete", "plumb taint "]);
-    assert_eq!((ran.stdout.as_str(), ran.stderr.as_str()), ("", ""));
+    let output = empty.succeed(&["__complete", "plumb taint "]);
+    assert_eq!((output.stdout.as_str(), output.stderr.as_str()), ("", ""));
 }
 
 /// Whether a program can be started.

@@ -32,8 +32,8 @@ fn files_are_valid_or_refused_as_terraform_does() {
         if case["files"].as_object().unwrap().len() > 1 {
             scene.run(&["get"]);
         }
-        let found = scene.run(&["validate", "-json"]).json();
-        let mut found: Vec<String> = found["diagnostics"]
+        let report = scene.run(&["validate", "-json"]).json();
+        let mut diagnostics: Vec<String> = report["diagnostics"]
             .as_array()
             .unwrap()
             .iter()
@@ -43,17 +43,17 @@ fn files_are_valid_or_refused_as_terraform_does() {
         let mut expected: Vec<String> = serde_json::from_value(case["errors"].clone()).unwrap();
         // Terraform reports errors of independent blocks in any order.
         if case["ordered"] != true {
-            found.sort();
+            diagnostics.sort();
             expected.sort();
         }
         let agree = if fewer {
-            !found.is_empty() && found.iter().all(|summary| expected.contains(summary))
+            !diagnostics.is_empty() && diagnostics.iter().all(|summary| expected.contains(summary))
         } else {
-            found == expected
+            diagnostics == expected
         };
         if !agree {
             let name = &case["name"];
-            wrong.push_str(&format!("{name}\n  {expected:?}\n  {found:?}\n"));
+            wrong.push_str(&format!("{name}\n  {expected:?}\n  {diagnostics:?}\n"));
         }
     }
     assert!(wrong.is_empty(), "{wrong}");
@@ -62,29 +62,29 @@ fn files_are_valid_or_refused_as_terraform_does() {
 /// Summarizes a JSON stream: the status of each run, then its diagnostics in sorted order.
 fn told(messages: &[Value]) -> Vec<String> {
     let mut lines = Vec::new();
-    let mut said = Vec::new();
+    let mut diagnostics = Vec::new();
     for message in messages {
         let kind = message["type"].as_str().unwrap();
         let place = [&message["@testfile"], &message["@testrun"]];
         let place: Vec<&str> = place.iter().filter_map(|part| part.as_str()).collect();
-        let place = place.join(" ");
+        let location = place.join(" ");
         let text = message["@message"].as_str().unwrap();
         if kind == "diagnostic" {
-            said.push(format!("{place}: {text}"));
+            diagnostics.push(format!("{location}: {text}"));
             continue;
         }
-        said.sort();
-        lines.append(&mut said);
+        diagnostics.sort();
+        lines.append(&mut diagnostics);
         match kind {
             "test_run" | "test_file" if message[kind]["progress"] == "complete" => {
-                lines.push(format!("{place} {}", message[kind]["status"].as_str().unwrap()));
+                lines.push(format!("{location} {}", message[kind]["status"].as_str().unwrap()));
             }
             "test_summary" => lines.push(text.to_owned()),
             _ => {}
         }
     }
-    said.sort();
-    lines.append(&mut said);
+    diagnostics.sort();
+    lines.append(&mut diagnostics);
     lines
 }
 
@@ -97,15 +97,15 @@ fn tests_come_to_what_they_come_to_in_terraform() {
         }
         let scene = scene(&case);
         scene.run(&["get"]);
-        let given: Vec<String> =
+        let case_arguments: Vec<String> =
             serde_json::from_value(case["arguments"].clone()).unwrap_or_default();
         let mut arguments = vec!["test", "-json"];
-        arguments.extend(given.iter().map(String::as_str));
-        let found = told(&scene.run(&arguments).messages());
+        arguments.extend(case_arguments.iter().map(String::as_str));
+        let actual = told(&scene.run(&arguments).messages());
         let expected: Vec<String> = serde_json::from_value(case["told"].clone()).unwrap();
-        if found != expected {
+        if actual != expected {
             let name = &case["name"];
-            wrong.push_str(&format!("{name}\n  {expected:#?}\n  {found:#?}\n"));
+            wrong.push_str(&format!("{name}\n  {expected:#?}\n  {actual:#?}\n"));
         }
     }
     assert!(wrong.is_empty(), "{wrong}");

@@ -20,9 +20,9 @@ const LOCK: &str = "provider \"registry.terraform.io/acme/x\" {\n  version = \"1
 /// fix.
 #[track_caller]
 fn assert_failures(scene: &Scene, environment: &[(&str, &str)], expected: &[&str]) {
-    let ran = scene.run_with(&["doctor", "-json"], &[&ada()[..], environment].concat(), "");
-    assert!(!ran.stdout.contains("canary"), "{}", ran.stdout);
-    let report = ran.json();
+    let output = scene.run_with(&["doctor", "-json"], &[&ada()[..], environment].concat(), "");
+    assert!(!output.stdout.contains("canary"), "{}", output.stdout);
+    let report = output.json();
     let failed = report["findings"]
         .as_array()
         .unwrap()
@@ -41,7 +41,7 @@ fn assert_failures(scene: &Scene, environment: &[(&str, &str)], expected: &[&str
         );
     }
     assert_eq!(
-        (ran.code, &report["ok"]),
+        (output.code, &report["ok"]),
         (i32::from(!failed.is_empty()), &json!(failed.is_empty()))
     );
 }
@@ -80,8 +80,13 @@ fn one_role_for_planning_and_applying_gets_a_warning() {
             format!("[estates.app]\nplan.role = 'a'\napply.role = '{writer}'\n{APPROVER}");
         let scene =
             Scene::new(&[("plumb.toml", PROJECT), ("app/main.tf", ""), (SETTINGS, &settings)]);
-        let ran = scene.run_with(&["doctor", "-json"], &ada(), "");
-        assert_eq!((ran.code, ran.stdout.contains("SharedRoleArns")), (0, warns), "{}", ran.stdout);
+        let output = scene.run_with(&["doctor", "-json"], &ada(), "");
+        assert_eq!(
+            (output.code, output.stdout.contains("SharedRoleArns")),
+            (0, warns),
+            "{}",
+            output.stdout
+        );
     }
 }
 
@@ -227,16 +232,16 @@ fn paths_and_variables_are_compared_with_the_commit() {
     ]);
     scene.write(SETTINGS, settings.as_bytes());
     let report = scene.run_with(&["doctor", "-json"], &ada(), "").json();
-    let named = |outcome: &str| {
-        let found = report["findings"]
+    let with_outcome = |outcome: &str| {
+        let findings = report["findings"]
             .as_array()
             .unwrap()
             .iter()
             .filter(|finding| finding["outcome"] == outcome);
-        found
+        findings
             .map(|finding| finding["message"].as_str().unwrap().split('"').nth(1).unwrap())
             .collect::<Vec<_>>()
     };
-    assert_eq!(named("warned"), ["ap", "sise", "regoin"]);
-    assert_eq!(named("failed"), ["unset"]);
+    assert_eq!(with_outcome("warned"), ["ap", "sise", "regoin"]);
+    assert_eq!(with_outcome("failed"), ["unset"]);
 }

@@ -30,21 +30,23 @@ pub(crate) fn committed(store: &str, estates: &[Estate<'_>]) -> Scene {
     repository(&mains.chain(others).collect::<Vec<_>>())
 }
 
-pub(crate) fn settings(api: &str, estates: &[Estate<'_>], more: &str) -> String {
+pub(crate) fn settings(api: &str, estates: &[Estate<'_>], extra_settings: &str) -> String {
     let table = |(name, _, lines): &Estate<'_>| {
         format!(
             "[estates.{name}]\nrepository = 'github.com/acme/infra'\nbranch = 'trunk'\n{lines}\n"
         )
     };
     let tables: String = estates.iter().map(table).collect();
-    format!("[repositories.'github.com/acme/infra']\napi = '{api}'\n{tables}{APPROVER}{more}")
+    format!(
+        "[repositories.'github.com/acme/infra']\napi = '{api}'\n{tables}{APPROVER}{extra_settings}"
+    )
 }
 
 /// The set-up of `plumb serve` for a local clone.
-pub(crate) fn served(estates: &[Estate<'_>], more: &str) -> Scene {
+pub(crate) fn served(estates: &[Estate<'_>], extra_settings: &str) -> Scene {
     let scene = committed(STORE, estates);
     let api = format!("file://{}", scene.path().display());
-    scene.write(SETTINGS, settings(&api, estates, more).as_bytes());
+    scene.write(SETTINGS, settings(&api, estates, extra_settings).as_bytes());
     scene
 }
 
@@ -85,13 +87,14 @@ pub(crate) struct Report(Vec<Value>);
 pub(crate) fn doctor(scene: &Scene, environment: &[(&str, &str)]) -> Report {
     let before = files_in(scene.path());
     let temporary = tempfile::tempdir().unwrap();
-    let own = [("TMPDIR", temporary.path().to_str().unwrap())];
-    let ran = scene.run_with(&["doctor", "-json"], &[&ada()[..], &own, environment].concat(), "");
-    assert!(!ran.stdout.contains("canary"), "{}", ran.stdout);
+    let tmpdir = [("TMPDIR", temporary.path().to_str().unwrap())];
+    let output =
+        scene.run_with(&["doctor", "-json"], &[&ada()[..], &tmpdir, environment].concat(), "");
+    assert!(!output.stdout.contains("canary"), "{}", output.stdout);
     assert_eq!(files_in(scene.path()), before);
     assert_eq!(files_in(temporary.path()), BTreeMap::new());
-    let report = Report(ran.json()["findings"].as_array().unwrap().clone());
-    assert_eq!(ran.code, i32::from(!report.with("failed").is_empty()), "{}", ran.stdout);
+    let report = Report(output.json()["findings"].as_array().unwrap().clone());
+    assert_eq!(output.code, i32::from(!report.with("failed").is_empty()), "{}", output.stdout);
     report
 }
 
@@ -119,12 +122,12 @@ impl Report {
     /// texts.
     #[track_caller]
     pub(crate) fn assert(&self, outcome: &str, expected: &[(&str, &str)]) {
-        let found = self.with(outcome);
-        assert_eq!(found.len(), expected.len(), "{outcome}: {:#?}", self.0);
+        let findings = self.with(outcome);
+        assert_eq!(findings.len(), expected.len(), "{outcome}: {:#?}", self.0);
         for (names, text) in expected {
             let is_found =
-                found.iter().any(|finding| finding.0 == *names && finding.1.contains(text));
-            assert!(is_found, "{names}: {text:?} is not in {found:#?}");
+                findings.iter().any(|finding| finding.0 == *names && finding.1.contains(text));
+            assert!(is_found, "{names}: {text:?} is not in {findings:#?}");
         }
     }
 }
@@ -280,13 +283,13 @@ fn a_mute_rule_must_match_something() {
 
     let report = doctor(&scene, &[]);
     for (number, (_, expected)) in (1..).zip(rules) {
-        let found = report
+        let messages = report
             .0
             .iter()
             .map(|finding| finding["message"].as_str().unwrap())
             .find(|message| message.starts_with(&format!("Mute rule {number} ")));
-        assert_eq!(found.is_some(), expected.is_some(), "{number}: {found:?}");
-        assert!(found.unwrap_or("").contains(expected.unwrap_or("")), "{found:?}");
+        assert_eq!(messages.is_some(), expected.is_some(), "{number}: {messages:?}");
+        assert!(messages.unwrap_or("").contains(expected.unwrap_or("")), "{messages:?}");
     }
 }
 

@@ -93,10 +93,10 @@ fn progress_and_skipped_checks_are_shown() {
     assert!(
         ran.stdout.ends_with("1 estate(s) were not fully checked, so their runs may still fail.\n")
     );
-    let ran = scene.run_with(&["doctor", "-json"], &ada(), "");
-    let report = ran.json();
+    let output = scene.run_with(&["doctor", "-json"], &ada(), "");
+    let report = output.json();
     assert_eq!(
-        (ran.code, report["ok"].as_bool(), report["complete"].as_bool()),
+        (output.code, report["ok"].as_bool(), report["complete"].as_bool()),
         (0, Some(true), Some(false))
     );
 }
@@ -185,8 +185,9 @@ fn the_backends_profile_is_not_needed_once_there_are_records() {
     std::fs::write(&file, "[laptop]\naws_access_key_id = a\naws_secret_access_key = b\n").unwrap();
     let laptop = [("AWS_SHARED_CREDENTIALS_FILE", file.to_str().unwrap())];
     for command in ["init", "migrate"] {
-        let ran = scene.run_with(&["-chdir=a", command], &[&ada()[..], &laptop].concat(), "yes\n");
-        assert_eq!(ran.code, 0, "{}", ran.stderr);
+        let output =
+            scene.run_with(&["-chdir=a", command], &[&ada()[..], &laptop].concat(), "yes\n");
+        assert_eq!(output.code, 0, "{}", output.stderr);
     }
 
     doctor(&scene, &[]).assert("failed", &[]);

@@ -11,8 +11,8 @@ async fn a_local_plan_reads_the_instances_that_events_have_marked() {
         ("main.tf", "resource \"terraform_data\" \"a\" {}\nresource \"terraform_data\" \"b\" {}\n"),
     ]);
     let plan = || {
-        let ran = scene.succeed(&["plan", "-refresh=changed"]);
-        flat(&(ran.stdout + &ran.stderr))
+        let output = scene.succeed(&["plan", "-refresh=changed"]);
+        flat(&(output.stdout + &output.stderr))
     };
     scene.succeed(&["apply", "-auto-approve"]);
     plan();

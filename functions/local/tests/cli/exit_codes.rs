@@ -16,9 +16,13 @@ fn wrong_usage_exits_with_1_and_says_where_help_is() {
         (&["plan", "-parallelism=0"], "must be a positive number"),
         (&["show", "-out=page.html"], "requires -html or -summary"),
     ] {
-        let ran = scene.run(arguments);
-        ran.assert_refused(says);
-        assert!(ran.stderr.contains(&format!("plumb {} -help", arguments[0])), "{}", ran.stderr);
+        let output = scene.run(arguments);
+        output.assert_refused(says);
+        assert!(
+            output.stderr.contains(&format!("plumb {} -help", arguments[0])),
+            "{}",
+            output.stderr
+        );
     }
     scene.run(&["bogus"]).assert_refused("Unknown command \"bogus\"");
     scene.run(&["runs", "show", "-out=f", "run"]).assert_refused("requires -html");
@@ -69,8 +73,12 @@ fn another_directory_is_worked_in() {
 fn without_outputs_or_records_there_is_a_warning_and_no_failure() {
     let scene = Scene::new(&[]);
     for arguments in [&["output"][..], &["output", "a"], &["output", "-raw", "a"]] {
-        let ran = scene.succeed(arguments);
-        assert!(ran.stdout.is_empty() && ran.stderr.contains("No outputs found"), "{}", ran.stdout);
+        let output = scene.succeed(arguments);
+        assert!(
+            output.stdout.is_empty() && output.stderr.contains("No outputs found"),
+            "{}",
+            output.stdout
+        );
     }
     scene.run(&["output", "-json", "a"]).assert_refused("not found");
     assert_eq!(scene.succeed(&["output", "-json"]).stdout, "{}\n");
@@ -82,17 +90,19 @@ fn without_outputs_or_records_there_is_a_warning_and_no_failure() {
 #[test]
 fn what_was_planned_before_an_error_is_among_the_messages() {
     let main = "resource \"terraform_data\" \"a\" { count = 1 }\noutput \"o\" { value = terraform_data.a[3] }\n";
-    let ran = Scene::new(&[("main.tf", main)]).run(&["plan", "-json"]);
-    assert_eq!(ran.code, 1);
-    assert!(ran.messages().iter().any(|m| m["@message"] == "terraform_data.a[0]: Plan to create"));
+    let output = Scene::new(&[("main.tf", main)]).run(&["plan", "-json"]);
+    assert_eq!(output.code, 1);
+    assert!(
+        output.messages().iter().any(|m| m["@message"] == "terraform_data.a[0]: Plan to create")
+    );
 }
 
 #[test]
 fn the_variable_with_the_arguments_of_a_command_has_underscores_for_its_hyphens() {
-    let ran = Scene::new(&[]).run_with(
+    let output = Scene::new(&[]).run_with(
         &["state", "replace-provider", "a", "b"],
         &[("TF_CLI_ARGS_state_replace_provider", "-x")],
         "",
     );
-    ran.assert_refused("flag provided but not defined: -x");
+    output.assert_refused("flag provided but not defined: -x");
 }

@@ -66,9 +66,9 @@ fn applied() -> Scene {
 }
 
 fn explain(scene: &Scene, address: &str) -> String {
-    let ran = scene.succeed(&["explain", "-var-file=prod.tfvars", address]);
-    assert_eq!(ran.stderr, "");
-    ran.stdout
+    let output = scene.succeed(&["explain", "-var-file=prod.tfvars", address]);
+    assert_eq!(output.stderr, "");
+    output.stdout
 }
 
 /// The line that begins with this text, and those below it that are indented more.
@@ -195,8 +195,8 @@ fn what_is_not_looked_at_and_what_is_sensitive_is_not_told() {
 fn an_unknown_address_is_refused_with_what_may_be_meant() {
     let scene = applied();
     let refused = |address: &str, says: &str| {
-        let ran: CommandOutput = scene.run(&["explain", address]);
-        ran.assert_refused(says);
+        let output: CommandOutput = scene.run(&["explain", address]);
+        output.assert_refused(says);
     };
     refused("terraform_data.bsae", "Did you mean terraform_data.base?");
     refused("module.m.terraform_data.base", "Did you mean terraform_data.base?");
@@ -212,8 +212,8 @@ fn an_unknown_address_is_refused_with_what_may_be_meant() {
 fn a_saved_plan_is_explained_as_json_without_planning_again() {
     let scene = applied();
     scene.succeed(&["plan", "-var=size=b", "-out=p.plan"]);
-    let ran = scene.succeed(&["explain", "-json", "terraform_data.base", "p.plan"]);
-    let explained = ran.json();
+    let output = scene.succeed(&["explain", "-json", "terraform_data.base", "p.plan"]);
+    let explained = output.json();
     assert_eq!(explained["format_version"], "1.0");
     assert_eq!(explained["actions"], serde_json::json!(["update"]));
     let attribute = &explained["attributes"][0];

@@ -16,8 +16,8 @@ fn scene(server: &BucketServer) -> Scene {
 
 /// The ID of the plan that an error names as holding the records.
 fn busy_plan(text: &str) -> String {
-    let said = flat(text);
-    let (_, after) = said.split_once("(plan ").unwrap_or_else(|| panic!("{text}"));
+    let printed = flat(text);
+    let (_, after) = printed.split_once("(plan ").unwrap_or_else(|| panic!("{text}"));
     after.split(')').next().unwrap().to_owned()
 }
 
@@ -41,9 +41,9 @@ fn what_a_dead_run_has_claimed_is_released_by_a_person() {
         let refused = scene.run(&["force-release", "-force", name]);
         refused.assert_refused(&format!("Active: {plan}"));
     }
-    let asked = scene.run_with(&["force-release", &plan], &[], "no\n");
-    assert_eq!(asked.code, 1, "{}", asked.stderr);
-    assert!(asked.stdout.contains("cancelled"), "{}", asked.stdout);
+    let declined = scene.run_with(&["force-release", &plan], &[], "no\n");
+    assert_eq!(declined.code, 1, "{}", declined.stderr);
+    assert!(declined.stdout.contains("cancelled"), "{}", declined.stdout);
     let released = scene.run_with(&["force-release", plan.get(..8).unwrap()], &[], "yes\n");
     assert_eq!(released.code, 0, "{}\n{}", released.stdout, released.stderr);
     assert!(released.stdout.contains("Released the claims"), "{}", released.stdout);

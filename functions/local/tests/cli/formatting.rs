@@ -31,8 +31,8 @@ fn files_of_the_directory_are_rewritten_and_listed() {
 #[test]
 fn check_changes_nothing_and_exits_with_3() {
     let scene = scene();
-    let ran = scene.run(&["fmt", "-check", "main.tf", "fine.tf"]);
-    assert_eq!((ran.code, &*ran.stdout), (3, "main.tf\n"));
+    let output = scene.run(&["fmt", "-check", "main.tf", "fine.tf"]);
+    assert_eq!((output.code, &*output.stdout), (3, "main.tf\n"));
     assert_eq!(scene.read("main.tf"), UGLY.as_bytes());
     assert_eq!(scene.run(&["fmt", "-check", "fine.tf"]).code, 0);
     let quiet = scene.run(&["fmt", "-check", "-list=false"]);
@@ -42,9 +42,9 @@ fn check_changes_nothing_and_exits_with_3() {
 #[test]
 fn diff_shows_what_changes() {
     let scene = scene();
-    let ran = scene.succeed(&["fmt", "-diff", "-write=false", "main.tf"]);
+    let output = scene.succeed(&["fmt", "-diff", "-write=false", "main.tf"]);
     assert_eq!(
-        ran.stdout,
+        output.stdout,
         "main.tf\n--- old/main.tf\n+++ new/main.tf\n@@ -1 +1 @@\n-a=1\n+a = 1\n"
     );
     assert_eq!(scene.read("main.tf"), UGLY.as_bytes());
@@ -65,9 +65,9 @@ fn what_cannot_be_laid_out_is_named_and_exits_with_2() {
     assert_eq!((ran.code, &*ran.stdout), (2, "main.tf\nt.tftest.hcl\nterraform.tfvars\n"));
     assert!(ran.stderr.contains("on bad.tf line 2"), "{}", ran.stderr);
     assert_eq!(scene.read("bad.tf"), b"a = {\n");
-    let ran = scene.run(&["fmt", "missing.tf", "sub"]);
-    assert_eq!(ran.code, 2);
-    assert!(ran.stderr.contains("No file or directory at missing.tf"), "{}", ran.stderr);
+    let output = scene.run(&["fmt", "missing.tf", "sub"]);
+    assert_eq!(output.code, 2);
+    assert!(output.stderr.contains("No file or directory at missing.tf"), "{}", output.stderr);
     assert_eq!(scene.run(&["fmt", "other.hcl"]).code, 2);
 }
 

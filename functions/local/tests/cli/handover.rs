@@ -21,8 +21,8 @@ fn a_checkout_without_the_records_stops_and_never_advises_a_second_migration() {
     let first = team.checkout(OWN_STORE);
     let second = team.checkout(OWN_STORE);
     let before = team.state();
-    let said = first.succeed(&["migrate"]).stdout;
-    assert!(said.contains("default/backups/"), "{said}");
+    let printed = first.succeed(&["migrate"]).stdout;
+    assert!(printed.contains("default/backups/"), "{printed}");
     assert_eq!(team.state()["outputs"], before["outputs"]);
     assert_eq!(first.succeed(&["state", "pull"]).json()["resources"], before["resources"]);
     second.write("old", before.to_string().as_bytes());
@@ -36,9 +36,9 @@ fn a_checkout_without_the_records_stops_and_never_advises_a_second_migration() {
         &["migrate"],
         &["migrate", "-state=old"],
     ] {
-        let ran = second.run(command);
-        ran.assert_refused(HANDED_OVER);
-        assert!(!flat(&ran.stderr).contains("plumb migrate`"), "{}", ran.stderr);
+        let output = second.run(command);
+        output.assert_refused(HANDED_OVER);
+        assert!(!flat(&output.stderr).contains("plumb migrate`"), "{}", output.stderr);
     }
     team.reader().run(&["plan"]).assert_refused(HANDED_OVER);
 }
@@ -177,8 +177,8 @@ fn a_state_with_objects_that_was_set_aside_is_never_deleted() {
     scene.succeed(&["init", "-keep-records"]);
     scene.succeed(&["workspace", "select", "default"]);
     scene.run(&["workspace", "delete", "prod"]).assert_refused("Workspace is not empty");
-    let said = scene.succeed(&["workspace", "delete", "-force", "prod"]).stdout;
-    assert!(said.contains("was not deleted"), "{said}");
+    let printed = scene.succeed(&["workspace", "delete", "-force", "prod"]).stdout;
+    assert!(printed.contains("was not deleted"), "{printed}");
     assert_eq!(team.state(), state);
 }
 
@@ -235,8 +235,8 @@ fn a_mirror_keeps_the_pointer_and_a_pulled_state_can_replace_it() {
         assert!(team.has_pointer() && pulled["serial"].as_u64() > team.state()["serial"].as_u64());
     }
     team.bucket().put("net.tflock", LOCK);
-    let said = flat(&scene.succeed(&["apply", "-auto-approve", "-var=v=later"]).stdout);
-    assert!(said.contains("locked by grace@host"), "{said}");
+    let printed = flat(&scene.succeed(&["apply", "-auto-approve", "-var=v=later"]).stdout);
+    assert!(printed.contains("locked by grace@host"), "{printed}");
     assert_eq!(team.state()["outputs"]["o"]["value"], "new");
 
     let main = scene.read("main.tf");

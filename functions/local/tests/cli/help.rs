@@ -17,8 +17,12 @@ fn help_lists_each_command_once_and_one_screen_names_them_all() {
     for (group, command) in [(1, "state mv"), (2, "approve"), (3, "fmt")] {
         assert!(groups[group].1.contains(&command), "{overview}");
     }
-    let all: Vec<&str> = groups.into_iter().flat_map(|(_, commands)| commands).collect();
-    assert_eq!(all.len(), all.iter().collect::<BTreeSet<_>>().len(), "{overview}");
+    let all_commands: Vec<&str> = groups.into_iter().flat_map(|(_, commands)| commands).collect();
+    assert_eq!(
+        all_commands.len(),
+        all_commands.iter().collect::<BTreeSet<_>>().len(),
+        "{overview}"
+    );
 
     let screen = Scene::new(&[]).succeed(&["-help"]).stdout;
     assert!(
@@ -27,7 +31,7 @@ fn help_lists_each_command_once_and_one_screen_names_them_all() {
     );
     let words: BTreeSet<&str> = screen.split([' ', ',', '\n']).collect();
     assert!(
-        all.iter().flat_map(|command| command.split(' ')).all(|word| words.contains(word)),
+        all_commands.iter().flat_map(|command| command.split(' ')).all(|word| words.contains(word)),
         "{screen}"
     );
     assert!(screen.contains("\n  runs        list | show\n"), "{screen}");
@@ -62,9 +66,9 @@ fn mistakes_on_the_command_line_get_a_suggestion() {
         scene.run(&arguments).assert_refused(suggestion);
     }
     for arguments in [&["xyzzy"][..], &[""], &["state", "é"], &["plan", "-x"]] {
-        let ran = scene.run(arguments);
-        assert_eq!(ran.code, 1, "{}", ran.stderr);
-        assert!(!ran.stderr.contains("Did you mean"), "{}", ran.stderr);
+        let output = scene.run(arguments);
+        assert_eq!(output.code, 1, "{}", output.stderr);
+        assert!(!output.stderr.contains("Did you mean"), "{}", output.stderr);
     }
     let help = scene.succeed(&["force-unlock", "-help"]);
     assert!(help.stderr.contains("force-release"), "{}", help.stderr);

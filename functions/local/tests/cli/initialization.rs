@@ -50,8 +50,8 @@ fn backends_are_spelt_right() {
 fn no_store_is_opened_without_a_backend() {
     let main = "terraform {\n  backend \"s3\" {}\n}\nresource \"terraform_data\" \"a\" {}\n";
     let scene = Scene::new(&[("main.tf", main)]);
-    let said = scene.succeed(&["init", "-backend=false"]).stdout;
-    assert!(!said.contains("Initializing the backend"), "{said}");
+    let printed = scene.succeed(&["init", "-backend=false"]).stdout;
+    assert!(!printed.contains("Initializing the backend"), "{printed}");
     assert!(!scene.path().join(".plumb").exists());
     scene.succeed(&["validate"]);
 }

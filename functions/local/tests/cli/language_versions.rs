@@ -48,10 +48,10 @@ fn a_pin_in_a_tofu_file_is_judged_by_the_releases_of_opentofu() {
 
     // The pin explains the syntax that is not understood, so it comes first.
     let call = ("main.tofu", "module \"m\" { source = \"./m\" }");
-    let ran =
+    let output =
         Scene::new(&[call, ("m/main.tofu", &(pin(">= 1.12") + "language {}"))]).run(&["init"]);
-    let (cause, _) = ran.stderr.split_once("Unsupported block type").unwrap();
-    assert!(cause.contains("Unsupported OpenTofu Core version"), "{}", ran.stderr);
+    let (cause, _) = output.stderr.split_once("Unsupported block type").unwrap();
+    assert!(cause.contains("Unsupported OpenTofu Core version"), "{}", output.stderr);
 }
 
 #[test]
@@ -64,8 +64,8 @@ fn a_setting_skips_required_version() {
     scene.succeed(&["apply", "plan"]);
 
     let setting = [("PLUMB__LANGUAGE__IGNORE_REQUIRED_VERSION", "true")];
-    let ran = requiring(">= 1.17").run_with(&["validate"], &setting, "");
-    assert_eq!(ran.code, 0, "{}", ran.stderr);
+    let output = requiring(">= 1.17").run_with(&["validate"], &setting, "");
+    assert_eq!(output.code, 0, "{}", output.stderr);
 }
 
 #[test]
@@ -88,8 +88,8 @@ fn the_syntax_of_terraform_1_16_is_refused_by_name() {
         (trigger("events = [after_create]\non_failure = taint"), "in an action_trigger block"),
         (trigger("events = [after_create, before_destroy]"), "before_destroy"),
     ] {
-        let ran = Scene::new(&[("main.tf", &main)]).run(&["validate"]);
-        ran.assert_refused(&format!("{feature} requires Terraform 1.16"));
+        let output = Scene::new(&[("main.tf", &main)]).run(&["validate"]);
+        output.assert_refused(&format!("{feature} requires Terraform 1.16"));
     }
     let module = resource("") + "import {\nto = terraform_data.a\nid = \"a\"\n}\n";
     let scene =

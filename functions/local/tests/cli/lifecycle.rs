@@ -149,9 +149,9 @@ fn a_plan_that_prevent_destroy_stops_shows_the_change() {
         ("-var=copies=0", "index [0] is out of range for count"),
         ("-destroy", "terraform_data.kept[0] will be destroyed"),
     ] {
-        let ran = scene.run(&["apply", "-auto-approve", "-no-color", option]);
-        ran.assert_refused("Instance cannot be destroyed");
-        assert!(ran.stdout.contains(shown), "{option}: {}", ran.stdout);
+        let output = scene.run(&["apply", "-auto-approve", "-no-color", option]);
+        output.assert_refused("Instance cannot be destroyed");
+        assert!(output.stdout.contains(shown), "{option}: {}", output.stdout);
         scene.run(&["plan", "-out=stopped", option]).assert_refused("prevent_destroy");
         assert_eq!(scene.run(&["apply", "stopped"]).code, 1);
     }

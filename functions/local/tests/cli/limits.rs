@@ -36,8 +36,8 @@ fn there_are_no_instances_without_number() {
 fn blocks_and_types_are_not_nested_without_end() {
     let blocks = resource(&nested("a {\n", "", "}\n", 19_000));
     assert_refused("validate", &blocks, "nested too deeply");
-    let ran = Scene::new(&[("main.tf", &blocks)]).run(&["fmt"]);
-    assert!(ran.code == 2 && ran.stderr.contains("Result too large"), "{}", ran.stderr);
+    let output = Scene::new(&[("main.tf", &blocks)]).run(&["fmt"]);
+    assert!(output.code == 2 && output.stderr.contains("Result too large"), "{}", output.stderr);
     let ty = nested("object({a = optional(", "any", ", {})})", 3_000);
     assert_refused("validate", &format!("variable \"v\" {{\n type = {ty}\n}}"), "256 levels");
     let ty = nested("list(object({a = optional(", "list(object({}))", ", [{}, {}])}))", 20);

@@ -44,20 +44,20 @@ fn every_estate_is_checked_and_nothing_is_changed() {
     let before = state();
     let text = scene.succeed(&["-chdir=network", "drift"]).stdout;
     assert!(flat(&text).contains("staging has drifted terraform_data.app"), "{text}");
-    let ran = scene.run(&["drift", "-json", "-detailed-exitcode"]);
+    let output = scene.run(&["drift", "-json", "-detailed-exitcode"]);
     assert_eq!(
-        (ran.code, outcomes(&ran.json())),
+        (output.code, outcomes(&output.json())),
         (2, vec!["network clean".into(), "staging drifted".into()])
     );
-    assert_eq!(ran.json()["estates"][1]["findings"][0]["kind"], "pending");
+    assert_eq!(output.json()["estates"][1]["findings"][0]["kind"], "pending");
     scene.succeed(&["drift", "-html", "-out=drift.html"]);
     let page = String::from_utf8(scene.read("drift.html")).unwrap();
     assert!(page.contains("<html") && page.contains("staging"), "{page}");
-    assert!(![text, ran.stdout, page].concat().contains("canary"));
+    assert!(![text, output.stdout, page].concat().contains("canary"));
     assert_eq!(state(), before);
 
-    let one = scene.succeed(&["-estate=network", "drift", "-json", "-detailed-exitcode"]);
-    assert_eq!(outcomes(&one.json()), ["network clean"]);
+    let one_estate = scene.succeed(&["-estate=network", "drift", "-json", "-detailed-exitcode"]);
+    assert_eq!(outcomes(&one_estate.json()), ["network clean"]);
 }
 
 #[test]
@@ -66,9 +66,9 @@ fn an_estate_that_cannot_be_checked_fails_the_command_and_not_the_others() {
     scene.write("network/main.tf", b"output \"a\" {\n  value = var.undeclared\n}\n");
     scene.write("service/staging.tfvars", b"password = \"another\"\n");
     for arguments in [&["drift", "-json"][..], &["drift", "-json", "-detailed-exitcode"]] {
-        let ran = scene.run(arguments);
-        assert_eq!(outcomes(&ran.json()), ["network not_checked", "staging drifted"]);
-        assert!(ran.code == 1 && ran.stderr.contains("undeclared"), "{}", ran.stderr);
+        let output = scene.run(arguments);
+        assert_eq!(outcomes(&output.json()), ["network not_checked", "staging drifted"]);
+        assert!(output.code == 1 && output.stderr.contains("undeclared"), "{}", output.stderr);
     }
 }
 
@@ -114,14 +114,18 @@ fn the_exit_code_is_for_the_selected_estate_and_needs_a_first_check() {
     assert_eq!((near.code, outcomes(&near.json())), (0, vec!["near clean".into()]));
     assert_eq!(run("-estate=far drift -detailed-exitcode").code, 2);
     run("-estate=naer drift -detailed-exitcode").assert_refused("has no estate \"naer\"");
-    let all = run("drift -detailed-exitcode");
-    all.assert_refused("`plumb submit -drift` with -estate=new, or set its `schedule`");
+    let all_estates = run("drift -detailed-exitcode");
+    all_estates.assert_refused("`plumb submit -drift` with -estate=new, or set its `schedule`");
     let plain = run("-estate=near drift");
-    assert_eq!((plain.code, plain.stdout), (0, all.stdout));
+    assert_eq!((plain.code, plain.stdout), (0, all_estates.stdout));
 }
 
 #[test]
 fn a_missing_variable_gets_advice_that_works_for_this_command() {
-    let ran = Scene::new(&[("main.tf", SERVICE)]).run(&["drift", "-local"]);
-    assert!(ran.stderr.contains("TF_VAR_name") && !ran.stderr.contains("-var"), "{}", ran.stderr);
+    let output = Scene::new(&[("main.tf", SERVICE)]).run(&["drift", "-local"]);
+    assert!(
+        output.stderr.contains("TF_VAR_name") && !output.stderr.contains("-var"),
+        "{}",
+        output.stderr
+    );
 }

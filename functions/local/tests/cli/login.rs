@@ -47,12 +47,12 @@ impl Host {
 fn a_token_is_verified_kept_and_forgotten() {
     let host = Host::enterprise();
     let name = host.site.host();
-    let ran = host.run("login", &[], "yes\ncanary\n");
-    assert_eq!(ran.code, 0, "{}{}", ran.stdout, ran.stderr);
+    let output = host.run("login", &[], "yes\ncanary\n");
+    assert_eq!(output.code, 0, "{}{}", output.stdout, output.stderr);
     let page = format!("https://{name}/app/settings/tokens?source=terraform-login");
-    assert!(ran.stdout.contains(&page), "{}", ran.stdout);
-    assert!(ran.stdout.contains("of user ada"), "{}", ran.stdout);
-    assert!(!ran.stdout.contains("canary") && !ran.stderr.contains("canary"));
+    assert!(output.stdout.contains(&page), "{}", output.stdout);
+    assert!(output.stdout.contains("of user ada"), "{}", output.stdout);
+    assert!(!output.stdout.contains("canary") && !output.stderr.contains("canary"));
     let visits = host.site.take_visits();
     assert_eq!(visits.last().unwrap().authorization.as_deref(), Some("Bearer canary"));
     assert_eq!(host.file()["credentials"][&name]["token"], "canary");
@@ -108,11 +108,11 @@ fn an_interrupt_instead_of_a_token_gives_the_terminal_back() {
     stdin.write_all(b"yes\n").unwrap();
     let mut stdout = child.stdout.take().unwrap();
     let mut seen = Vec::new();
-    let asked = |seen: &[u8]| {
+    let has_prompted = |seen: &[u8]| {
         let seen = String::from_utf8_lossy(seen);
         seen.split_once("Token for").is_some_and(|(_, rest)| rest.ends_with("Enter a value: "))
     };
-    while !asked(&seen) {
+    while !has_prompted(&seen) {
         let mut byte = [0];
         assert_eq!(stdout.read(&mut byte).unwrap(), 1, "{}", String::from_utf8_lossy(&seen));
         seen.push(byte[0]);
@@ -130,10 +130,10 @@ fn an_interrupt_instead_of_a_token_gives_the_terminal_back() {
 #[test]
 fn registries_take_tokens_too() {
     let host = Host::offering(r#"{"modules.v1": "/m/"}"#);
-    let ran = host.run("login", &[("TF_CLI_CONFIG_FILE", "rc")], "yes\ntoken\n");
-    assert_eq!(ran.code, 0, "{}{}", ran.stdout, ran.stderr);
-    let said = ran.stdout + &ran.stderr;
-    assert!(said.contains("The stored token is not used"), "{said}");
+    let output = host.run("login", &[("TF_CLI_CONFIG_FILE", "rc")], "yes\ntoken\n");
+    assert_eq!(output.code, 0, "{}{}", output.stdout, output.stderr);
+    let printed = output.stdout + &output.stderr;
+    assert!(printed.contains("The stored token is not used"), "{printed}");
     assert_eq!(host.file()["credentials"][host.site.host()]["token"], "token");
     assert_eq!(host.site.take_visits().len(), 1);
 }
@@ -165,13 +165,13 @@ fn a_credentials_helper_keeps_tokens_instead() {
     host.scene.write(program, script.as_bytes());
     let program = host.scene.path().join(program);
     std::fs::set_permissions(&program, std::fs::Permissions::from_mode(0o755)).unwrap();
-    let ran = host.run("login", &[("PATH", "/usr/bin:/bin")], "yes\ntoken\n");
-    assert_eq!(ran.code, 0, "{}{}", ran.stdout, ran.stderr);
-    assert!(ran.stdout.contains("the credentials helper \"mine\""), "{}", ran.stdout);
+    let output = host.run("login", &[("PATH", "/usr/bin:/bin")], "yes\ntoken\n");
+    assert_eq!(output.code, 0, "{}{}", output.stdout, output.stderr);
+    assert!(output.stdout.contains("the credentials helper \"mine\""), "{}", output.stdout);
     assert_eq!(host.scene.read("told"), br#"{"token":"token"}"#);
     assert_eq!(host.run("logout", &[("PATH", "/usr/bin:/bin")], "").code, 0);
-    let asked = String::from_utf8(host.scene.read("asked")).unwrap();
+    let helper_input = String::from_utf8(host.scene.read("asked")).unwrap();
     let name = host.site.host();
-    assert_eq!(asked, format!("get {name}\nstore {name}\nforget {name}\n"));
+    assert_eq!(helper_input, format!("get {name}\nstore {name}\nforget {name}\n"));
     assert!(!host.scene.path().join(FILE).exists());
 }

@@ -66,7 +66,7 @@ fn what_cannot_be_read_as_a_whole_is_not_taken_over() {
     let mut twice: Value = serde_json::from_str(STATE).unwrap();
     let first = twice["resources"][0].clone();
     twice["resources"].as_array_mut().unwrap().push(first);
-    for (state, said) in [
+    for (state, message) in [
         (old.to_string(), "format version 3"),
         (flat.to_string(), "Terraform 0.11"),
         (twice.to_string(), "the same object twice"),
@@ -76,7 +76,7 @@ fn what_cannot_be_read_as_a_whole_is_not_taken_over() {
     ] {
         let scene = scene(&state);
         scene.succeed(&["init"]);
-        scene.run(&["migrate"]).assert_refused(said);
+        scene.run(&["migrate"]).assert_refused(message);
         scene.run(&["plan"]).assert_refused("plumb migrate");
     }
 }
@@ -166,9 +166,9 @@ fn serve(state: String) -> String {
             while !asked.ends_with(b"\r\n\r\n") && lines.read_until(b'\n', &mut asked).unwrap() > 0
             {
             }
-            let asked = String::from_utf8_lossy(&asked).to_lowercase();
+            let request = String::from_utf8_lossy(&asked).to_lowercase();
             // The Base64 of `me:secret`, in lower case.
-            let answer = if asked.contains("authorization: basic bwu6c2vjcmv0") {
+            let answer = if request.contains("authorization: basic bwu6c2vjcmv0") {
                 format!(
                     "HTTP/1.1 200 OK\r\ncontent-length: {}\r\nconnection: close\r\n\r\n{state}",
                     state.len()
@@ -247,8 +247,8 @@ fn what_authorises_in_an_address_is_used_and_not_shown() {
     assert!(!said.contains("wrong") && !said.contains("canary"), "{said}");
     scene.write("main.tf", main("secret").as_bytes());
     let taken = scene.succeed(&["migrate"]);
-    let said = taken.stdout + &taken.stderr;
-    assert!(!said.contains("secret") && !said.contains("canary"), "{said}");
+    let printed = taken.stdout + &taken.stderr;
+    assert!(!printed.contains("secret") && !printed.contains("canary"), "{printed}");
     assert_eq!(scene.succeed(&["output", "-raw", "o"]).stdout, "server");
 }
 
@@ -352,8 +352,8 @@ fn the_environment_says_which_cluster_where_settings_do_not() {
     scene.run_with(&["migrate"], &several, "").assert_refused("lists several files");
     let context = [path, ("KUBE_CTX", "unknown")];
     scene.run_with(&["migrate"], &context, "").assert_refused("with the context");
-    let ran = scene.run_with(&["migrate"], &[path, ("KUBE_NAMESPACE", "team")], "");
-    assert_eq!(ran.code, 0, "{}", ran.stderr);
+    let output = scene.run_with(&["migrate"], &[path, ("KUBE_NAMESPACE", "team")], "");
+    assert_eq!(output.code, 0, "{}", output.stderr);
     assert_eq!(scene.succeed(&["output", "-raw", "o"]).stdout, "there");
 }
 

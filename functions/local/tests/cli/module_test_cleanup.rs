@@ -18,10 +18,10 @@ fn what_cannot_be_deleted_is_named() {
         resource "terraform_data" "b" {}
     "#;
     let scene = Scene::new(&[("main.tf", main), ("a.tftest.hcl", "run \"first\" {}\n")]);
-    let ran = scene.run(&["test", "-no-color"]);
-    assert_eq!(ran.code, 1);
+    let output = scene.run(&["test", "-no-color"]);
+    assert_eq!(output.code, 1);
     assert_eq!(
-        ran.stdout,
+        output.stdout,
         r#"a.tftest.hcl... in progress
   run "first"... pass
 a.tftest.hcl... tearing down
@@ -30,9 +30,9 @@ a.tftest.hcl... fail
 Failure! 1 passed, 0 failed.
 "#
     );
-    let said = flat(&ran.stderr);
-    assert!(said.starts_with("Plumbline encountered an error destroying resources created while executing a.tftest.hcl/first. Error: local-exec provisioner error"), "{said}");
-    assert!(said.ends_with("Plumbline left the following resources in state after executing a.tftest.hcl/first, and they need to be cleaned up manually: - terraform_data.a"), "{said}");
+    let printed = flat(&output.stderr);
+    assert!(printed.starts_with("Plumbline encountered an error destroying resources created while executing a.tftest.hcl/first. Error: local-exec provisioner error"), "{printed}");
+    assert!(printed.ends_with("Plumbline left the following resources in state after executing a.tftest.hcl/first, and they need to be cleaned up manually: - terraform_data.a"), "{printed}");
 }
 
 #[test]

@@ -7,7 +7,7 @@ mod runs;
 use crate::scene::CommandOutput;
 
 #[track_caller]
-fn assert_printed(ran: &CommandOutput, code: i32, stdout: &str) {
-    assert_eq!(ran.stdout, stdout, "{}", ran.stderr);
-    assert_eq!(ran.code, code, "{}", ran.stderr);
+fn assert_printed(output: &CommandOutput, code: i32, stdout: &str) {
+    assert_eq!(output.stdout, stdout, "{}", output.stderr);
+    assert_eq!(output.code, code, "{}", output.stderr);
 }

@@ -40,8 +40,8 @@ fn a_const_variable_chooses_the_version_of_a_module() {
     assert!(said.contains("acme/net/aws 1.0.0 for net"), "{said}");
     let newer = "-var=release=~> 1.1";
     scene.run(&["plan", newer]).assert_refused("Module version requirements have changed");
-    let said = scene.succeed(&["get", newer]).stdout;
-    assert!(said.contains("acme/net/aws 1.1.0 for net"), "{said}");
+    let printed = scene.succeed(&["get", newer]).stdout;
+    assert!(printed.contains("acme/net/aws 1.1.0 for net"), "{printed}");
     scene.succeed(&["plan", newer, "-out=p"]);
     scene.succeed(&["apply", "p"]);
 }
@@ -51,14 +51,14 @@ fn a_module_of_a_registry_is_installed_planned_and_applied() {
     let server = registry();
     let scene = scene(&server);
     scene.run(&["plan"]).assert_refused("Module not installed");
-    let said = scene.succeed(&["init"]).stdout;
+    let printed = scene.succeed(&["init"]).stdout;
     let lines = [
         "Initializing modules...",
         "Downloading registry.example.com/acme/net/aws 1.0.0 for net...",
         "- net in .terraform/modules/net",
     ];
     for line in lines {
-        assert!(said.contains(line), "{line}: {said}");
+        assert!(printed.contains(line), "{line}: {printed}");
     }
     assert_eq!(
         String::from_utf8(scene.read(".terraform/modules/modules.json")).unwrap(),
@@ -201,17 +201,17 @@ fn a_module_is_copied_into_an_empty_directory_alone() {
     scene.write("local/.hidden/key", b"");
     for (folder, source) in [("a", "registry.example.com/acme/net/aws"), ("b", "../local")] {
         std::fs::create_dir(scene.path().join(folder)).unwrap();
-        let there = format!("-chdir={folder}");
+        let chdir = format!("-chdir={folder}");
         let from = format!("-from-module={source}");
         let absent = format!("-from-module={}", server.url("/absent.zip?token=canary"));
-        let refused = scene.run(&[&there, "init", &absent]);
+        let refused = scene.run(&[&chdir, "init", &absent]);
         refused.assert_refused("Failed to download module");
         assert!(!format!("{}{}", refused.stdout, refused.stderr).contains("canary"));
-        scene.succeed(&[&there, "init", &from]);
+        scene.succeed(&[&chdir, "init", &from]);
         assert_eq!(scene.read(&format!("{folder}/main.tf")), MODULE.as_bytes());
         assert!(!scene.path().join(folder).join(".hidden").exists());
-        scene.succeed(&[&there, "plan"]);
-        scene.run(&[&there, "init", &from]).assert_refused("Can't populate non-empty directory");
+        scene.succeed(&[&chdir, "plan"]);
+        scene.run(&[&chdir, "init", &from]).assert_refused("Can't populate non-empty directory");
     }
 }
 

@@ -39,8 +39,13 @@ fn plan(scene: &Scene, variables: &[(&str, &str)]) -> CommandOutput {
 }
 
 #[track_caller]
-fn assert_read(ran: &CommandOutput) {
-    assert!(ran.code == 0 && ran.stdout.contains("shop"), "{}\n{}", ran.stdout, ran.stderr);
+fn assert_read(output: &CommandOutput) {
+    assert!(
+        output.code == 0 && output.stdout.contains("shop"),
+        "{}\n{}",
+        output.stdout,
+        output.stderr
+    );
 }
 
 #[test]
@@ -61,16 +66,19 @@ fn the_s3_backend_takes_its_endpoint_from_the_first_variable_that_is_set() {
 #[test]
 fn the_s3_backend_refuses_a_variable_by_name_if_terraform_would_use_it() {
     let endpoint = bucket().endpoint();
-    let with = |scene: &Scene, more: &[(&str, &str)]| {
-        plan(scene, &[&[("AWS_ENDPOINT_URL_S3", &*endpoint)][..], more].concat())
+    let plan_with = |scene: &Scene, extra_variables: &[(&str, &str)]| {
+        plan(scene, &[&[("AWS_ENDPOINT_URL_S3", &*endpoint)][..], extra_variables].concat())
     };
-    let ran = with(&reader("encrypt = true"), &[("AWS_SSE_CUSTOMER_KEY", "canary")]);
-    ran.assert_refused("AWS_SSE_CUSTOMER_KEY");
-    assert!(!ran.stderr.contains("canary"), "{}", ran.stderr);
+    let output = plan_with(&reader("encrypt = true"), &[("AWS_SSE_CUSTOMER_KEY", "canary")]);
+    output.assert_refused("AWS_SSE_CUSTOMER_KEY");
+    assert!(!output.stderr.contains("canary"), "{}", output.stderr);
     let scene = reader("");
-    with(&scene, &[("AWS_ACCESS_KEY_ID", ""), ("AWS_SHARED_CONFIG_FILE", "config")])
+    plan_with(&scene, &[("AWS_ACCESS_KEY_ID", ""), ("AWS_SHARED_CONFIG_FILE", "config")])
         .assert_refused("Set AWS_CONFIG_FILE");
-    assert_read(&with(&scene, &[("AWS_SSE_CUSTOMER_KEY", "x"), ("AWS_SHARED_CONFIG_FILE", "x")]));
+    assert_read(&plan_with(
+        &scene,
+        &[("AWS_SSE_CUSTOMER_KEY", "x"), ("AWS_SHARED_CONFIG_FILE", "x")],
+    ));
 }
 
 #[test]
@@ -87,9 +95,9 @@ fn the_s3_backend_follows_the_proxy_rules_and_trusts_aws_ca_bundle() {
 
     let site = Site::start();
     site.put("/records/app", Page::json(STATE));
-    let ran = plan(&scene, &[("AWS_ENDPOINT_URL_S3", &site.url(""))]);
-    ran.assert_refused("SSL_CERT_FILE");
-    assert!(!flat(&ran.stderr).contains("try again"), "{}", ran.stderr);
+    let output = plan(&scene, &[("AWS_ENDPOINT_URL_S3", &site.url(""))]);
+    output.assert_refused("SSL_CERT_FILE");
+    assert!(!flat(&output.stderr).contains("try again"), "{}", output.stderr);
     scene.write("ca.pem", site.certificate().as_bytes());
     assert_read(&plan(
         &scene,
@@ -115,9 +123,13 @@ fn the_s3_backend_outlasts_throttling_and_names_a_server_that_does_not_recover()
         (request.key == "app").then_some(answer)
     });
     server.take_received();
-    let ran = plan(&scene, &[("AWS_ENDPOINT_URL_S3", &endpoint)]);
-    ran.assert_refused("try again later");
-    assert!(flat(&ran.stderr).contains(endpoint.trim_start_matches("http://")), "{}", ran.stderr);
+    let output = plan(&scene, &[("AWS_ENDPOINT_URL_S3", &endpoint)]);
+    output.assert_refused("try again later");
+    assert!(
+        flat(&output.stderr).contains(endpoint.trim_start_matches("http://")),
+        "{}",
+        output.stderr
+    );
     assert_eq!(server.take_received().iter().filter(|request| request.key == "app").count(), 1);
 }
 
@@ -130,9 +142,9 @@ fn an_outage_of_the_backend_is_no_reason_to_declare_a_new_estate() {
         format!("terraform {{\n  backend \"http\" {{\n    address = {address:?}\n  }}\n}}\n");
     let scene = Scene::new(&[("main.tf", &main)]);
     scene.run(&["init"]);
-    let ran = scene.run(&["plan"]);
-    ran.assert_refused("try again later");
-    assert!(!ran.stderr.contains("-new-estate"), "{}", ran.stderr);
+    let output = scene.run(&["plan"]);
+    output.assert_refused("try again later");
+    assert!(!output.stderr.contains("-new-estate"), "{}", output.stderr);
 }
 
 #[test]
@@ -141,11 +153,11 @@ fn an_unreachable_store_is_named_with_the_cause_and_without_secrets() {
     let scene = Scene::new(&[("main.tf", "output \"a\" { value = 1 }\n"), ("plumb.toml", project)]);
     // The proxy has no route to the server.
     let proxy = ProxyServer::start();
-    let ran = scene.run_with(&["output"], &[("HTTP_PROXY", &proxy.url("ada:canary@"))], "");
+    let output = scene.run_with(&["output"], &[("HTTP_PROXY", &proxy.url("ada:canary@"))], "");
     for words in ["s3.test", "502", "try again"] {
-        ran.assert_refused(words);
+        output.assert_refused(words);
     }
-    assert!(!ran.stderr.contains("canary"), "{}", ran.stderr);
+    assert!(!output.stderr.contains("canary"), "{}", output.stderr);
 }
 
 #[test]
@@ -168,10 +180,10 @@ fn a_throttled_store_next_to_the_state_is_named_and_is_no_reason_to_declare_a_ne
     let project = "[estates.app]\ndirectory = \".\"\n[store.dir]\npath = \"store\"\n";
     let scene = Scene::new(&[("main.tf", main), ("plumb.toml", project)]);
     let endpoint = server.endpoint();
-    let ran = plan(&scene, &[("AWS_ENDPOINT_URL_S3", &endpoint)]);
-    ran.assert_refused("Try again later");
-    ran.assert_refused(endpoint.trim_start_matches("http://"));
-    assert!(!ran.stderr.contains("-new-estate"), "{}", ran.stderr);
+    let output = plan(&scene, &[("AWS_ENDPOINT_URL_S3", &endpoint)]);
+    output.assert_refused("Try again later");
+    output.assert_refused(endpoint.trim_start_matches("http://"));
+    assert!(!output.stderr.contains("-new-estate"), "{}", output.stderr);
 }
 
 #[test]

@@ -50,9 +50,10 @@ fn kubernetes(server: &ClusterServer, namespace: &str) -> String {
 
 #[track_caller]
 fn assert_named_before_the_flag(said: &str, workspace: &str) {
-    let said = flat(said);
-    let named = said.find(&format!("have a Terraform state: {workspace}.")).expect(&said);
-    assert!(said.find(DECLARE).is_some_and(|advice| named < advice), "{said}");
+    let printed = flat(said);
+    let name_position =
+        printed.find(&format!("have a Terraform state: {workspace}.")).expect(&printed);
+    assert!(printed.find(DECLARE).is_some_and(|advice| name_position < advice), "{printed}");
 }
 
 #[test]
@@ -149,8 +150,8 @@ fn a_mistyped_workspace_is_not_new_next_to_one_that_never_had_a_state() {
     let scene = checkout(&gcs(&site, "states", "app", json!({})), OWN_STORE);
     assert_eq!(scene.run_with(&APPLY, &[("TF_WORKSPACE", "prod")], "").code, 0);
     for workspace in ["prdo", "default"] {
-        let ran = scene.run_with(&APPLY, &[("TF_WORKSPACE", workspace)], "");
-        ran.assert_refused("\"prod\" has records");
+        let output = scene.run_with(&APPLY, &[("TF_WORKSPACE", workspace)], "");
+        output.assert_refused("\"prod\" has records");
     }
     scene.succeed(&["workspace", "new", "qa"]);
     scene.succeed(&APPLY);

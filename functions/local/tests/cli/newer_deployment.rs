@@ -48,12 +48,12 @@ fn unknown_fields_and_values_are_no_error() {
         ("-estate=app inspect journal", "-destroy"),
         ("-estate=app inspect resources", "a.b (on hold)"),
     ] {
-        let ran = plumb(line);
+        let output = plumb(line);
         assert!(
-            ran.code == 0 && ran.stdout.contains(printed),
+            output.code == 0 && output.stdout.contains(printed),
             "{line}: {}{}",
-            ran.stdout,
-            ran.stderr
+            output.stdout,
+            output.stderr
         );
     }
     // It cannot know whether such a run has ended.

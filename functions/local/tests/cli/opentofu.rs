@@ -65,9 +65,9 @@ fn tofu_files_in_a_module_are_never_skipped_without_a_decision() {
 #[test]
 fn a_saved_plan_keeps_the_dialect_that_it_was_made_in() {
     let scene = Scene::new(&[("main.tf", DECODES)]);
-    let made =
+    let planned =
         scene.run_with(&["plan", "-out=saved"], &[("PLUMB__LANGUAGE__DIALECT", "opentofu")], "");
-    assert_eq!(made.code, 0, "{}", made.stderr);
+    assert_eq!(planned.code, 0, "{}", planned.stderr);
     scene.succeed(&["apply", "saved"]);
     assert_eq!(scene.succeed(&["output", "-raw", "a"]).stdout, "a+b");
 }
@@ -99,9 +99,9 @@ fn a_template_that_always_calls_itself_ends_with_a_short_error() {
         ("main.tofu", "output \"a\" { value = templatefile(\"loop.tpl\", {}) }\n"),
         ("loop.tpl", "${templatefile(\"loop.tpl\", {})}\n"),
     ]);
-    let ran = scene.run(&["validate"]);
-    ran.assert_refused("nested more than 1024 levels deep");
-    assert!(ran.stderr.len() < 1000, "{}", ran.stderr);
+    let output = scene.run(&["validate"]);
+    output.assert_refused("nested more than 1024 levels deep");
+    assert!(output.stderr.len() < 1000, "{}", output.stderr);
 }
 
 #[test]
@@ -123,9 +123,9 @@ fn tofutest_files_replace_tftest_files_and_tofu_files_are_formatted() {
 #[test]
 fn an_empty_target_file_does_not_plan_everything() {
     let scene = Scene::new(&[("main.tofu", ""), ("targets", "# None.\n")]);
-    let ran = scene.run(&["plan", "-target-file=targets"]);
-    assert_eq!(ran.code, 1);
-    assert!(flat(&ran.stderr).contains("targets has no addresses"), "{}", ran.stderr);
+    let output = scene.run(&["plan", "-target-file=targets"]);
+    assert_eq!(output.code, 1);
+    assert!(flat(&output.stderr).contains("targets has no addresses"), "{}", output.stderr);
 }
 
 fn release(version: &'static str) -> Release<'static> {
@@ -175,12 +175,12 @@ fn only_opentofus_registry_may_have_no_key_and_a_locked_version_moves_there() {
 
     scene.write("a.tofu", b"");
     scene.run(&["plan"]).assert_refused("To select the same versions");
-    let ran = init();
+    let output = init();
     assert!(
-        ran.stdout.contains("registry.opentofu.org/acme/x v1.0.0 (verified checksum)"),
+        output.stdout.contains("registry.opentofu.org/acme/x v1.0.0 (verified checksum)"),
         "{}{}",
-        ran.stdout,
-        ran.stderr
+        output.stdout,
+        output.stderr
     );
     let locks = String::from_utf8(scene.read(".terraform.lock.hcl")).unwrap();
     assert!(locks.contains("zh:") && !locks.contains("registry.terraform.io"), "{locks}");
@@ -213,9 +213,9 @@ fn a_backend_with_variables_is_never_used_with_other_values_or_without_them() {
 #[test]
 fn a_backend_cannot_use_a_resource_or_a_sensitive_variable() {
     let sensitive = BACKEND.replace("\"env\" {}", "\"env\" { sensitive = true }");
-    let ran = Scene::new(&[("main.tofu", &sensitive)]).run(&["init", "-var=env=hunter2"]);
-    ran.assert_refused("Backend config contains sensitive values");
-    assert!(!ran.stderr.contains("hunter2"), "{}", ran.stderr);
+    let output = Scene::new(&[("main.tofu", &sensitive)]).run(&["init", "-var=env=hunter2"]);
+    output.assert_refused("Backend config contains sensitive values");
+    assert!(!output.stderr.contains("hunter2"), "{}", output.stderr);
     let dynamic = BACKEND.replace("${var.env}", "${terraform_data.a.id}")
         + "resource \"terraform_data\" \"a\" {}\n";
     Scene::new(&[("main.tofu", &dynamic)])

@@ -244,8 +244,8 @@ fn a_destruction_shows_no_outputs() {
     let destroyed = scene.succeed(&["destroy", "-auto-approve", "-target=terraform_data.a"]).stdout;
     assert!(destroyed.contains("Destroy complete!"), "{destroyed}");
     assert!(!destroyed.contains("Outputs:"), "{destroyed}");
-    let told = scene.succeed(&["destroy", "-auto-approve", "-json"]).messages();
-    assert_eq!(told.last().unwrap()["type"], "change_summary", "{told:?}");
+    let messages = scene.succeed(&["destroy", "-auto-approve", "-json"]).messages();
+    assert_eq!(messages.last().unwrap()["type"], "change_summary", "{messages:?}");
 }
 
 #[test]

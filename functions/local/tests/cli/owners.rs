@@ -47,8 +47,8 @@ fn project(estates: &[(&str, &str, &str)]) -> String {
 }
 
 /// A scene with some of [`RELEASED`], the store's empty folders, and more files.
-fn released(records: &[(&str, &str)], more: &[(&str, &str)]) -> Scene {
-    let scene = Scene::new(&[records, more, &[("prod.tfstate.plumb/lock", "")]].concat());
+fn released(records: &[(&str, &str)], extra_files: &[(&str, &str)]) -> Scene {
+    let scene = Scene::new(&[records, extra_files, &[("prod.tfstate.plumb/lock", "")]].concat());
     for folder in ["artifacts", "locks", "staging"] {
         std::fs::create_dir(scene.path().join("prod.tfstate.plumb").join(folder)).unwrap();
     }
@@ -61,11 +61,12 @@ fn apply_in(scene: &Scene, option: &str) {
 
 #[test]
 fn released_records_open_and_a_copy_does_not_get_them_first() {
-    let both = project(&[("prod", ".", "prod.tfstate"), ("qa", "qa", "../prod.tfstate")]);
+    let both_estates = project(&[("prod", ".", "prod.tfstate"), ("qa", "qa", "../prod.tfstate")]);
     // With and without the working directory's memory of which estate used the records.
     for files in [&RELEASED[..], &RELEASED[..3]] {
-        let own = [("plumb.toml", &*both), ("main.tf", &local("")), ("qa/main.tf", &local(""))];
-        let scene = released(files, &own);
+        let own_files =
+            [("plumb.toml", &*both_estates), ("main.tf", &local("")), ("qa/main.tf", &local(""))];
+        let scene = released(files, &own_files);
         scene.run(&["-chdir=qa", "plan"]).assert_refused("do not say whose they are");
         if files.len() < RELEASED.len() {
             scene.run(&["output"]).assert_refused("init -keep-records");

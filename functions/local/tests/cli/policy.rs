@@ -9,9 +9,9 @@ const CONFIGURATION: &str = "resource \"terraform_data\" \"a\" {\n  input = \"x\
 const SCRIPT: &str =
     "cat >seen; [ -e agreed ] && exit 0; echo 'terraform_data.a has no owner'; exit 1\n";
 
-fn scene(more: &str) -> Scene {
+fn scene(extra_settings: &str) -> Scene {
     let plumb = format!(
-        "[estates.network]\ndirectory = \"network\"\n[estates.network.policy]\ncommand = [\"sh\", \"policies/check.sh\"]\n{more}"
+        "[estates.network]\ndirectory = \"network\"\n[estates.network.policy]\ncommand = [\"sh\", \"policies/check.sh\"]\n{extra_settings}"
     );
     let files = [
         ("plumb.toml", &*plumb),
@@ -42,9 +42,13 @@ fn a_mandatory_policy_keeps_a_plan_from_being_saved_and_applied() {
 
     let ran = run(&scene, &["plan", "-json"]);
     let messages = ran.messages();
-    let said = messages.iter().find(|message| message["type"] == "plan_verdicts").unwrap();
-    assert_eq!((&said["code"], &said["@level"]), (&"policy".into(), &"error".into()));
-    let verdict = &said["verdicts"]["verdicts"][0];
+    let verdicts_message =
+        messages.iter().find(|message| message["type"] == "plan_verdicts").unwrap();
+    assert_eq!(
+        (&verdicts_message["code"], &verdicts_message["@level"]),
+        (&"policy".into(), &"error".into())
+    );
+    let verdict = &verdicts_message["verdicts"]["verdicts"][0];
     assert_eq!((&verdict["stage"], &verdict["outcome"]), (&"policy".into(), &"reject".into()));
 
     scene.write("agreed", b"");
@@ -57,8 +61,8 @@ fn a_mandatory_policy_keeps_a_plan_from_being_saved_and_applied() {
 
     // Validation evaluates the current policy, not its result at planning time.
     std::fs::remove_file(scene.path().join("agreed")).unwrap();
-    let ran = run(&scene, &["validate", "-plan=p", "-json", "-verdict-exitcode"]);
-    assert_eq!((ran.code, &ran.json()["code"]), (9, &"policy".into()), "{}", ran.stdout);
+    let output = run(&scene, &["validate", "-plan=p", "-json", "-verdict-exitcode"]);
+    assert_eq!((output.code, &output.json()["code"]), (9, &"policy".into()), "{}", output.stdout);
     assert_eq!(run(&scene, &["apply", "p"]).code, 0, "what was let through is applied");
     // A plan without changes is not checked against the policy.
     assert_eq!(run(&scene, &["plan", "-detailed-exitcode"]).code, 0);
@@ -75,31 +79,32 @@ fn nobody_is_asked_about_a_plan_that_only_refreshes() {
     scene.write("network/main.tf", outputs("after").as_bytes());
     let ran = run(&scene, &["plan", "-refresh-only", "-detailed-exitcode", "-out=p"]);
     assert_eq!(ran.code, 2, "{}{}", ran.stdout, ran.stderr);
-    let ran = run(&scene, &["validate", "-plan=p"]);
-    assert_eq!(ran.code, 0, "{}{}", ran.stdout, ran.stderr);
+    let output = run(&scene, &["validate", "-plan=p"]);
+    assert_eq!(output.code, 0, "{}{}", output.stdout, output.stderr);
 }
 
 #[test]
 fn an_advisory_policy_warns() {
     let scene = scene("enforcement = \"advisory\"\n");
-    let ran = run(&scene, &["plan", "-out=p"]);
-    assert_eq!(ran.code, 0, "{}", ran.stderr);
-    assert!(ran.stdout.contains("Policy check failed"), "{}", ran.stdout);
+    let output = run(&scene, &["plan", "-out=p"]);
+    assert_eq!(output.code, 0, "{}", output.stderr);
+    assert!(output.stdout.contains("Policy check failed"), "{}", output.stdout);
     assert!(scene.path().join("network/p").exists());
     let messages = run(&scene, &["plan", "-json"]).messages();
-    let said = messages.iter().find(|message| message["type"] == "plan_verdicts").unwrap();
-    assert_eq!(said["verdicts"]["result"], "warn");
+    let verdicts_message =
+        messages.iter().find(|message| message["type"] == "plan_verdicts").unwrap();
+    assert_eq!(verdicts_message["verdicts"]["result"], "warn");
 }
 
 #[test]
 fn what_plumb_toml_may_not_say_of_a_policy_is_refused() {
-    for (more, says) in [
+    for (extra_settings, says) in [
         ("mandatory = true\n", "unknown field `mandatory`"),
         ("enforcement = \"soft\"\n", "unknown variant `soft`"),
         ("time_out = \"1h\"\n", "at most 300s"),
         ("opa = { program = \"opa\", bundle = \"policies\" }\n", "either command"),
     ] {
-        run(&scene(more), &["plan"]).assert_refused(says);
+        run(&scene(extra_settings), &["plan"]).assert_refused(says);
     }
 }
 

@@ -43,9 +43,9 @@ impl Estate {
 
     #[track_caller]
     fn succeed(&self, arguments: &[&str]) -> CommandOutput {
-        let ran = self.run(arguments);
-        assert_eq!(ran.code, 0, "{arguments:?}\n{}\n{}", ran.stdout, ran.stderr);
-        ran
+        let output = self.run(arguments);
+        assert_eq!(output.code, 0, "{arguments:?}\n{}\n{}", output.stdout, output.stderr);
+        output
     }
 
     fn locks(&self) -> String {
@@ -62,7 +62,7 @@ impl Estate {
 #[test]
 fn a_provider_is_installed_from_its_registry_and_upgraded() {
     let estate = Estate::new("~> 1.0");
-    let said = estate.succeed(&["init"]).stdout;
+    let printed = estate.succeed(&["init"]).stdout;
     let host = estate.registry.site.host();
     let key = estate.registry.key().id();
     for line in [
@@ -72,7 +72,7 @@ fn a_provider_is_installed_from_its_registry_and_upgraded() {
         "Partner and community providers are signed by their developers.".to_owned(),
         "has created a lock file".to_owned(),
     ] {
-        assert!(said.contains(&line), "{line}\n{said}");
+        assert!(printed.contains(&line), "{line}\n{printed}");
     }
     let locks = estate.locks();
     assert_eq!(locks.matches("\"zh:").count(), 2, "{locks}");
@@ -131,8 +131,8 @@ fn tokens_come_from_files_and_the_environment() {
     let block = format!("credentials \"{host}\" {{\n  token = \"from a block\"\n}}\n");
     estate.scene.write("rc", block.as_bytes());
     let rc = estate.scene.path().join("rc");
-    let named = [("TF_CLI_CONFIG_FILE", rc.to_str().unwrap())];
-    assert_eq!(estate.run_with(&["init"], &named).code, 0);
+    let config_variable = [("TF_CLI_CONFIG_FILE", rc.to_str().unwrap())];
+    assert_eq!(estate.run_with(&["init"], &config_variable).code, 0);
     assert_eq!(authorizations().as_deref(), Some("Bearer from a block"));
 }
 
@@ -143,8 +143,8 @@ fn tokens_come_from_a_credentials_helper() {
     estate
         .scene
         .write(".terraformrc", b"credentials_helper \"mine\" {\n  args = [\"helped\"]\n}\n");
-    let said = estate.succeed(&["init"]).stdout;
-    assert!(said.contains("- Installed"), "what is not installed is not asked: {said}");
+    let printed = estate.succeed(&["init"]).stdout;
+    assert!(printed.contains("- Installed"), "what is not installed is not asked: {printed}");
     estate.registry.site.take_visits();
     estate.remove(".terraform");
     let program = ".terraform.d/plugins/terraform-credentials-mine";
@@ -165,19 +165,22 @@ fn a_proxy_of_the_environment_leads_to_registries() {
     proxy.lead_to(&format!("{}:443", Site::NAME), &site.host());
     let main = String::from_utf8(estate.scene.read("main.tf")).unwrap();
     estate.scene.write("main.tf", main.replace(&site.host(), Site::NAME).as_bytes());
-    let ran = estate.run_with(&["init"], &[("HTTPS_PROXY", &proxy.url(""))]);
-    assert_eq!(ran.code, 0, "{}{}", ran.stdout, ran.stderr);
-    assert!(ran.stdout.contains(&format!("- Installed {}/acme/x v1.0.0", Site::NAME)));
-    let asked = proxy.take_visits();
-    assert!(asked.iter().all(|visit| visit.asked == format!("CONNECT {}:443", Site::NAME)));
+    let output = estate.run_with(&["init"], &[("HTTPS_PROXY", &proxy.url(""))]);
+    assert_eq!(output.code, 0, "{}{}", output.stdout, output.stderr);
+    assert!(output.stdout.contains(&format!("- Installed {}/acme/x v1.0.0", Site::NAME)));
+    let visits = proxy.take_visits();
+    assert!(visits.iter().all(|visit| visit.asked == format!("CONNECT {}:443", Site::NAME)));
 }
 
 #[test]
 fn whoever_kills_an_installation_leaves_no_half_package() {
     let estate = Estate::new("1.0.0");
     let archive = release("1.0.0").archive_path("linux_amd64");
-    let whole = estate.registry.site.page(&archive);
-    estate.registry.site.put(archive.clone(), whole.clone().stall_after(whole.body.len() / 2));
+    let whole_archive = estate.registry.site.page(&archive);
+    estate
+        .registry
+        .site
+        .put(archive.clone(), whole_archive.clone().stall_after(whole_archive.body.len() / 2));
     let roots = estate.scene.path().join("site.pem");
     let mut child = estate.scene.command(&["init"]).env("SSL_CERT_FILE", &roots).spawn().unwrap();
     let mut seen = Vec::new();
@@ -191,7 +194,7 @@ fn whoever_kills_an_installation_leaves_no_half_package() {
     let package = format!(".terraform/providers/{host}/acme/x/1.0.0/linux_amd64");
     assert!(!estate.scene.path().join(&package).exists());
     assert!(!estate.scene.path().join(".terraform.lock.hcl").exists());
-    estate.registry.site.put(archive, whole);
+    estate.registry.site.put(archive, whole_archive);
     estate.succeed(&["init"]);
     assert!(estate.scene.path().join(package).is_dir());
 }
@@ -207,8 +210,8 @@ fn checksums_of_other_platforms_are_locked() {
     assert!(said.contains("has updated the lock file"), "{said}");
     assert_eq!(estate.locks().matches("\"h1:").count(), 2);
     assert!(!estate.scene.path().join(".terraform").exists(), "nothing is installed");
-    let said = estate.succeed(&arguments).stdout;
-    assert!(said.contains("found no need for changes"), "{said}");
+    let printed = estate.succeed(&arguments).stdout;
+    assert!(printed.contains("found no need for changes"), "{printed}");
     estate.succeed(&["init"]);
     estate.run(&["providers", "lock", "-platform=x"]).assert_refused("not a valid target platform");
     estate.run(&["providers", "lock", "acme/y"]).assert_refused("not required by the current");
@@ -219,9 +222,10 @@ fn checksums_of_other_platforms_are_locked() {
 #[test]
 fn a_mirror_is_filled_and_installed_from() {
     let estate = Estate::new("~> 1.0");
-    let said = estate.succeed(&["providers", "mirror", "-platform=linux_amd64", "mirror"]).stdout;
-    assert!(said.contains("- Selected v1.2.0 to meet constraints ~> 1.0"), "{said}");
-    assert!(said.contains("- Package authenticated: self-signed"), "{said}");
+    let printed =
+        estate.succeed(&["providers", "mirror", "-platform=linux_amd64", "mirror"]).stdout;
+    assert!(printed.contains("- Selected v1.2.0 to meet constraints ~> 1.0"), "{printed}");
+    assert!(printed.contains("- Package authenticated: self-signed"), "{printed}");
     let folder =
         estate.scene.path().join("mirror").join(estate.registry.site.host()).join("acme/x");
     let mut names: Vec<String> = std::fs::read_dir(folder)
@@ -232,9 +236,9 @@ fn a_mirror_is_filled_and_installed_from() {
     let archive = "terraform-provider-x_1.2.0_linux_amd64.zip";
     assert_eq!(names, ["1.2.0.json", "index.json", archive]);
     estate.registry.site.take_visits();
-    let ran = estate.succeed(&["init", "-plugin-dir=mirror"]);
-    assert!(ran.stdout.contains("(unauthenticated)"), "{}", ran.stdout);
-    assert!(ran.stdout.contains("Incomplete lock file information"), "{}", ran.stdout);
+    let output = estate.succeed(&["init", "-plugin-dir=mirror"]);
+    assert!(output.stdout.contains("(unauthenticated)"), "{}", output.stdout);
+    assert!(output.stdout.contains("Incomplete lock file information"), "{}", output.stdout);
     assert!(estate.registry.site.take_visits().is_empty());
     estate.run(&["providers", "mirror"]).assert_refused("requires an output directory");
 }
@@ -251,11 +255,11 @@ fn a_mirror_in_a_bucket_is_filled_as_functions_read_it() {
         ("AWS_SECRET_ACCESS_KEY", "b"),
     ];
     let fill = |name: &str| {
-        let place = format!("s3://{name}/providers");
-        estate.run_with(&["providers", "mirror", "-platform=linux_amd64", &place], &aws)
+        let location = format!("s3://{name}/providers");
+        estate.run_with(&["providers", "mirror", "-platform=linux_amd64", &location], &aws)
     };
-    let ran = fill(BucketServer::BUCKET);
-    assert_eq!(ran.code, 0, "{}", ran.stderr);
+    let output = fill(BucketServer::BUCKET);
+    assert_eq!(output.code, 0, "{}", output.stderr);
     let host = estate.registry.site.host();
     let key = format!("providers/{host}/acme/x/terraform-provider-x_1.2.0_linux_amd64.zip");
     assert_eq!(bucket.keys(), [key]);
@@ -320,8 +324,8 @@ fn a_named_cli_configuration_is_found_before_chdir_and_missed_aloud() {
     let init = |variable, file| scene.run_with(&["-chdir=root", "init"], &[(variable, file)], "");
     init("TF_CLI_CONFIG_FILE", "rc").assert_refused("rc:1");
     init("TERRAFORM_CONFIG", "rc").assert_refused("rc:1");
-    let ran = init("TF_CLI_CONFIG_FILE", "none");
-    assert!((ran.stdout + &ran.stderr).contains("Unable to open CLI configuration file"));
+    let output = init("TF_CLI_CONFIG_FILE", "none");
+    assert!((output.stdout + &output.stderr).contains("Unable to open CLI configuration file"));
 }
 
 #[test]

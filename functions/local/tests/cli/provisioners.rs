@@ -13,10 +13,10 @@ fn scene(configuration: &str) -> Scene {
 }
 
 #[track_caller]
-fn eventually(what: &str, condition: impl Fn() -> bool) {
+fn eventually(description: &str, condition: impl Fn() -> bool) {
     let begun = Instant::now();
     while !condition() {
-        assert!(begun.elapsed() < Duration::from_secs(300), "{what}");
+        assert!(begun.elapsed() < Duration::from_secs(300), "{description}");
         std::thread::sleep(Duration::from_millis(5));
     }
 }
@@ -27,9 +27,9 @@ fn lines(scene: &Scene, name: &str) -> Vec<String> {
 }
 
 #[track_caller]
-fn assert_said(ran: &CommandOutput, expected: &str) {
-    let said = flat(&format!("{}\n{}", ran.stdout, ran.stderr));
-    assert!(said.contains(expected), "{expected}\n{}\n{}", ran.stdout, ran.stderr);
+fn assert_said(output: &CommandOutput, expected: &str) {
+    let printed = flat(&format!("{}\n{}", output.stdout, output.stderr));
+    assert!(printed.contains(expected), "{expected}\n{}\n{}", output.stdout, output.stderr);
 }
 
 /// The ID of each recorded instance, and whether it is tainted.
@@ -324,17 +324,18 @@ fn provisioners_that_cannot_be_run_are_refused_by_name() {
     assert_eq!(unknown.run(&["plan"]).stderr.matches("Missing required provisioner").count(), 1);
     let missing = scene(&resource("local-exec", "quiet = true"));
     missing.run(&["validate"]).assert_refused("The argument \"command\" is required");
-    let both = scene(&resource("remote-exec", "inline = [\"a\"]\n    script = \"b\""));
-    both.run(&["validate"])
+    let both_arguments = scene(&resource("remote-exec", "inline = [\"a\"]\n    script = \"b\""));
+    both_arguments
+        .run(&["validate"])
         .assert_refused("Only one of \"inline\", \"script\", or \"scripts\" must be set");
-    let own =
+    let self_reference =
         scene(&resource("local-exec", "command = terraform_data.a[count.index].id").replacen(
             '{',
             "{\n  count = 2\n",
             1,
         ));
-    own.succeed(&["validate"]);
-    own.run(&["plan"]).assert_refused("may not refer to itself");
+    self_reference.succeed(&["validate"]);
+    self_reference.run(&["plan"]).assert_refused("may not refer to itself");
     let connection =
         "command = \"x\"\n    connection {\n      port = \"x\"\n    host = \"h\"\n    }";
     scene(&resource("local-exec", connection))
@@ -374,11 +375,11 @@ fn a_second_interrupt_ends_the_command_and_all_that_it_started() {
     // Use two different signals, because two of one kind may be merged.
     kill_process(Pid::from_child(&plumb), Signal::INT).unwrap();
     kill_process(Pid::from_child(&plumb), Signal::TERM).unwrap();
-    let ran = plumb.wait_with_output().unwrap();
-    assert_eq!(ran.status.code(), Some(1));
-    let said = flat(&String::from_utf8_lossy(&ran.stderr));
-    assert!(said.contains("local-exec provisioner error"), "{said}");
-    assert!(said.contains("interrupted"), "{said}");
+    let output = plumb.wait_with_output().unwrap();
+    assert_eq!(output.status.code(), Some(1));
+    let printed = flat(&String::from_utf8_lossy(&output.stderr));
+    assert!(printed.contains("local-exec provisioner error"), "{printed}");
+    assert!(printed.contains("interrupted"), "{printed}");
     eventually("the command ends", || is_gone(child(&scene).unwrap()));
     assert!(matches!(recorded(&scene)[..], [(_, true)]));
 }
@@ -391,18 +392,18 @@ fn a_command_that_runs_when_its_time_is_up_is_stopped() {
         let refused = scene.run(&["apply", "-deadline=10m", "plan.bin"]);
         assert_said(&refused, "terraform_data.a may take 1h to create");
         let apply = ["apply", deadline, "plan.bin"];
-        let ran = scene.run_with(&apply, &[("PLUMB__DURATIONS__TERRAFORM_DATA", "0s")], "");
-        (scene, ran)
+        let output = scene.run_with(&apply, &[("PLUMB__DURATIONS__TERRAFORM_DATA", "0s")], "");
+        (scene, output)
     };
     // A slow machine may reach the deadline before the command starts, or before its result is
     // recorded (exit code 8).
-    let (scene, ran) = ["-deadline=3s", "-deadline=15s"]
+    let (scene, output) = ["-deadline=3s", "-deadline=15s"]
         .into_iter()
         .map(attempt)
-        .find(|(scene, ran)| child(scene).is_some() && ran.code != 8)
+        .find(|(scene, output)| child(scene).is_some() && output.code != 8)
         .unwrap_or_else(|| attempt("-deadline=90s"));
-    assert_eq!(ran.code, 1, "{}\n{}", ran.stdout, ran.stderr);
-    assert_said(&ran, "reached its deadline, so the provisioner was stopped");
+    assert_eq!(output.code, 1, "{}\n{}", output.stdout, output.stderr);
+    assert_said(&output, "reached its deadline, so the provisioner was stopped");
     eventually("the command ends", || is_gone(child(&scene).unwrap()));
     assert!(matches!(recorded(&scene)[..], [(_, true)]));
     assert_said(&scene.succeed(&["plan"]), "terraform_data.a is tainted, so must be replaced");

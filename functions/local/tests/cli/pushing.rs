@@ -98,12 +98,12 @@ fn another_or_an_older_state_is_pushed_by_force_alone() {
     other["lineage"] = "another".into();
     let mut older = state.clone();
     older["serial"] = 1.into();
-    let mut same = state.clone();
-    same["resources"].as_array_mut().unwrap().pop();
+    let mut same_state = state.clone();
+    same_state["resources"].as_array_mut().unwrap().pop();
     for (given, says) in [
         (&other, "over unrelated state"),
         (&older, "with serial 1 over newer state"),
-        (&same, "has the same serial"),
+        (&same_state, "has the same serial"),
     ] {
         scene.write("pushed.tfstate", given.to_string().as_bytes());
         scene.run(&["state", "push", "pushed.tfstate"]).assert_refused(says);
@@ -131,11 +131,11 @@ fn a_push_that_is_killed_anywhere_keeps_the_estate_closed_and_goes_on() {
         state["outputs"]["b"]["value"] = 9.into();
         scene.write("pushed.tfstate", state.to_string().as_bytes());
         let kill = [("PLUMB_TEST_KILL_AFTER_WRITE", &*last.to_string())];
-        let ran = scene.run_with(&["state", "push", "pushed.tfstate"], &kill, "");
-        if ran.code == 0 {
+        let output = scene.run_with(&["state", "push", "pushed.tfstate"], &kill, "");
+        if output.code == 0 {
             break;
         }
-        assert_eq!(ran.code, -1, "{last}: {}\n{}", ran.stdout, ran.stderr);
+        assert_eq!(output.code, -1, "{last}: {}\n{}", output.stdout, output.stderr);
         if scene.run(&["plan"]).stderr.contains("plumb state push") {
             closed += 1;
             let mut other = state.clone();

@@ -69,8 +69,8 @@ fn a_resource_that_was_never_applied_is_an_object_with_unknown_attributes() {
 #[test]
 fn the_first_error_ends_a_pipe() {
     let scene = scene();
-    let ran = ask(&scene, "1 + \"a\"\nvar.nope\n");
-    ran.assert_refused("Unsuitable value for right operand: a number is required.");
+    let output = ask(&scene, "1 + \"a\"\nvar.nope\n");
+    output.assert_refused("Unsuitable value for right operand: a number is required.");
     ask(&scene, "var.nope\n").assert_refused("has not been declared");
     ask(&scene, "terraform_data.one.inptu\n").assert_refused("Did you mean \"input\"?");
 }

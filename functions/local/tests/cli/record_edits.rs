@@ -75,9 +75,9 @@ fn plans_nothing(scene: &Scene) {
 
 /// Asserts that a plan was refused as stale, with an error that names the address.
 #[track_caller]
-fn assert_stale(ran: &CommandOutput, address: &str) {
-    assert_eq!(ran.code, 3, "{}\n{}", ran.stdout, ran.stderr);
-    assert!(ran.stderr.contains(address), "{}", ran.stderr);
+fn assert_stale(output: &CommandOutput, address: &str) {
+    assert_eq!(output.code, 3, "{}\n{}", output.stdout, output.stderr);
+    assert!(output.stderr.contains(address), "{}", output.stderr);
 }
 
 #[test]
@@ -169,9 +169,9 @@ fn forgotten_records_leave_their_objects() {
         removed.stdout,
         "Removed module.child.terraform_data.inner[\"a\"]\nRemoved module.child.terraform_data.inner[\"b\"]\nRemoved module.child.terraform_data.outer\nRemoved terraform_data.counted[1]\nSuccessfully removed 4 resource instance(s).\n"
     );
-    let left =
+    let remaining =
         BTreeSet::from(["terraform_data.alone", "terraform_data.counted[0]"].map(str::to_owned));
-    assert_eq!(listed(&scene), left);
+    assert_eq!(listed(&scene), remaining);
     let kept: Value = serde_json::from_slice(&scene.read("kept.tfstate")).unwrap();
     assert_eq!(kept["resources"].as_array().unwrap().len(), 4);
     scene.run(&["state", "rm", "module.child"]).assert_refused("No matching objects found");
@@ -234,14 +234,14 @@ fn a_move_that_is_killed_anywhere_loses_nothing_and_goes_on() {
     for last in 1.. {
         let scene = copy(&settled);
         let kill = [("PLUMB_TEST_KILL_AFTER_WRITE", &*last.to_string())];
-        let ran = scene.run_with(&["state", "mv", "module.child", "module.kid"], &kill, "");
+        let output = scene.run_with(&["state", "mv", "module.child", "module.kid"], &kill, "");
         // Every object is at exactly one of its two addresses.
         assert_eq!(ids(&scene), before, "{last}");
-        if ran.code == 0 {
+        if output.code == 0 {
             assert!(last > 10, "{last}");
             break;
         }
-        assert_eq!(ran.code, -1, "{last}: {}\n{}", ran.stdout, ran.stderr);
+        assert_eq!(output.code, -1, "{last}: {}\n{}", output.stdout, output.stderr);
         let again = scene.run(&["state", "mv", "module.child", "module.kid"]);
         let nothing_left = again.stderr.contains("does not match anything");
         assert!(again.code == 0 || nothing_left, "{last}: {}\n{}", again.stdout, again.stderr);
@@ -271,11 +271,11 @@ fn other_edits_that_are_killed_anywhere_can_be_made_again() {
         for last in 1.. {
             let scene = copy(&settled);
             let kill = [("PLUMB_TEST_KILL_AFTER_WRITE", &*last.to_string())];
-            let ran = scene.run_with(edit, &kill, "");
-            if ran.code == 0 {
+            let output = scene.run_with(edit, &kill, "");
+            if output.code == 0 {
                 break;
             }
-            assert_eq!(ran.code, -1, "{edit:?} {last}: {}\n{}", ran.stdout, ran.stderr);
+            assert_eq!(output.code, -1, "{edit:?} {last}: {}\n{}", output.stdout, output.stderr);
             let again = scene.run(edit);
             let done = again.stderr.contains("No matching objects found");
             assert!(again.code == 0 || done, "{edit:?} {last}: {}", again.stderr);
@@ -290,9 +290,9 @@ fn other_edits_that_are_killed_anywhere_can_be_made_again() {
 fn a_provider_is_replaced_in_all_records() {
     let scene = applied();
     let replace = ["state", "replace-provider", "terraform.io/builtin/terraform", "acme/data"];
-    let asked = scene.run_with(&replace, &[], "no\n");
-    assert_eq!(asked.code, 0, "{}", asked.stderr);
-    assert!(asked.stdout.contains("Cancelled replacing providers."), "{}", asked.stdout);
+    let declined = scene.run_with(&replace, &[], "no\n");
+    assert_eq!(declined.code, 0, "{}", declined.stderr);
+    assert!(declined.stdout.contains("Cancelled replacing providers."), "{}", declined.stdout);
     let replaced = scene.run_with(&replace, &[], "yes\n");
     assert!(
         replaced.stdout.contains("Successfully replaced provider for 4 resources."),
@@ -313,8 +313,8 @@ fn a_provider_is_replaced_in_all_records() {
 #[test]
 fn an_object_is_imported_and_a_plan_from_before_is_stale() {
     let scene = applied();
-    let more = format!("{MAIN}\nresource \"terraform_data\" \"found\" {{}}\n");
-    scene.write("main.tf", more.as_bytes());
+    let extended_main = format!("{MAIN}\nresource \"terraform_data\" \"found\" {{}}\n");
+    scene.write("main.tf", extended_main.as_bytes());
     scene.succeed(&["plan", "-out=plan.bin"]);
     let imported = scene.succeed(&["import", "terraform_data.found", "an-id"]);
     assert!(imported.stdout.contains("terraform_data.found: Importing from ID \"an-id\"..."));
@@ -347,8 +347,8 @@ fn a_move_that_is_not_applied_yet_keeps_imports_from_its_target_alone() {
 #[test]
 fn a_block_need_not_be_right_yet_for_an_import() {
     let scene = applied();
-    let more = "resource \"terraform_data\" \"z\" {\n  input = nosuch.thing.at_all\n}\nresource \"terraform_data\" \"y\" {\n  bogus = 1\n}\n";
-    scene.write("main.tf", format!("{MAIN}\n{more}").as_bytes());
+    let invalid_blocks = "resource \"terraform_data\" \"z\" {\n  input = nosuch.thing.at_all\n}\nresource \"terraform_data\" \"y\" {\n  bogus = 1\n}\n";
+    scene.write("main.tf", format!("{MAIN}\n{invalid_blocks}").as_bytes());
     scene.succeed(&["import", "-backup=kept.tfstate", "terraform_data.z", "z"]);
     let kept: Value = serde_json::from_slice(&scene.read("kept.tfstate")).unwrap();
     assert!(!kept["resources"].as_array().unwrap().iter().any(|resource| resource["name"] == "z"));
@@ -364,8 +364,8 @@ fn a_block_need_not_be_right_yet_for_an_import() {
 fn addresses_are_listed_by_module_resource_and_identifier() {
     let scene = applied();
     let list = |arguments: &[&str]| {
-        let all: Vec<&str> = ["state", "list"].iter().chain(arguments).copied().collect();
-        scene.succeed(&all).stdout
+        let command: Vec<&str> = ["state", "list"].iter().chain(arguments).copied().collect();
+        scene.succeed(&command).stdout
     };
     assert_eq!(list(&["module.child"]).lines().count(), 3);
     assert_eq!(list(&["terraform_data.counted"]).lines().count(), 2);

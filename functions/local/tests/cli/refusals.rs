@@ -28,8 +28,8 @@ fn remote_backends_are_read_and_not_used() {
 fn flags_that_are_not_supported_are_named() {
     let scene = Scene::new(&[ONE]);
     scene.run(&["plan", "-state=x"]).assert_refused("Unsupported option: -state");
-    let ran = scene.succeed(&["plan", "-lock=false", "-lock-timeout=3s"]);
-    assert!(ran.stderr.contains("-lock has no effect"), "{}", ran.stderr);
+    let output = scene.succeed(&["plan", "-lock=false", "-lock-timeout=3s"]);
+    assert!(output.stderr.contains("-lock has no effect"), "{}", output.stderr);
 }
 
 #[test]
@@ -103,8 +103,8 @@ fn destroy_has_no_other_mode() {
 fn drift_is_accepted_of_saved_plans_alone() {
     let scene = Scene::new(&[ONE]);
     for command in ["apply", "destroy", "validate"] {
-        let ran = scene.run(&[command, "-accept-drift=terraform_data.a"]);
-        ran.assert_refused("requires a saved plan");
+        let output = scene.run(&[command, "-accept-drift=terraform_data.a"]);
+        output.assert_refused("requires a saved plan");
     }
 }
 
@@ -161,13 +161,13 @@ variable "v" {
   }
 }
 "#;
-    let ran = Scene::new(&[("main.tf", text)]).run(&["plan", "-json", "-var=v=SECRET"]);
-    let errors: Vec<_> = ran
+    let output = Scene::new(&[("main.tf", text)]).run(&["plan", "-json", "-var=v=SECRET"]);
+    let errors: Vec<_> = output
         .messages()
         .into_iter()
         .filter(|message| message["@level"] == "error")
         .map(|error| error["diagnostic"]["summary"].clone())
         .collect();
     assert_eq!(errors, ["Invalid value for variable"]);
-    assert!(!ran.stdout.contains("SECRET"));
+    assert!(!output.stdout.contains("SECRET"));
 }

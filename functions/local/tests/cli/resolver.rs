@@ -86,12 +86,12 @@ fn a_saved_plan_names_the_state_that_it_was_made_for() {
         r#"{"version":4,"serial":1,"lineage":"o","outputs":{"o":{"value":"0","type":"string"}}}"#,
     );
     for key in ["", "empty", "other"] {
-        let ran = applier(key);
-        assert_eq!(ran.code, 1, "{}", ran.stdout);
+        let output = applier(key);
+        assert_eq!(output.code, 1, "{}", output.stdout);
         assert!(
-            flat(&ran.stderr).contains("made for the records in \"s3://records/net.plumb\""),
+            flat(&output.stderr).contains("made for the records in \"s3://records/net.plumb\""),
             "{}",
-            ran.stderr
+            output.stderr
         );
     }
     assert_eq!(applier("net").code, 0);
@@ -108,8 +108,11 @@ fn a_reader_says_if_it_could_not_check_terraforms_state() {
     assert!(!plan().contains("Warning"));
     let denied = || Answer::s3_error(403, "AccessDenied", "No");
     team.bucket().intercept(move |request| (request.key == "net").then(denied));
-    let said = plan();
-    assert!(said.contains("newer") && said.contains("Terraform's state was not checked"), "{said}");
+    let printed = plan();
+    assert!(
+        printed.contains("newer") && printed.contains("Terraform's state was not checked"),
+        "{printed}"
+    );
 }
 
 #[test]

@@ -81,9 +81,9 @@ impl Scene {
     /// Runs `plumb` and asserts that it succeeds.
     #[track_caller]
     pub(crate) fn succeed(&self, arguments: &[&str]) -> CommandOutput {
-        let ran = self.run(arguments);
-        assert_eq!(ran.code, 0, "{arguments:?}\n{}\n{}", ran.stdout, ran.stderr);
-        ran
+        let output = self.run(arguments);
+        assert_eq!(output.code, 0, "{arguments:?}\n{}\n{}", output.stdout, output.stderr);
+        output
     }
 }
 

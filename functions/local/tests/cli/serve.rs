@@ -194,13 +194,13 @@ impl Serving {
     #[track_caller]
     fn says_within(&self, text: &str, patience: Duration) -> String {
         let deadline = Instant::now() + patience;
-        let mut said = Vec::new();
+        let mut lines_seen = Vec::new();
         loop {
-            let left = deadline.saturating_duration_since(Instant::now());
-            match self.lines.recv_timeout(left) {
+            let time_left = deadline.saturating_duration_since(Instant::now());
+            match self.lines.recv_timeout(time_left) {
                 Ok(line) if line.contains(text) => return line,
-                Ok(line) => said.push(line),
-                Err(_) => panic!("it never says {text:?}, but\n{}", said.join("\n")),
+                Ok(line) => lines_seen.push(line),
+                Err(_) => panic!("it never says {text:?}, but\n{}", lines_seen.join("\n")),
             }
         }
     }
@@ -251,17 +251,17 @@ impl Serving {
 
     /// Sends a push webhook, and returns the ID of the run that it starts.
     fn pushed(&self, sha: &str) -> String {
-        let (status, found) = self.push(sha, SECRET);
-        assert_eq!(status, 202, "{found}");
-        found["runs"][0].as_str().unwrap().to_owned()
+        let (status, response) = self.push(sha, SECRET);
+        assert_eq!(status, 202, "{response}");
+        response["runs"][0].as_str().unwrap().to_owned()
     }
 
     fn look(&self, run: &str, token: &str) -> Value {
         let bearer = format!("Bearer {token}");
         let path = format!("/runs/{run}?estate=network");
-        let (status, found) = self.ask("GET", &path, &[("authorization", &bearer)], "");
-        assert_eq!(status, 200, "{found}");
-        found
+        let (status, response) = self.ask("GET", &path, &[("authorization", &bearer)], "");
+        assert_eq!(status, 200, "{response}");
+        response
     }
 
     /// Waits until the run has this status, and returns it.
@@ -269,11 +269,11 @@ impl Serving {
     fn reaches(&self, run: &str, token: &str, status: &str) -> Value {
         let deadline = Instant::now() + PATIENCE;
         loop {
-            let found = self.look(run, token);
-            if found["status"] == status {
-                return found;
+            let details = self.look(run, token);
+            if details["status"] == status {
+                return details;
             }
-            assert!(Instant::now() < deadline, "not {status}: {found:#}");
+            assert!(Instant::now() < deadline, "not {status}: {details:#}");
             std::thread::sleep(Duration::from_millis(20));
         }
     }
@@ -288,8 +288,8 @@ impl Serving {
     #[track_caller]
     fn approve(&self, run: &str, token: &str, waiting: &Value) {
         let digest = waiting["plan_digest"].as_str().unwrap();
-        let (status, found) = self.decide(run, token, digest, "approve");
-        assert_eq!(status, 202, "{found}");
+        let (status, response) = self.decide(run, token, digest, "approve");
+        assert_eq!(status, 202, "{response}");
     }
 
     /// Kills the server with SIGKILL.
@@ -322,15 +322,15 @@ fn the_files_of_new_tokens_are_named_and_what_is_in_them_is_not_printed() {
     let laptop = Laptop::new(CONFIGURATION);
     let mut child = laptop.scene.command(&["serve", "-listen=127.0.0.1:0"]);
     let mut child = child.stderr(Stdio::inherit()).spawn().unwrap();
-    let said: Vec<String> = BufReader::new(child.stdout.take().unwrap())
+    let startup_lines: Vec<String> = BufReader::new(child.stdout.take().unwrap())
         .lines()
         .map_while(Result::ok)
         .take_while(|line| !line.starts_with("Listening on"))
         .collect();
     let _ = (child.kill(), child.wait());
-    let said = said.join("\n");
-    assert!(said.contains(".plumb/serve/tokens/grace"), "{said}");
-    assert!(!said.contains(&laptop.token("grace")), "{said}");
+    let startup_text = startup_lines.join("\n");
+    assert!(startup_text.contains(".plumb/serve/tokens/grace"), "{startup_text}");
+    assert!(!startup_text.contains(&laptop.token("grace")), "{startup_text}");
 }
 
 #[test]
@@ -360,12 +360,12 @@ fn a_push_is_planned_approved_and_applied_and_github_is_told() {
     let applied = serving.reaches(&run, &grace, "applied");
     assert!(applied["text"].as_str().unwrap().contains("1 added"), "{applied:#}");
     serving.says("ended: applied");
-    let told = laptop.statuses();
-    let states: Vec<&str> = told.iter().map(|(state, _)| state.as_str()).collect();
-    assert_eq!(states, ["pending", "pending", "success"], "{told:?}");
-    assert_eq!(told[0].1, "Planning");
-    assert!(told[1].1.starts_with("Waiting for approval: 1 to add"), "{told:?}");
-    assert!(told[2].1.starts_with("Applied"), "{told:?}");
+    let statuses = laptop.statuses();
+    let states: Vec<&str> = statuses.iter().map(|(state, _)| state.as_str()).collect();
+    assert_eq!(states, ["pending", "pending", "success"], "{statuses:?}");
+    assert_eq!(statuses[0].1, "Planning");
+    assert!(statuses[1].1.starts_with("Waiting for approval: 1 to add"), "{statuses:?}");
+    assert!(statuses[2].1.starts_with("Applied"), "{statuses:?}");
 
     // The server writes the same records that other commands read.
     std::fs::create_dir_all(laptop.scene.path().join("network")).unwrap();
@@ -491,15 +491,15 @@ fn a_schedule_looks_at_its_estates_together_and_reports_once() {
     let service = "[estates.service]\ndirectory = \"service\"\n";
     let settings = format!("{PLUMB}{schedule}{service}{schedule}");
     laptop.scene.write("plumb.toml", settings.as_bytes());
-    let told = Site::start_plain();
-    told.put("/told", Page::file("{}"));
+    let receiver = Site::start_plain();
+    receiver.put("/told", Page::file("{}"));
     let path = laptop.scene.path().join(".plumb/serve/deployment.toml");
     let deployment = std::fs::read_to_string(&path).unwrap();
     // The second estate's branch is gone. That must not keep the first from being checked.
     let estate = "[estates.service]\nrepository = \"github.com/acme/infra\"\nbranch = \"gone\"\n";
     let webhook = format!(
         "[notifications]\nwebhook = {{ url = {:?}, secret = \"told\" }}\n",
-        told.url("/told")
+        receiver.url("/told")
     );
     std::fs::write(&path, format!("{deployment}{estate}{webhook}")).unwrap();
     laptop.secret("told", SECRET);
@@ -509,7 +509,7 @@ fn a_schedule_looks_at_its_estates_together_and_reports_once() {
     assert!(ended.starts_with("drift "), "{ended}");
     // The first estate's branch has never been applied, so its resources are pending.
     assert!(ended.ends_with("1 of 2 estates have drifted, 1 could not be checked"), "{ended}");
-    let [report] = &told.take_visits()[..] else { panic!("it is told otherwise than once") };
+    let [report] = &receiver.take_visits()[..] else { panic!("it is told otherwise than once") };
     let report: Value = serde_json::from_slice(&report.body).unwrap();
     assert_eq!((&report["estates"], &report["not_checked"]), (&json!(2), &json!(1)), "{report}");
     assert_eq!(report["looks"][1]["estate"], "service", "{report}");

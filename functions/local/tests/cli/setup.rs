@@ -73,9 +73,9 @@ pub(crate) fn repository(files: &[(&str, &str)]) -> Scene {
 
 #[track_caller]
 pub(crate) fn as_ada(scene: &Scene, arguments: &[&str]) -> CommandOutput {
-    let ran = scene.run_with(arguments, &ada(), "yes\n");
-    assert_eq!(ran.code, 0, "{arguments:?}\n{}\n{}", ran.stdout, ran.stderr);
-    ran
+    let output = scene.run_with(arguments, &ada(), "yes\n");
+    assert_eq!(output.code, 0, "{arguments:?}\n{}\n{}", output.stdout, output.stderr);
+    output
 }
 
 fn text(scene: &Scene, name: &str) -> String {
@@ -112,13 +112,13 @@ fn s3(key: &str, reads: &str) -> String {
 
 #[test]
 fn root_modules_and_their_dependencies_are_found() {
-    let more = [
+    let extra_files = [
         ("modules/vpc/examples/small/main.tf", "module \"vpc\" { source = \"../..\" }\n"),
         ("service/staging.tfvars", ""),
         ("ignored/main.tf", ""),
         (".gitignore", "ignored/\n"),
     ];
-    let scene = repository(&[&CHAIN[..], &more].concat());
+    let scene = repository(&[&CHAIN[..], &extra_files].concat());
     let printed = as_ada(&scene, &["-chdir=service", "setup"]).stdout;
     let project = text(&scene, "plumb.toml");
     assert_has(
@@ -175,8 +175,9 @@ fn a_cloud_block_is_matched_with_the_remote_backend_that_reads_it() {
 
 #[test]
 fn existing_files_are_kept_unless_they_are_named() {
-    let own = "# mine\n[store.dir]\npath = \"records\"\n[estates.net]\ndirectory = \"network\"\n";
-    let scene = repository(&[&CHAIN[..], &[("plumb.toml", own)]].concat());
+    let own_settings =
+        "# mine\n[store.dir]\npath = \"records\"\n[estates.net]\ndirectory = \"network\"\n";
+    let scene = repository(&[&CHAIN[..], &[("plumb.toml", own_settings)]].concat());
     let printed = as_ada(&scene, &["setup"]).stdout;
     assert_has(
         &printed,
@@ -194,7 +195,7 @@ fn existing_files_are_kept_unless_they_are_named() {
     assert_eq!(scene.read(&format!("{SETTINGS}.backup")), b"# mine too\n");
     assert_eq!(scene.read(&format!("{SETTINGS}.backup2")), b"# later\n");
     assert_has(&text(&scene, SETTINGS), &["[estates.net]"]);
-    assert_eq!(scene.read("plumb.toml"), own.as_bytes());
+    assert_eq!(scene.read("plumb.toml"), own_settings.as_bytes());
     as_ada(&scene, &["setup", "-overwrite=plumb.toml"]);
     assert_has(&text(&scene, "plumb.toml"), &["[estates.service]"]);
     scene

@@ -37,12 +37,12 @@ fn plan_while(happens: impl FnOnce(&Scene)) -> (Scene, CommandOutput) {
     end.write_all(STATE).unwrap();
     drop(end);
     let planned = planning.wait_with_output().unwrap();
-    let ran = CommandOutput {
+    let output = CommandOutput {
         code: planned.status.code().unwrap(),
         stdout: String::from_utf8(planned.stdout).unwrap(),
         stderr: String::from_utf8(planned.stderr).unwrap(),
     };
-    (scene, ran)
+    (scene, output)
 }
 
 fn patch(scene: &Scene, record: &str, change: impl FnOnce(&mut Value)) {
@@ -58,10 +58,10 @@ fn raise_serial(scene: &Scene) {
 
 /// Asserts that the plan succeeded with a warning, and that the saved plan keeps the warning.
 #[track_caller]
-fn assert_warned(scene: &Scene, ran: &CommandOutput, words: &str) {
-    assert_eq!(ran.code, 0, "{}\n{}", ran.stdout, ran.stderr);
-    let said = flat(&format!("{}{}", ran.stdout, ran.stderr));
-    assert!(said.contains(WARNING) && said.contains(words), "{said}");
+fn assert_warned(scene: &Scene, output: &CommandOutput, words: &str) {
+    assert_eq!(output.code, 0, "{}\n{}", output.stdout, output.stderr);
+    let printed = flat(&format!("{}{}", output.stdout, output.stderr));
+    assert!(printed.contains(WARNING) && printed.contains(words), "{printed}");
     // Remove the pipe, or validation would block on it.
     std::fs::remove_file(scene.path().join("other/pipe")).unwrap();
     let verdicts = scene.run(&["validate", "-json", "-plan=plan.bin"]).json();
@@ -72,10 +72,10 @@ fn assert_warned(scene: &Scene, ran: &CommandOutput, words: &str) {
 
 #[test]
 fn records_that_hold_still_pass() {
-    let (scene, ran) = plan_while(|_| ());
-    assert_eq!(ran.code, 0, "{}", ran.stderr);
-    let said = flat(&format!("{}{}", ran.stdout, ran.stderr));
-    assert!(!said.contains(WARNING), "{said}");
+    let (scene, output) = plan_while(|_| ());
+    assert_eq!(output.code, 0, "{}", output.stderr);
+    let printed = flat(&format!("{}{}", output.stdout, output.stderr));
+    assert!(!printed.contains(WARNING), "{printed}");
     std::fs::remove_file(scene.path().join("other/pipe")).unwrap();
     let verdicts = scene.run(&["validate", "-json", "-plan=plan.bin"]).json();
     assert_eq!(verdicts["verdicts"][0]["outcome"], "pass", "{verdicts:#}");
@@ -83,33 +83,37 @@ fn records_that_hold_still_pass() {
 
 #[test]
 fn a_record_that_moved_is_named() {
-    let (scene, ran) = plan_while(|scene| {
+    let (scene, output) = plan_while(|scene| {
         patch(scene, "r/i/terraform_5fdata.a", |body| body["revision"] = "another".into());
         raise_serial(scene);
     });
-    assert_warned(&scene, &ran, "terraform_data.a: the record was changed during planning, by run");
+    assert_warned(
+        &scene,
+        &output,
+        "terraform_data.a: the record was changed during planning, by run",
+    );
 }
 
 #[test]
 fn records_that_were_removed_are_reported() {
-    let (scene, ran) = plan_while(|scene| {
+    let (scene, output) = plan_while(|scene| {
         std::fs::remove_dir_all(scene.path().join(".plumb/records/default")).unwrap();
     });
-    assert_warned(&scene, &ran, "records were removed during planning");
+    assert_warned(&scene, &output, "records were removed during planning");
 }
 
 #[test]
 fn records_of_another_estate_are_reported() {
-    let (scene, ran) =
+    let (scene, output) =
         plan_while(|scene| patch(scene, "estate", |body| body["lineage"] = "another".into()));
-    assert_warned(&scene, &ran, "were replaced by another estate");
+    assert_warned(&scene, &output, "were replaced by another estate");
 }
 
 #[test]
 fn records_that_cannot_be_read_again_are_not_checked() {
-    let (scene, ran) = plan_while(|scene| {
+    let (scene, output) = plan_while(|scene| {
         patch(scene, "r/i/terraform_5fdata.a", |body| body["format"] = 99.into());
         raise_serial(scene);
     });
-    assert_warned(&scene, &ran, "could not be read again after planning");
+    assert_warned(&scene, &output, "could not be read again after planning");
 }

@@ -186,7 +186,7 @@ fn a_restore_asks_first_follows_a_move_and_can_be_undone() {
         assert!(refused.stdout.contains("(moves back from terraform_data.orders)"));
         assert_eq!((refused.code, pull(&scene)), (1, bad.clone()));
 
-        let said = restore(&scene, &run[..8], addresses);
+        let printed = restore(&scene, &run[..8], addresses);
         let now = content(&pull(&scene));
         let good = content(&good);
         if addresses.is_empty() {
@@ -194,7 +194,7 @@ fn a_restore_asks_first_follows_a_move_and_can_be_undone() {
         } else {
             assert_eq!(now["resources"], json!([good["resources"][0]]));
         }
-        let undo = said.lines().find_map(|line| line.strip_prefix("To undo: plumb ")).unwrap();
+        let undo = printed.lines().find_map(|line| line.strip_prefix("To undo: plumb ")).unwrap();
         let mut undo: Vec<&str> = undo.split(' ').map(|word| word.trim_matches('\'')).collect();
         undo.insert(2, "-auto-approve");
         scene.succeed(&undo);
@@ -210,12 +210,12 @@ fn a_restore_that_is_killed_anywhere_keeps_the_object_in_one_record() {
         let to = format!("-to={}", last_run(&scene));
         scene.succeed(&["state", "mv", "terraform_data.db", "terraform_data.orders"]);
         let command = ["state", "restore", "-auto-approve", &to];
-        let ran =
+        let output =
             scene.run_with(&command, &[("PLUMB_TEST_KILL_AFTER_WRITE", &last.to_string())], "");
         assert_eq!(scene.succeed(&["state", "list"]).stdout.lines().count(), 2, "{last}");
         scene.succeed(&command);
         assert_eq!(content(&pull(&scene)), content(&good), "{last}");
-        if ran.code == 0 {
+        if output.code == 0 {
             break;
         }
     }
@@ -262,11 +262,11 @@ fn no_command_accepts_a_vanished_record_in_passing() {
     let pulled = scene.succeed(&["state", "pull"]);
     assert!(pulled.stderr.contains("lacks terraform_data.db"), "{}", pulled.stderr);
     scene.write("pulled.tfstate", pulled.stdout.as_bytes());
-    let said = "no record of terraform_data.db";
-    scene.run(&["state", "push", "pulled.tfstate"]).assert_refused(said);
-    scene.run(&["state", "mv", "terraform_data.web", "terraform_data.db"]).assert_refused(said);
+    let message = "no record of terraform_data.db";
+    scene.run(&["state", "push", "pulled.tfstate"]).assert_refused(message);
+    scene.run(&["state", "mv", "terraform_data.web", "terraform_data.db"]).assert_refused(message);
     std::fs::remove_file(stored(&scene, "h/000000000002")).unwrap();
-    scene.run(&["plan"]).assert_refused(said);
+    scene.run(&["plan"]).assert_refused(message);
 }
 
 #[test]
@@ -294,8 +294,11 @@ fn a_restore_shows_the_object_that_a_move_back_displaces() {
     let run = last_run(&scene);
     scene.succeed(&["state", "mv", "terraform_data.db", "terraform_data.old"]);
     scene.succeed(&["apply", "-auto-approve", "-target=terraform_data.db"]);
-    let said = restore(&scene, &run, &["terraform_data.old"]);
-    assert!(said.contains("- terraform_data.db") && said.contains("no longer managed"), "{said}");
+    let printed = restore(&scene, &run, &["terraform_data.old"]);
+    assert!(
+        printed.contains("- terraform_data.db") && printed.contains("no longer managed"),
+        "{printed}"
+    );
 }
 
 #[test]
@@ -386,9 +389,9 @@ fn entries_of_format_1_are_read() {
         std::fs::copy(fixtures.join(format!("entry-{number}.json")), entry).unwrap();
     }
     let expected = std::fs::read_to_string(fixtures.join("state.json")).unwrap();
-    let found = content(&pull_at(&scene, "latest"));
+    let pulled_content = content(&pull_at(&scene, "latest"));
     let expected = content(&expected);
     for part in ["resources", "outputs", "check_results"] {
-        assert_eq!(found[part], expected[part]);
+        assert_eq!(pulled_content[part], expected[part]);
     }
 }

@@ -18,44 +18,44 @@ fn json(bytes: &[u8]) -> Value {
 #[test]
 fn a_file_says_what_the_records_say_after_every_command_that_changes_them() {
     let scene = scene("{ path = \"mirror/app.tfstate\" }");
-    let same = |scene: &Scene| {
+    let assert_mirrored = |scene: &Scene| {
         let pulled = scene.succeed(&["state", "pull"]).json();
         assert_eq!(json(&scene.read("mirror/app.tfstate")), pulled);
     };
     scene.succeed(&["apply", "-auto-approve"]);
-    same(&scene);
+    assert_mirrored(&scene);
     scene.succeed(&["apply", "-auto-approve", "-var=v=two"]);
-    same(&scene);
+    assert_mirrored(&scene);
     assert_eq!(json(&scene.read("mirror/app.tfstate"))["outputs"]["o"]["value"], "two");
     scene.succeed(&["taint", "terraform_data.a"]);
-    same(&scene);
+    assert_mirrored(&scene);
     scene.succeed(&["state", "mv", "terraform_data.a", "terraform_data.b"]);
-    same(&scene);
+    assert_mirrored(&scene);
     scene.succeed(&["workspace", "new", "dev"]);
     scene.succeed(&["apply", "-auto-approve"]);
-    let of_workspace = json(&scene.read("terraform.tfstate.d/dev/terraform.tfstate"));
+    let workspace_state = json(&scene.read("terraform.tfstate.d/dev/terraform.tfstate"));
     // This file is also the workspace's state, so the pointer comes first.
     let pulled = scene.succeed(&["state", "pull"]).json();
-    assert_eq!(of_workspace["resources"][0]["name"], "plumbline_records");
+    assert_eq!(workspace_state["resources"][0]["name"], "plumbline_records");
     assert_eq!(
-        of_workspace["resources"].as_array().unwrap()[1..],
+        workspace_state["resources"].as_array().unwrap()[1..],
         pulled["resources"].as_array().unwrap()[..]
     );
-    assert_eq!(of_workspace["outputs"], pulled["outputs"]);
+    assert_eq!(workspace_state["outputs"], pulled["outputs"]);
     scene.succeed(&["workspace", "select", "default"]);
     scene.succeed(&["destroy", "-auto-approve"]);
-    same(&scene);
+    assert_mirrored(&scene);
 }
 
 #[test]
 fn what_is_not_ours_is_not_overwritten() {
     let scene = scene("{ path = \"app.tfstate\" }");
     let other = r#"{"version":4,"serial":1,"lineage":"another","outputs":{},"resources":[]}"#;
-    for (content, said) in [(other, "a different lineage"), ("text", "not a Terraform state")] {
+    for (content, message) in [(other, "a different lineage"), ("text", "not a Terraform state")] {
         scene.write("app.tfstate", content.as_bytes());
         let applied = scene.succeed(&["apply", "-auto-approve"]).stdout;
         assert!(applied.contains("The state mirror is out of date"), "{applied}");
-        assert!(crate::scene::flat(&applied).contains(said), "{applied}");
+        assert!(crate::scene::flat(&applied).contains(message), "{applied}");
         assert_eq!(scene.read("app.tfstate"), content.as_bytes());
     }
     let mut newer = scene.succeed(&["state", "pull"]).json();

@@ -17,10 +17,10 @@ output "a" {
 
 const ESTATE: &str = "\n[estates.production]\ndirectory = \".\"\n";
 
-pub(crate) fn bucket(server: &BucketServer, more: &str) -> String {
+pub(crate) fn bucket(server: &BucketServer, extra_settings: &str) -> String {
     format!(
         "[store.s3]\nbucket = \"{}\"\nbucket_owner = \"{}\"\nregion = \"us-east-1\"\nendpoint = \"{}\"\n\
-         path_style = true\n{more}\n{ESTATE}",
+         path_style = true\n{extra_settings}\n{ESTATE}",
         BucketServer::BUCKET,
         BucketServer::OWNER,
         server.endpoint()
@@ -87,7 +87,7 @@ fn a_run_refuses_a_store_with_all_its_findings_and_leaves_nothing_there() {
     let scene = scene(&bucket(&server, ""));
     let refused = scene.run(&["apply", "-auto-approve"]);
     assert_eq!(refused.code, 1, "{}\n{}", refused.stdout, refused.stderr);
-    let said = flat(&refused.stderr);
+    let printed = flat(&refused.stderr);
     for words in [
         "does not meet the requirements",
         "versioning: Versioning was never enabled on bucket records.",
@@ -97,12 +97,12 @@ fn a_run_refuses_a_store_with_all_its_findings_and_leaves_nothing_there() {
         "Fix both, or waive the ones whose risk you accept: allow_insecure = [\"versioning\", \
          \"public_access_block\"].",
     ] {
-        assert!(said.contains(words), "{words:?} is missing in {}", refused.stderr);
+        assert!(printed.contains(words), "{words:?} is missing in {}", refused.stderr);
     }
-    assert!(!said.contains("lifecycle:"), "{}", refused.stderr);
-    let left: Vec<String> =
+    assert!(!printed.contains("lifecycle:"), "{}", refused.stderr);
+    let remaining_keys: Vec<String> =
         server.keys().into_iter().filter(|key| !key.contains("~probe/")).collect();
-    assert!(left.is_empty(), "{left:?}");
+    assert!(remaining_keys.is_empty(), "{remaining_keys:?}");
 }
 
 #[test]
@@ -136,8 +136,8 @@ fn a_contract_that_is_broken_later_stops_the_next_apply_and_no_plan() {
     for apply in [&["apply", "-auto-approve"][..], &["apply", "plan.bin"]] {
         let refused = scene.run(apply);
         assert_eq!(refused.code, 1, "{}\n{}", refused.stdout, refused.stderr);
-        let said = flat(&refused.stderr);
-        assert!(said.contains("versioning: Versioning was never enabled"), "{said}");
+        let printed = flat(&refused.stderr);
+        assert!(printed.contains("versioning: Versioning was never enabled"), "{printed}");
     }
     assert_eq!(scene.succeed(&["output", "-raw", "a"]).stdout, "kept-3");
 }
@@ -154,9 +154,9 @@ fn warnings_and_waivers_are_shown_on_first_use_and_not_in_every_run() {
         "{first}"
     );
     for arguments in [&["apply", "-auto-approve"][..], &["plan"]] {
-        let ran = scene.succeed(arguments);
-        let said = flat(&(ran.stdout + &ran.stderr));
-        assert!(!said.contains("Warning"), "{arguments:?}: {said}");
+        let output = scene.succeed(arguments);
+        let printed = flat(&(output.stdout + &output.stderr));
+        assert!(!printed.contains("Warning"), "{arguments:?}: {printed}");
     }
     // Runs accept a waived setting, but `contract check` still fails.
     assert_eq!(scene.run(&["contract", "check"]).code, 1);
@@ -266,8 +266,8 @@ fn a_bucket_that_asks_for_patience_gets_it_and_one_that_never_stops_is_told_of()
 fn another_server_is_probed_however_it_is_named() {
     for variable in ["AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"] {
         let server = BucketServer::start();
-        let named = format!("endpoint = {:?}\n", server.endpoint());
-        let scene = scene(&bucket(&server, "").replace(&named, ""));
+        let endpoint_line = format!("endpoint = {:?}\n", server.endpoint());
+        let scene = scene(&bucket(&server, "").replace(&endpoint_line, ""));
         let elsewhere = [(variable, &*server.endpoint())];
         let applied = scene.run_with(&["apply", "-auto-approve"], &elsewhere, "");
         assert_eq!(applied.code, 0, "{}\n{}", applied.stdout, applied.stderr);

@@ -23,11 +23,11 @@ fn states<const N: usize>(values: [&str; N]) -> [String; N] {
     })
 }
 
-fn settings(server: &BucketServer, more: &str) -> String {
+fn settings(server: &BucketServer, extra_settings: &str) -> String {
     let bucket = BucketServer::BUCKET;
     let endpoint = server.endpoint();
     format!(
-        "bucket = {bucket:?}\nregion = \"us-east-1\"\nuse_path_style = true\nendpoints = {{ s3 = {endpoint:?} }}\n{more}\n"
+        "bucket = {bucket:?}\nregion = \"us-east-1\"\nuse_path_style = true\nendpoints = {{ s3 = {endpoint:?} }}\n{extra_settings}\n"
     )
 }
 
@@ -36,17 +36,17 @@ fn with_backend(kind: &str, settings: &str) -> String {
 }
 
 /// A fresh checkout of a root module with an `s3` backend.
-fn checkout(server: &BucketServer, more: &str) -> Scene {
+fn checkout(server: &BucketServer, extra_settings: &str) -> Scene {
     Scene::new(&[
-        ("main.tf", &with_backend("s3", &settings(server, more))),
+        ("main.tf", &with_backend("s3", &settings(server, extra_settings))),
         ("plumb.toml", WAIVERS),
     ])
 }
 
-fn reader(server: &BucketServer, more: &str, workspace: &str) -> String {
+fn reader(server: &BucketServer, extra_settings: &str, workspace: &str) -> String {
     format!(
         "data \"terraform_remote_state\" \"s\" {{\nbackend = \"s3\"\nworkspace = {workspace:?}\nconfig = {{\n{}}}\n}}\noutput \"o\" {{ value = data.terraform_remote_state.s.outputs.o }}\n",
-        settings(server, more)
+        settings(server, extra_settings)
     )
 }
 
@@ -103,9 +103,9 @@ fn a_state_that_cannot_be_read_is_never_shown_as_empty() {
     ] {
         for command in [&["output", "-json"][..], &["show"], &["state", "list"], &["state", "pull"]]
         {
-            let ran = scene.run(command);
-            assert_eq!((ran.code, &*ran.stdout), (1, ""), "{command:?}");
-            assert!(flat(&ran.stderr).contains(says), "{}", ran.stderr);
+            let output = scene.run(command);
+            assert_eq!((output.code, &*output.stdout), (1, ""), "{command:?}");
+            assert!(flat(&output.stderr).contains(says), "{}", output.stderr);
         }
     }
 }
@@ -289,8 +289,8 @@ fn a_mirror_replaces_only_what_was_migrated_or_mirrored() {
     theirs["outputs"]["o"]["value"] = "theirs".into();
     scene.write("mirror", theirs.to_string().as_bytes());
     for value in ["-var=v=three", "-var=v=four"] {
-        let said = flat(&scene.succeed(&["apply", "-auto-approve", value]).stdout);
-        assert!(said.contains("that another tool has written"), "{said}");
+        let printed = flat(&scene.succeed(&["apply", "-auto-approve", value]).stdout);
+        assert!(printed.contains("that another tool has written"), "{printed}");
         assert_eq!(mirrored(), theirs);
     }
 }

@@ -52,8 +52,8 @@ fn a_copy_outside_its_unit_is_refused_until_the_unit_is_named() {
         let apply = [&*enter, "apply", "-auto-approve"];
         scene.run(&apply).assert_refused("PLUMB_UNIT_DIR");
         let unit = scene.path().join("unit");
-        let ran = scene.run_with(&apply, &[("PLUMB_UNIT_DIR", unit.to_str().unwrap())], "");
-        assert_eq!(ran.code, 0, "{}", ran.stderr);
+        let output = scene.run_with(&apply, &[("PLUMB_UNIT_DIR", unit.to_str().unwrap())], "");
+        assert_eq!(output.code, 0, "{}", output.stderr);
         assert!(unit.join(".plumb").is_dir());
     }
 }
@@ -63,15 +63,18 @@ fn wrappers_read_terraforms_version_first() {
     let scene = Scene::new(&[("terragrunt.hcl", "")]);
     let version = scene.succeed(&["version", "-json"]).json();
     let terraform = format!("Terraform v{}\n", version["terraform_version"].as_str().unwrap());
-    let own = scene.succeed(&["version"]).stdout;
-    assert!(own.starts_with("Plumbline v") && own.contains(&terraform), "{own}");
+    let own_version = scene.succeed(&["version"]).stdout;
+    assert!(
+        own_version.starts_with("Plumbline v") && own_version.contains(&terraform),
+        "{own_version}"
+    );
     assert!(scene.succeed(&["-version"]).stdout.starts_with(&terraform));
     for name in ["terraform", "tofu"] {
         let link = scene.path().join(name);
         std::os::unix::fs::symlink(env!("CARGO_BIN_EXE_plumb"), &link).unwrap();
-        let ran = Command::new(link).arg("version").current_dir(scene.path()).output().unwrap();
-        let said = String::from_utf8(ran.stdout).unwrap();
-        assert!(said.starts_with(&terraform) && said.contains("Plumbline v"), "{said}");
+        let output = Command::new(link).arg("version").current_dir(scene.path()).output().unwrap();
+        let printed = String::from_utf8(output.stdout).unwrap();
+        assert!(printed.starts_with(&terraform) && printed.contains("Plumbline v"), "{printed}");
     }
 }
 

@@ -41,9 +41,9 @@ fn scene(uses: &str, sensitive: bool) -> Scene {
 
 #[track_caller]
 fn hidden(scene: &Scene, arguments: &[&str], code: i32) -> String {
-    let ran = scene.run(arguments);
-    let text = format!("{}{}", ran.stdout, ran.stderr);
-    assert_eq!(ran.code, code, "{text}");
+    let output = scene.run(arguments);
+    let text = format!("{}{}", output.stdout, output.stderr);
+    assert_eq!(output.code, code, "{text}");
     assert!(!text.to_lowercase().contains("canary") && !text.contains("73195001"), "{text}");
     text
 }

@@ -44,31 +44,31 @@ impl Scene {
         std::fs::write(self.record(name), body.to_string()).unwrap();
     }
 
-    fn validate(&self, plan: &str, more: &[&str]) -> CommandOutput {
+    fn validate(&self, plan: &str, extra_arguments: &[&str]) -> CommandOutput {
         let plan = format!("-plan={plan}");
-        self.run(&[&["validate", "-json", "-verdict-exitcode", &plan], more].concat())
+        self.run(&[&["validate", "-json", "-verdict-exitcode", &plan], extra_arguments].concat())
     }
 }
 
 /// The verdict of one stage. Asserts that there is exactly one.
 #[track_caller]
-fn verdict(ran: &CommandOutput, stage: &str) -> Value {
-    let document = ran.json();
+fn verdict(output: &CommandOutput, stage: &str) -> Value {
+    let document = output.json();
     let verdicts = document["verdicts"].as_array().unwrap();
-    let mut of_stage = verdicts.iter().filter(|verdict| verdict["stage"] == stage);
-    let verdict = of_stage.next().unwrap_or_else(|| panic!("{document:#}")).clone();
-    assert!(of_stage.next().is_none(), "{document:#}");
+    let mut stage_verdicts = verdicts.iter().filter(|verdict| verdict["stage"] == stage);
+    let verdict = stage_verdicts.next().unwrap_or_else(|| panic!("{document:#}")).clone();
+    assert!(stage_verdicts.next().is_none(), "{document:#}");
     verdict
 }
 
 #[track_caller]
-fn assert_verdict(ran: &CommandOutput, stage: &str, outcome: &str, words: &str) {
-    let verdict = verdict(ran, stage);
+fn assert_verdict(output: &CommandOutput, stage: &str, outcome: &str, words: &str) {
+    let verdict = verdict(output, stage);
     assert_eq!(verdict["outcome"], outcome, "{verdict:#}");
     assert!(verdict["message"].as_str().unwrap().contains(words), "{verdict:#}");
     if outcome == "reject" {
         assert!(!verdict["remedy"].as_str().unwrap().is_empty(), "{verdict:#}");
-        assert_eq!(ran.json()["result"], "reject");
+        assert_eq!(output.json()["result"], "reject");
     }
 }
 
@@ -91,8 +91,12 @@ fn an_unrelated_change_leaves_a_plan_as_it_was_and_a_related_one_refuses_it() {
     let applied = scene.run(&["apply", "-verdict-exitcode", "-json", "later.bin"]);
     assert_eq!(applied.code, 3);
     let messages = applied.messages();
-    let said = messages.iter().find(|message| message["type"] == "plan_verdicts").unwrap();
-    assert_eq!((&said["code"], &said["verdicts"]["result"]), (&json!("stale"), &json!("reject")));
+    let verdicts_message =
+        messages.iter().find(|message| message["type"] == "plan_verdicts").unwrap();
+    assert_eq!(
+        (&verdicts_message["code"], &verdicts_message["verdicts"]["result"]),
+        (&json!("stale"), &json!("reject"))
+    );
     assert_eq!(scene.run(&["apply", "later.bin"]).code, 1);
 }
 
@@ -181,8 +185,9 @@ fn two_plans_of_parts_that_share_nothing_both_apply() {
 #[test]
 fn records_that_appear_vanish_or_are_in_doubt() {
     let scene = applied(PARTS);
-    let more = format!("{PARTS}resource \"terraform_data\" \"new\" {{\n  input = 1\n}}\n");
-    scene.write("main.tf", more.as_bytes());
+    let extended_parts =
+        format!("{PARTS}resource \"terraform_data\" \"new\" {{\n  input = 1\n}}\n");
+    scene.write("main.tf", extended_parts.as_bytes());
     scene.succeed(&["plan", "-out=new.bin"]);
     scene.succeed(&["apply", "-auto-approve"]);
     let appeared = scene.validate("new.bin", &[]);
@@ -339,9 +344,9 @@ fn outputs_of_another_estate_are_read_again_path_by_path() {
     };
     net(&network("subnet-1", "x"));
     scene.succeed(&["-chdir=app", "plan", "-out=app.bin"]);
-    let validate = |more: &[&str]| {
+    let validate = |extra_arguments: &[&str]| {
         let command = ["-chdir=app", "validate", "-json", "-verdict-exitcode", "-plan=app.bin"];
-        scene.run(&[&command, more].concat())
+        scene.run(&[&command, extra_arguments].concat())
     };
     assert_verdict(&validate(&[]), "upstream", "pass", "1 other estates match the plan");
     net(&network("subnet-1", "y"));
@@ -351,10 +356,10 @@ fn outputs_of_another_estate_are_read_again_path_by_path() {
     net(&network("subnet-2", "y"));
     let moved = validate(&[]);
     assert_verdict(&moved, "upstream", "reject", "has changed since");
-    let found = verdict(&moved, "upstream");
-    assert_eq!(found["path"], ".outputs.subnet.id");
+    let upstream_verdict = verdict(&moved, "upstream");
+    assert_eq!(upstream_verdict["path"], ".outputs.subnet.id");
     assert_eq!(
-        (&found["planned"], &found["actual"]),
+        (&upstream_verdict["planned"], &upstream_verdict["actual"]),
         (&json!("\"subnet-1\""), &json!("\"subnet-2\""))
     );
     assert_eq!(moved.code, 3);

@@ -104,12 +104,12 @@ fn a_deletion_that_is_killed_anywhere_goes_on() {
         scene.succeed(&["apply", "-auto-approve"]);
         scene.succeed(&["workspace", "select", "default"]);
         let kill = [("PLUMB_TEST_KILL_AFTER_WRITE", &*last.to_string())];
-        let ran = scene.run_with(&["workspace", "delete", "-force", "dev"], &kill, "");
-        if ran.code == 0 {
+        let output = scene.run_with(&["workspace", "delete", "-force", "dev"], &kill, "");
+        if output.code == 0 {
             assert!(last > 3, "{last}");
             break;
         }
-        assert_eq!(ran.code, -1, "{last}: {}\n{}", ran.stdout, ran.stderr);
+        assert_eq!(output.code, -1, "{last}: {}\n{}", output.stdout, output.stderr);
         let again = scene.run(&["workspace", "delete", "-force", "dev"]);
         let gone = again.stderr.contains("doesn't exist");
         assert!(again.code == 0 || gone, "{last}: {}", again.stderr);

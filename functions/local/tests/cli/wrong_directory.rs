@@ -14,8 +14,8 @@ fn repository() -> Scene {
 fn the_variable_does_not_take_a_command_to_another_directory() {
     let scene = repository();
     for command in ["validate", "init", "get", "test", "graph", "modules", "providers", "plan"] {
-        let ran = scene.run_with(&[command], &[("PLUMB_ESTATE", "network")], "");
-        ran.assert_refused("the directory \"network\"");
+        let output = scene.run_with(&[command], &[("PLUMB_ESTATE", "network")], "");
+        output.assert_refused("the directory \"network\"");
     }
     scene.run(&["-estate=netwrok", "validate"]).assert_refused("it defines network");
     scene.succeed(&["-chdir=network", "-estate=network", "validate"]);
@@ -34,10 +34,10 @@ fn the_option_works_from_anywhere_in_the_repository() {
     let contradiction = ["-chdir=app", "-estate=network", "state", "list"];
     scene.run(&contradiction).assert_refused("the directory \"network\"");
     scene.succeed(&["-chdir=modules/vpc", "-estate=network", "apply", "saved"]);
-    for here in ["-chdir=.", "-chdir=modules", "-chdir=network"] {
-        let listed = scene.succeed(&[here, "-estate=network", "state", "list"]);
+    for chdir in ["-chdir=.", "-chdir=modules", "-chdir=network"] {
+        let listed = scene.succeed(&[chdir, "-estate=network", "state", "list"]);
         assert_eq!(listed.stdout, "terraform_data.a\n");
-        assert_eq!(listed.stderr.contains("working in"), here != "-chdir=network");
+        assert_eq!(listed.stderr.contains("working in"), chdir != "-chdir=network");
     }
 }
 

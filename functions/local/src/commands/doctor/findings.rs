@@ -124,7 +124,9 @@ impl Findings {
         let mut parts = text.match_indices("; ").map(|(at, _)| (&text[..at], &text[at + 2..]));
         let is_in_parentheses = |start: &str| start.rfind('(') > start.rfind(')');
         match parts.find(|(message, _)| !is_in_parentheses(message)) {
-            Some((message, own)) => self.fail(area, sentence(message), sentence(own)),
+            Some((message, specific_fix)) => {
+                self.fail(area, sentence(message), sentence(specific_fix))
+            }
             None => self.fail(area, sentence(&text), fix),
         }
     }
@@ -210,7 +212,7 @@ impl Finding {
         }
         match details.len().saturating_sub(most_details) {
             0 => message,
-            more => message + &format!("\n- and {more} more, which -json lists"),
+            omitted => message + &format!("\n- and {omitted} more, which -json lists"),
         }
     }
 }
@@ -219,6 +221,6 @@ fn names(estates: &BTreeSet<String>, most: usize) -> String {
     let shown = estates.iter().take(most).map(String::as_str).collect::<Vec<_>>();
     match estates.len() - shown.len() {
         0 => shown.join(", "),
-        more => format!("{} and {more} more", shown.join(", ")),
+        omitted => format!("{} and {omitted} more", shown.join(", ")),
     }
 }

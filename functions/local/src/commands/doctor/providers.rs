@@ -97,7 +97,7 @@ pub(super) async fn check(
         let mirror = shell_word(&mirror);
         let upload = format!("{program} providers mirror -platform={platform} {mirror}");
         match availability(target, &sources, &provider, version).await {
-            Ok(Some(place)) => findings.pass(AREA, format!("{shown} is {place}.")),
+            Ok(Some(location)) => findings.pass(AREA, format!("{shown} is {location}.")),
             Ok(None) => findings.fail(
                 AREA,
                 format!("{shown} for {} is not in the mirror, and no source is allowed for it.", target.platform),

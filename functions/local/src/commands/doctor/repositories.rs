@@ -73,16 +73,16 @@ fn check_clone(
 ) -> Heads {
     let mut heads = Heads::new();
     for branch in branches {
-        let place = format!("The branch {branch} of {}", folder.display());
+        let subject = format!("The branch {branch} of {}", folder.display());
         let reference = format!("refs/heads/{branch}");
         match git::run(folder, &["show-ref", "--verify", "--hash", &reference]) {
             Ok(sha) => {
-                findings.pass(AREA, format!("{place} can be read."));
+                findings.pass(AREA, format!("{subject} can be read."));
                 heads.push(head(name, branch, sha));
             }
             Err(error) => {
                 let fix = "Correct api or branch in deployment.toml, or make a first commit.";
-                findings.fail(AREA, format!("{place} cannot be read: {error}"), fix);
+                findings.fail(AREA, format!("{subject} cannot be read: {error}"), fix);
             }
         }
     }
@@ -192,22 +192,22 @@ async fn check_token(
     }
 }
 
-fn report_gaps(place: &str, gaps: Vec<AccessGap>, findings: &mut Findings) {
+fn report_gaps(subject: &str, gaps: Vec<AccessGap>, findings: &mut Findings) {
     for gap in gaps {
         match gap {
             AccessGap::ProtectedBranch => findings.warn(
                 AREA,
-                format!("The token's role may not merge to {place}, so GitLab refuses its statuses there."),
+                format!("The token's role may not merge to {subject}, so GitLab refuses its statuses there."),
                 "Give the token the Maintainer role, or allow its user to merge to the branch.",
             ),
             AccessGap::IssueScope => findings.fail(
                 AREA,
-                format!("The token cannot comment on pull requests to {place}."),
+                format!("The token cannot comment on pull requests to {subject}."),
                 permissions(HostKind::Gitea),
             ),
             AccessGap::AppEvent { event, permission, feature } => findings.warn(
                 AREA,
-                format!("The GitHub App of {place} does not deliver the event {event}."),
+                format!("The GitHub App of {subject} does not deliver the event {event}."),
                 format!("For {feature}, let the app read {permission}, and subscribe to the event."),
             ),
         }

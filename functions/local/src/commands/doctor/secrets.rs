@@ -70,23 +70,25 @@ fn unreadable(error: &SecretError, findings: &mut Findings) {
 
 fn references(target: &Target) -> References<'_> {
     let deployment = &target.deployment;
-    let of_repositories = deployment.repositories.values().flat_map(|repository| {
+    let repository_secrets = deployment.repositories.values().flat_map(|repository| {
         let key = repository.app.iter().map(|app| &app.private_key);
         repository.webhook_secret.iter().chain(&repository.token).chain(key)
     });
-    let of_modules = deployment.estates.values().flat_map(|estate| {
+    let module_secrets = deployment.estates.values().flat_map(|estate| {
         let logins = estate.modules.git.values().map(|login| &login.token);
         estate.modules.registries.values().chain(logins)
     });
-    let of_notifications = deployment.notifications.webhook.iter().map(|webhook| &webhook.secret);
-    let of_chats = deployment.notifications.chat.iter().map(|chat| &chat.url_secret);
-    let of_notifications = of_notifications.chain(of_chats);
-    let of_login = deployment
+    let webhook_secrets = deployment.notifications.webhook.iter().map(|webhook| &webhook.secret);
+    let chat_secrets = deployment.notifications.chat.iter().map(|chat| &chat.url_secret);
+    let notification_secrets = webhook_secrets.chain(chat_secrets);
+    let login_secrets = deployment
         .login
         .iter()
         .flat_map(|login| login.client_secret.iter().chain([&login.session_secret]));
     let mut references = References::default();
-    for name in of_repositories.chain(of_modules).chain(of_notifications).chain(of_login) {
+    for name in
+        repository_secrets.chain(module_secrets).chain(notification_secrets).chain(login_secrets)
+    {
         references.secrets.entry(name).or_default();
     }
     let tables = deployment.estates.values().flat_map(|estate| {

@@ -13,10 +13,10 @@ use crate::commands::setup::unmigrated_state::{command_line, migrate_store};
 use crate::failure::Failure;
 use std::collections::{BTreeMap, BTreeSet};
 
-pub(super) async fn run(all: &mut Estates<'_>, entries: &[Entry<'_>]) -> Result<u8, Failure> {
-    let session = all.session;
-    let dependencies = dependencies::of_project(all.root, all.project);
-    let stray = Box::pin(stray_records(session, all.root, all.project)).await;
+pub(super) async fn run(estates: &mut Estates<'_>, entries: &[Entry<'_>]) -> Result<u8, Failure> {
+    let session = estates.session;
+    let dependencies = dependencies::of_project(estates.root, estates.project);
+    let stray = Box::pin(stray_records(session, estates.root, estates.project)).await;
     let total = entries.len();
     let mut returned = 0;
     let mut failed = Vec::new();
@@ -26,7 +26,7 @@ pub(super) async fn run(all: &mut Estates<'_>, entries: &[Entry<'_>]) -> Result<
         let name = entry.table.name.as_str();
         let mut upstream = dependencies.get(name).into_iter().flatten();
         if let Some(upstream) = upstream.find(|name| kept.contains(name.as_str())) {
-            all.show(&format!(
+            estates.show(&format!(
                 "[{number}/{total}] Skipping {name}, because it depends on {upstream}, which was not returned."
             ));
             kept.insert(name);
@@ -34,14 +34,14 @@ pub(super) async fn run(all: &mut Estates<'_>, entries: &[Entry<'_>]) -> Result<
         }
         session.reporter.print(&format!("[{number}/{total}] Returning {name}\n"));
         let result = if let Some(records) = stray.get(entry.table.directory.as_path()) {
-            let mut left = LeftBehind::new(all.root, all.project);
-            left.add_records(records);
+            let mut left_behind = LeftBehind::new(estates.root, estates.project);
+            left_behind.add_records(records);
             Err(Failed(format!(
                 "Some records of {name} are not in the store of plumb.toml. Move them there first. {}",
-                left.text()
+                left_behind.text()
             )))
         } else {
-            give_back(all, entry).await
+            give_back(estates, entry).await
         };
         match result {
             Ok(moved) => returned += usize::from(moved == Moved::State),
@@ -52,7 +52,7 @@ pub(super) async fn run(all: &mut Estates<'_>, entries: &[Entry<'_>]) -> Result<
             }
         }
     }
-    all.report_warnings();
+    estates.report_warnings();
     session.reporter.print(&format!(
         "Estates: {returned} returned, {} without records, {} skipped, {} failed.\n",
         total - returned - kept.len(),
@@ -63,7 +63,7 @@ pub(super) async fn run(all: &mut Estates<'_>, entries: &[Entry<'_>]) -> Result<
 }
 
 /// Returns each workspace of an estate, and stops at the first that fails.
-async fn give_back(all: &mut Estates<'_>, entry: &Entry<'_>) -> Result<Moved, Failed> {
+async fn give_back(estates: &mut Estates<'_>, entry: &Entry<'_>) -> Result<Moved, Failed> {
     // Going back needs no modules or providers, so `init` may fail if the records were looked up.
     if let (Some(failure), Records::Unknown) = (&entry.failure, entry.own.records) {
         return Err(failure.clone());
@@ -83,10 +83,11 @@ async fn give_back(all: &mut Estates<'_>, entry: &Entry<'_>) -> Result<Moved, Fa
     let mut result = Moved::Nothing;
     for workspace in [None].into_iter().chain(others.map(|other| Some(other.name.as_str()))) {
         if let Some(name) = workspace {
-            all.session.reporter.print(&format!("Workspace {name}:\n"));
+            estates.session.reporter.print(&format!("Workspace {name}:\n"));
         }
-        let (moved, output) = all.step::<Moved>(entry.table, workspace, Step::Back, &[]).await?;
-        all.show(&output);
+        let (moved, output) =
+            estates.step::<Moved>(entry.table, workspace, Step::Back, &[]).await?;
+        estates.show(&output);
         if moved == Moved::State {
             result = moved;
         }

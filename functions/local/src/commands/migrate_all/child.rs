@@ -84,12 +84,12 @@ pub(super) async fn run(session: &Session, flags: &Flags) -> Result<u8, Failure>
         Step::Identify | Step::List => {
             // A syntax error may hide the backend block, and with it the records.
             session.refuse_unparsed_backend()?;
-            let own = Box::pin(identify(session, &session.workspace)).await?;
+            let own_workspace = Box::pin(identify(session, &session.workspace)).await?;
             let others = match step {
                 Step::List => Box::pin(other_workspaces(session)).await?,
                 _ => Vec::new(),
             };
-            parent.send(&Message::Result(Workspaces { own, others }))
+            parent.send(&Message::Result(Workspaces { own: own_workspace, others }))
         }
         Step::Migrate => {
             let rivals: Vec<String> =
@@ -140,7 +140,9 @@ async fn other_workspaces(session: &Session) -> Result<Vec<Workspace>, Failure> 
         let workspace = WorkspaceName::new(&name).ok();
         let records = match &workspace {
             Some(workspace) if workspace.estate(&located.estate.name, &located.project).is_ok() => {
-                identify(session, workspace).await.map_or(Records::Unknown, |found| found.records)
+                identify(session, workspace)
+                    .await
+                    .map_or(Records::Unknown, |identified| identified.records)
             }
             _ => Records::Absent,
         };

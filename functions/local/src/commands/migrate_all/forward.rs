@@ -8,8 +8,8 @@ use crate::commands::setup::unmigrated_state::command_line;
 use crate::failure::Failure;
 use std::collections::{BTreeMap, BTreeSet};
 
-pub(super) async fn run(all: &mut Estates<'_>, entries: &[Entry<'_>]) -> Result<u8, Failure> {
-    let session = all.session;
+pub(super) async fn run(estates: &mut Estates<'_>, entries: &[Entry<'_>]) -> Result<u8, Failure> {
+    let session = estates.session;
     let mut claimants = BTreeMap::<&str, Vec<&str>>::new();
     for entry in entries {
         if let Some(digest) = claimed_state(entry) {
@@ -27,10 +27,10 @@ pub(super) async fn run(all: &mut Estates<'_>, entries: &[Entry<'_>]) -> Result<
         let group = claimed_state(entry).and_then(|digest| claimants.get(digest));
         let rivals: Vec<&str> =
             group.into_iter().flatten().copied().filter(|other| *other != name).collect();
-        match migrate(all, entry, &rivals).await {
+        match migrate(estates, entry, &rivals).await {
             Ok((moved, output)) => {
                 migrated += usize::from(moved == Moved::State);
-                all.show(&output);
+                estates.show(&output);
             }
             Err(failure) => {
                 failed.push(name);
@@ -38,8 +38,8 @@ pub(super) async fn run(all: &mut Estates<'_>, entries: &[Entry<'_>]) -> Result<
             }
         }
     }
-    all.report_warnings();
-    session.reporter.print(&left_behind(all, entries).await);
+    estates.report_warnings();
+    session.reporter.print(&left_behind(estates, entries).await);
     if !returned.is_empty() {
         let mut text = "Skipped, because they have gone back to Terraform. To migrate one again, run its command:\n".to_owned();
         for Entry { table, .. } in returned {
@@ -62,7 +62,7 @@ fn claimed_state<'e>(entry: &'e Entry<'_>) -> Option<&'e str> {
 }
 
 async fn migrate(
-    all: &mut Estates<'_>,
+    estates: &mut Estates<'_>,
     entry: &Entry<'_>,
     rivals: &[&str],
 ) -> Result<(Moved, String), Failed> {
@@ -70,29 +70,29 @@ async fn migrate(
         return Err(failure.clone());
     }
     if let Some(from) = &entry.local_records {
-        return Ok((Moved::State, all.migrate_store(entry.table, from).await?));
+        return Ok((Moved::State, estates.migrate_store(entry.table, from).await?));
     }
     let mut flags: Vec<String> = rivals.iter().map(|name| format!("-{RIVAL}={name}")).collect();
-    flags.extend(all.transfers.then(|| "-transfer".to_owned()));
-    all.step(entry.table, None, Step::Migrate, &flags).await
+    flags.extend(estates.transfers.then(|| "-transfer".to_owned()));
+    estates.step(entry.table, None, Step::Migrate, &flags).await
 }
 
-async fn left_behind(all: &Estates<'_>, entries: &[Entry<'_>]) -> String {
+async fn left_behind(estates: &Estates<'_>, entries: &[Entry<'_>]) -> String {
     let (migrated, unmigrated): (Vec<_>, Vec<_>) = entries
         .iter()
         .flat_map(|entry| entry.others.iter().map(move |other| (entry.table, other)))
         .partition(|(_, other)| other.records == Records::Present);
     let mut seen: BTreeSet<_> =
         migrated.into_iter().map(|(table, other)| StateKey::new(table, other)).collect();
-    let mut left = LeftBehind::new(all.root, all.project);
+    let mut left_behind = LeftBehind::new(estates.root, estates.project);
     for (table, other) in unmigrated {
         if seen.insert(StateKey::new(table, other)) {
-            left.add_workspace(table, &other.name);
+            left_behind.add_workspace(table, &other.name);
         }
     }
-    Box::pin(left.add_local_records(all.session)).await;
-    let modules = left.modules_without_estate();
-    left.add_local_modules(&modules);
-    left.add_shared_modules(&modules);
-    left.text()
+    Box::pin(left_behind.add_local_records(estates.session)).await;
+    let modules = left_behind.modules_without_estate();
+    left_behind.add_local_modules(&modules);
+    left_behind.add_shared_modules(&modules);
+    left_behind.text()
 }

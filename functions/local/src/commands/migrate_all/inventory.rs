@@ -37,23 +37,23 @@ impl<'a> StateKey<'a> {
     }
 }
 
-pub(super) async fn take<'a>(all: &mut Estates<'a>) -> Vec<Entry<'a>> {
-    let session = all.session;
-    let root = all.root;
-    let project = all.project;
+pub(super) async fn take<'a>(estates: &mut Estates<'a>) -> Vec<Entry<'a>> {
+    let session = estates.session;
+    let root = estates.root;
+    let project = estates.project;
     let total = project.estates.len();
     let mut entries = Vec::new();
     let mut listed = BTreeSet::new();
     for (number, (name, table)) in (1..).zip(&project.estates) {
         session.reporter.print(&format!("[{number}/{total}] Initializing {name}\n"));
-        let mut failure = all.initialize(table).await.err();
+        let mut failure = estates.initialize(table).await.err();
         let digest =
             |workspace: &WorkspaceName| rivals::state_of(session, root, project, table, workspace);
         // A backend with an estate for each workspace is listed only once.
         let lists = table.workspace.is_none()
             || listed.insert((&table.directory, digest(&WorkspaceName::default())));
         let step = if lists { Step::List } else { Step::Identify };
-        let Workspaces { own, others } = match all.step(table, None, step, &[]).await {
+        let Workspaces { own, others } = match estates.step(table, None, step, &[]).await {
             Ok((workspaces, _)) => workspaces,
             Err(failed) => {
                 failure = failure.or(Some(failed));
@@ -61,11 +61,11 @@ pub(super) async fn take<'a>(all: &mut Estates<'a>) -> Vec<Entry<'a>> {
                 let workspace = table.workspace.clone().unwrap_or_default();
                 let name = workspace.to_string();
                 let digest = digest(&workspace);
-                let own = Workspace { name, digest, records: Records::Unknown };
-                Workspaces { own, others: Vec::new() }
+                let own_workspace = Workspace { name, digest, records: Records::Unknown };
+                Workspaces { own: own_workspace, others: Vec::new() }
             }
         };
-        let local_records = match all.local(table).await {
+        let local_records = match estates.local(table).await {
             Some(Unmigrated::Records(from)) if own.records == Records::Absent => Some(from),
             _ => None,
         };

@@ -76,7 +76,7 @@ async fn migrate_all(
     if !goes_back {
         require_usable_store(session, &root, &project).await?;
     }
-    let mut all = Estates {
+    let mut estates = Estates {
         session,
         root: &root,
         project: &project,
@@ -84,11 +84,11 @@ async fn migrate_all(
         transfers,
         warnings: Warnings::default(),
     };
-    let entries = Box::pin(inventory::take(&mut all)).await;
+    let entries = Box::pin(inventory::take(&mut estates)).await;
     if goes_back {
-        Box::pin(back::run(&mut all, &entries)).await
+        Box::pin(back::run(&mut estates, &entries)).await
     } else {
-        Box::pin(forward::run(&mut all, &entries)).await
+        Box::pin(forward::run(&mut estates, &entries)).await
     }
 }
 

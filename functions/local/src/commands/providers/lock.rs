@@ -87,7 +87,7 @@ fn requirements(session: &Session, flags: &Flags) -> Result<Requirements, Failur
         Requirements::new()
     };
     let mut errors = Diagnostics::new();
-    let mut named = Vec::new();
+    let mut named_providers = Vec::new();
     for text in &flags.positional {
         let invalid = |detail: String| Diagnostic::error("Invalid provider argument", detail);
         match session.dialect().parse_provider(text) {
@@ -97,14 +97,14 @@ fn requirements(session: &Session, flags: &Flags) -> Result<Requirements, Failur
                     "The provider {provider} is not required by the current configuration."
                 )));
             }
-            Ok(provider) => named.push(provider),
+            Ok(provider) => named_providers.push(provider),
         }
     }
     if errors.has_errors() {
         return Err(Failure::Diagnostics(errors, std::sync::Arc::default()));
     }
     requirements.retain(|provider, _| {
-        !provider.is_builtin() && (named.is_empty() || named.contains(provider))
+        !provider.is_builtin() && (named_providers.is_empty() || named_providers.contains(provider))
     });
     Ok(requirements)
 }
@@ -166,8 +166,8 @@ enum Change {
 }
 
 impl Change {
-    fn sentence(self, known: bool) -> &'static str {
-        match (self, known) {
+    fn sentence(self, was_locked: bool) -> &'static str {
+        match (self, was_locked) {
             (_, false) => {
                 "This was a new provider and the checksums for this platform are now tracked in the lock file"
             }
@@ -186,21 +186,21 @@ fn merge(
     provider: &ProviderAddress,
     lock: &ProviderLock,
 ) -> Result<Change, Failure> {
-    let Some(known) = locks.0.get_mut(provider) else {
+    let Some(existing_lock) = locks.0.get_mut(provider) else {
         locks.0.insert(provider.clone(), lock.clone());
         return Ok(Change::Checksums);
     };
-    if known.version != lock.version {
+    if existing_lock.version != lock.version {
         return Err(Failure::error(
             "Inconsistent provider versions",
             format!(
                 "The version constraint for {provider} selected inconsistent versions for different platforms: {} and {}.\n\nThe upstream registry may have changed its available versions meanwhile. If so, running the command again may succeed:\n  {PLUMB} providers lock",
-                known.version, lock.version
+                existing_lock.version, lock.version
             ),
         ));
     }
-    known.constraints = lock.constraints.clone();
-    let before = known.hashes.len();
-    known.hashes.extend(lock.hashes.iter().cloned());
-    Ok(if known.hashes.len() == before { Change::Nothing } else { Change::Checksums })
+    existing_lock.constraints = lock.constraints.clone();
+    let before = existing_lock.hashes.len();
+    existing_lock.hashes.extend(lock.hashes.iter().cloned());
+    Ok(if existing_lock.hashes.len() == before { Change::Nothing } else { Change::Checksums })
 }

@@ -34,7 +34,7 @@ async fn fill(session: &Session, flags: &Flags) -> Result<u8, Failure> {
         "The providers mirror command requires an output directory as a command-line argument.",
     )?;
     let bucket = match directory.strip_prefix("s3://") {
-        Some(place) => Some(MirrorBucket::connect(session, place).await?),
+        Some(location) => Some(MirrorBucket::connect(session, location).await?),
         None => None,
     };
     let directory = match &bucket {
@@ -113,16 +113,16 @@ async fn mirror_one(
     provider: &ProviderAddress,
     constraints: &VersionConstraints,
 ) -> Result<(), Diagnostic> {
-    let Some((_, any)) = installers.first() else { return Ok(()) };
-    let version = version(any, locks, provider, constraints).await?;
-    let why = if locks.0.contains_key(provider) {
+    let Some((_, first_installer)) = installers.first() else { return Ok(()) };
+    let version = version(first_installer, locks, provider, constraints).await?;
+    let reason = if locks.0.contains_key(provider) {
         "to match dependency lock file".to_owned()
     } else if constraints.is_empty() {
         "with no constraints".to_owned()
     } else {
         format!("to meet constraints {constraints}")
     };
-    session.reporter.print(&format!("  - Selected v{version} {why}\n"));
+    session.reporter.print(&format!("  - Selected v{version} {reason}\n"));
     for (platform, installer) in installers {
         session.reporter.print(&format!("  - Downloading package for {platform}...\n"));
         let mirrored = installer.mirror_package(directory, provider, &version).await;

@@ -18,9 +18,9 @@ impl MirrorBucket {
     /// Connects to `BUCKET/PREFIX` with the AWS configuration of the environment.
     pub(super) async fn connect(
         session: &Session,
-        place: &str,
+        location: &str,
     ) -> Result<MirrorBucket, Diagnostic> {
-        let folder = format!("{}/", place.trim_end_matches('/'));
+        let folder = format!("{}/", location.trim_end_matches('/'));
         let (bucket, prefix) = folder.split_once('/').unwrap_or_default();
         let settings = S3Settings { prefix: prefix.to_owned(), ..S3Settings::new(bucket) };
         let connection = S3Connection::new(settings, &session.store_environment().aws(None).await);

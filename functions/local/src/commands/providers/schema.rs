@@ -49,13 +49,13 @@ async fn schemas(
     if missing.has_errors() {
         return Err(Failure::Diagnostics(missing, Arc::default()));
     }
-    let mut wanted: BTreeSet<ProviderAddress> =
+    let mut required_providers: BTreeSet<ProviderAddress> =
         source.configuration.provider_requirements().into_keys().collect();
-    wanted.extend(recorded(session).await?);
+    required_providers.extend(recorded(session).await?);
     let providers = session.providers(&locks)?;
     let mut schemas = BTreeMap::new();
     let mut diagnostics = Diagnostics::new();
-    for provider in wanted {
+    for provider in required_providers {
         match providers.schema(&provider).await {
             Ok(response) => {
                 diagnostics.extend(

@@ -81,8 +81,8 @@ impl Renewing {
     /// The header that replaces the request's own.
     async fn authorization(&self) -> Result<Option<HeaderValue>, HttpsError> {
         let mut token = self.token.lock().await;
-        let left = |token: &Token| token.claims.exp.saturating_sub(self.clock.seconds());
-        if let Some(old) = token.as_ref().filter(|old| left(old) < RENEW_WITHIN) {
+        let seconds_left = |token: &Token| token.claims.exp.saturating_sub(self.clock.seconds());
+        if let Some(old) = token.as_ref().filter(|old| seconds_left(old) < RENEW_WITHIN) {
             match self.request_token().await {
                 Ok(new) => {
                     // A token from another issuer must not turn into the job's, which is another
@@ -91,7 +91,7 @@ impl Renewing {
                         new.claims.iss == old.claims.iss && new.claims.sub == old.claims.sub;
                     *token = is_same.then_some(new);
                 }
-                Err(_) if left(old) > 0 => {}
+                Err(_) if seconds_left(old) > 0 => {}
                 Err(error) => return Err(error),
             }
         }

@@ -27,9 +27,9 @@ pub(in crate::commands) async fn apply(session: &Session, flags: &Flags) -> Resu
     let api = api(session, flags).await?;
     let run = RemoteRun::find(session, &api, id).await?;
     let id = &run.id;
-    let found = api.get_run(&run.path()).await.map_err(refused)?;
-    let found: RunDetails = parse(&found)?;
-    let Some(plan) = &found.run.plan else {
+    let response = api.get_run(&run.path()).await.map_err(refused)?;
+    let details: RunDetails = parse(&response)?;
+    let Some(plan) = &details.run.plan else {
         let detail = format!(
             "Run {id} has no saved plan. Only runs started by a push or by \"{PLUMB} submit -apply\" save one."
         );
@@ -37,13 +37,13 @@ pub(in crate::commands) async fn apply(session: &Session, flags: &Flags) -> Resu
     };
     let digest = match flags.value("digest") {
         Some(digest) => digest.to_owned(),
-        None => confirm_plan(session, flags, &found, "apply").await?,
+        None => confirm_plan(session, flags, &details, "apply").await?,
     };
     let mut body = decision_body(flags, &run, &digest);
     // Approve the waiting run. If a second run applied its plan, it would keep waiting.
-    if found.run.status == Status::WaitingForApproval {
+    if details.run.status == Status::WaitingForApproval {
         post(&api, &format!("/runs/{id}/approve"), &body).await?;
-        return follow(session, flags, &api, &run, &found.text).await;
+        return follow(session, flags, &api, &run, &details.text).await;
     }
     body["run"] = json!(id);
     let begun = post(&api, &format!("/plans/{}/apply", in_query(plan)), &body).await?;

@@ -20,10 +20,10 @@ pub(super) fn hash_or_prefix(session: &Session, name: &str) -> Option<String> {
         return Some(sha);
     }
     let arguments = ["rev-parse", "--verify", "--end-of-options", &format!("{name}^{{commit}}")];
-    let found = git::run(&session.directory.path, &arguments)
+    let local_sha = git::run(&session.directory.path, &arguments)
         .ok()
         .filter(|sha| RevisionName::of_hash(sha).is_some());
-    found.or_else(|| is_commit_prefix(name).then(|| name.to_ascii_lowercase()))
+    local_sha.or_else(|| is_commit_prefix(name).then(|| name.to_ascii_lowercase()))
 }
 
 /// The query that limits a request to the estate that `-estate` names, if any.
@@ -54,7 +54,7 @@ pub(super) async fn submitted_revision(
 async fn expand(session: &Session, flags: &Flags, prefix: &str) -> Result<Option<String>, Failure> {
     let path = format!("/rollouts/{prefix}{}", estate_query(session)?);
     match api(session, flags).await?.get(&path).await {
-        Ok(found) => Ok(Some(parse::<RolloutView>(&found)?.commit)),
+        Ok(response) => Ok(Some(parse::<RolloutView>(&response)?.commit)),
         Err(RemoteApiError::Refused { status, .. }) if matches!(status.as_u16(), 403 | 404) => {
             Ok(None)
         }

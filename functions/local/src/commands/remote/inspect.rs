@@ -59,11 +59,11 @@ pub(super) fn line(text: &str) -> String {
     text.chars().map(visible).collect::<String>() + "\n"
 }
 
-fn outputs(found: &EstateOutputs) -> String {
-    if found.run.is_none() {
+fn outputs(response: &EstateOutputs) -> String {
+    if response.run.is_none() {
         return unpublished();
     }
-    found
+    response
         .outputs
         .iter()
         .map(|output| {
@@ -94,21 +94,21 @@ struct Resource {
     status: String,
 }
 
-fn resources(found: &Resources) -> String {
-    if found.run.is_none() {
+fn resources(response: &Resources) -> String {
+    if response.run.is_none() {
         return unpublished();
     }
-    let lines = found.resources.iter().map(|resource| match resource.status.as_str() {
+    let lines = response.resources.iter().map(|resource| match resource.status.as_str() {
         "ok" => line(&resource.address),
         status => line(&format!("{} ({})", resource.address, status.replace('_', " "))),
     });
-    let more = found.total.saturating_sub(found.resources.len());
-    lines.chain((more > 0).then(|| format!("... and {more} more\n"))).collect()
+    let omitted = response.total.saturating_sub(response.resources.len());
+    lines.chain((omitted > 0).then(|| format!("... and {omitted} more\n"))).collect()
 }
 
-fn dependencies(found: &EstateDependencies) -> String {
-    let upstream = found.upstream.iter().map(|other| ("upstream", other));
-    let downstream = found.downstream.iter().map(|other| ("downstream", other));
+fn dependencies(response: &EstateDependencies) -> String {
+    let upstream = response.upstream.iter().map(|other| ("upstream", other));
+    let downstream = response.downstream.iter().map(|other| ("downstream", other));
     upstream
         .chain(downstream)
         .map(|(direction, other)| {
@@ -122,8 +122,8 @@ fn dependencies(found: &EstateDependencies) -> String {
         .collect()
 }
 
-fn journal(found: &EstateJournal) -> String {
-    found
+fn journal(response: &EstateJournal) -> String {
+    response
         .entries
         .iter()
         .map(|entry| {

@@ -30,8 +30,8 @@ impl DeployedRuns {
 
     /// The table of these runs, and of the `recorded` ones that are not among them.
     pub(in crate::commands) fn table(self, mut recorded: Vec<ListedRun>) -> String {
-        let known: BTreeSet<&str> = self.runs.iter().map(|run| run.run.as_str()).collect();
-        recorded.retain(|run| !known.contains(run.run.as_str()));
+        let known_runs: BTreeSet<&str> = self.runs.iter().map(|run| run.run.as_str()).collect();
+        recorded.retain(|run| !known_runs.contains(run.run.as_str()));
         recorded.extend(self.runs);
         let mut table = Vec::new();
         // Writing to memory does not fail.
@@ -75,9 +75,9 @@ pub(in crate::commands) async fn deployed_runs(
 
 /// Lists only the deployment's runs.
 pub(in crate::commands) async fn list(session: &Session, flags: &Flags) -> Result<u8, Failure> {
-    let found = request(session, flags).await?;
-    show(session, flags, &found, |found: &RunList| {
-        DeployedRuns::from_list(found).table(Vec::new())
+    let response = request(session, flags).await?;
+    show(session, flags, &response, |list: &RunList| {
+        DeployedRuns::from_list(list).table(Vec::new())
     })?;
     Ok(0)
 }

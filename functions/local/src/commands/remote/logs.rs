@@ -36,8 +36,8 @@ async fn print(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     if flags.switch("follow", false) {
         return follow(session, flags, &api, &run, "").await;
     }
-    let found = api.get_run(&run.path()).await.map_err(refused)?;
-    show(session, flags, &found, |found: &RunDetails| found.text.clone())?;
+    let response = api.get_run(&run.path()).await.map_err(refused)?;
+    show(session, flags, &response, |details: &RunDetails| details.text.clone())?;
     Ok(0)
 }
 
@@ -65,21 +65,21 @@ pub(super) async fn follow(
                 );
                 return Err(Failure::error("Failed to follow the run", detail));
             }
-            Ok(found) if found == last => {}
-            Ok(found) => {
-                let RunDetails { run: view, text, .. } = parse(&found)?;
+            Ok(response) if response == last => {}
+            Ok(response) => {
+                let RunDetails { run: view, text, .. } = parse(&response)?;
                 let new = beyond(&shown, &text).to_owned();
                 // Do not print the status line again between batches of progress lines.
                 let status_line = line(&view);
                 let news = if status_line == last_status { new } else { new + &status_line };
-                show(session, flags, &found, |_: &RunDetails| news)?;
+                show(session, flags, &response, |_: &RunDetails| news)?;
                 let status = known_status(&view)?;
                 if status.is_final() {
                     return Ok(u8::from(!status.is_success()));
                 }
                 last_status = status_line;
                 is_waiting = status == Status::WaitingForApproval;
-                last = found;
+                last = response;
                 shown = text;
                 pause = MIN_PAUSE;
             }
@@ -110,8 +110,9 @@ async fn read_again(api: &RemoteApi, path: &str, shown: &str) -> Result<Value, R
 /// a temporary error is removed from its end once the step succeeds.
 fn beyond<'t>(shown: &str, text: &'t str) -> &'t str {
     let lines = shown.split_inclusive('\n').zip(text.split_inclusive('\n'));
-    let same: usize = lines.take_while(|(old, new)| old == new).map(|(old, _)| old.len()).sum();
-    &text[same..]
+    let common_length: usize =
+        lines.take_while(|(old, new)| old == new).map(|(old, _)| old.len()).sum();
+    &text[common_length..]
 }
 
 #[cfg(test)]

@@ -104,8 +104,8 @@ async fn decided(
             let digest = match flags.value("digest") {
                 Some(digest) => digest.to_owned(),
                 None => {
-                    let found = api.get_run(&run.path()).await.map_err(refused)?;
-                    confirm_plan(session, flags, &parse(&found)?, run_decision.word()).await?
+                    let response = api.get_run(&run.path()).await.map_err(refused)?;
+                    confirm_plan(session, flags, &parse(&response)?, run_decision.word()).await?
                 }
             };
             decision_body(flags, &run, &digest)
@@ -132,13 +132,13 @@ fn decision_body(flags: &Flags, run: &RemoteRun, digest: &str) -> Value {
 async fn confirm_plan(
     session: &Session,
     flags: &Flags,
-    found: &RunDetails,
+    details: &RunDetails,
     verb: &str,
 ) -> Result<String, Failure> {
-    let run = &found.run.run;
-    let Some(digest) = found.run.plan_digest.clone() else {
-        let why = match &found.run.waiting_for {
-            None => format!("Its status is \"{}\".", found.run.plain_status()),
+    let run = &details.run.run;
+    let Some(digest) = details.run.plan_digest.clone() else {
+        let reason = match &details.run.waiting_for {
+            None => format!("Its status is \"{}\".", details.run.plain_status()),
             Some(_) if verb == RunDecision::Reject.word() => format!(
                 "It is waiting for another run. To end it, and any early approval, use \"{PLUMB} cancel {run}\"."
             ),
@@ -147,18 +147,18 @@ async fn confirm_plan(
                 upstream.run, upstream.estate
             ),
         };
-        let detail = format!("Run {run} has no plan to {verb}. {why}");
+        let detail = format!("Run {run} has no plan to {verb}. {reason}");
         return Err(Failure::error("No plan is waiting for approval", detail));
     };
-    if found.run.status == Status::Applied {
+    if details.run.status == Status::Applied {
         let detail = format!("Run {run} has already been applied, so there is nothing to {verb}.");
         return Err(Failure::error("No plan is waiting for approval", detail));
     }
     let approves = verb != RunDecision::Reject.word();
-    if approves && let Some(refusal) = &found.approval_refusal {
+    if approves && let Some(refusal) = &details.approval_refusal {
         return Err(Failure::error("You cannot approve this plan", format!("{refusal}.")));
     }
-    let gaps = found.run.promotion.as_ref().and_then(|promotion| promotion.warning());
+    let gaps = details.run.promotion.as_ref().and_then(|promotion| promotion.warning());
     if approves
         && !flags.switch("override", false)
         && let Some(gaps) = gaps
@@ -172,12 +172,12 @@ async fn confirm_plan(
         );
         return Err(UsageError::other("The -digest option is required", detail).into());
     }
-    session.reporter.say(&format!("{}\n", found.text));
+    session.reporter.say(&format!("{}\n", details.text));
     let title = format!("Do you want to {verb} this plan?");
     let detail = format!(
         "{}. It is for the estate {}. Only 'yes' will be accepted.",
-        headline(&found.run),
-        found.run.estate
+        headline(&details.run),
+        details.run.estate
     );
     let answer = ask(&session.stop, session.reporter.messages, title, detail).await;
     match answer {
@@ -199,12 +199,12 @@ pub(super) async fn one(session: &Session, flags: &Flags) -> Result<u8, Failure>
         write_out(session, flags, page.as_bytes())?;
         return Ok(0);
     }
-    let found = api.get_run(&path).await.map_err(refused)?;
-    show(session, flags, &found, |found: &RunDetails| {
+    let response = api.get_run(&path).await.map_err(refused)?;
+    show(session, flags, &response, |details: &RunDetails| {
         let digest =
-            found.run.plan_digest.as_ref().map(|digest| format!("Plan digest: {digest}\n"));
-        let text = &found.text;
-        format!("{}{}\n{text}", line(&found.run), digest.unwrap_or_default())
+            details.run.plan_digest.as_ref().map(|digest| format!("Plan digest: {digest}\n"));
+        let text = &details.text;
+        format!("{}{}\n{text}", line(&details.run), digest.unwrap_or_default())
     })?;
     Ok(0)
 }
@@ -228,8 +228,8 @@ pub(super) async fn drift_report(session: &Session, flags: &Flags) -> Result<Dri
 
 /// Whether [`api`] would find a deployment.
 pub(super) fn is_configured(session: &Session, flags: &Flags) -> bool {
-    let named = flags.value("remote").or(session.environment.get(REMOTE_VARIABLE));
-    named.is_some() || LocalServer::find(session).is_some()
+    let named_remote = flags.value("remote").or(session.environment.get(REMOTE_VARIABLE));
+    named_remote.is_some() || LocalServer::find(session).is_some()
 }
 
 /// Writes `content` to the file that `-out` names, or else to standard output.

@@ -46,8 +46,8 @@ impl Pacing {
 
 /// Whether a run is known to need Lambda now. A run that cannot be read holds up no other.
 async fn is_working(api: &RemoteApi, run: &RemoteRun) -> bool {
-    let found = api.get(&run.path()).await.ok();
-    let Some(view) = found.and_then(|body| parse::<RunView>(&body).ok()) else { return false };
+    let response = api.get(&run.path()).await.ok();
+    let Some(view) = response.and_then(|body| parse::<RunView>(&body).ok()) else { return false };
     let Open::Known(status) = view.status else { return false };
     let is_queued = view.waiting_for.is_some() && !view.preparing_to_wait;
     !status.is_final() && status != Status::WaitingForApproval && !is_queued

@@ -35,11 +35,11 @@ async fn run(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     let commit = commit(session, flags)?;
     let api = api(session, flags).await?;
     let path = format!("/rollouts/{commit}{}", estate_query(session)?);
-    let found = api.get(&path).await.map_err(refused)?;
+    let response = api.get(&path).await.map_err(refused)?;
     if approves {
-        return approve(session, flags, &api, &parse(&found)?).await;
+        return approve(session, flags, &api, &parse(&response)?).await;
     }
-    show(session, flags, &found, |rollout: &RolloutView| table(rollout) + &next_step(rollout))?;
+    show(session, flags, &response, |rollout: &RolloutView| table(rollout) + &next_step(rollout))?;
     Ok(0)
 }
 
@@ -114,7 +114,7 @@ fn table(rollout: &RolloutView) -> String {
 fn row(estate: &RolloutEstate) -> [String; 6] {
     let run = estate.run.as_ref();
     let early = estate.early_plan.as_ref();
-    let own = run.and_then(|run| run.counts());
+    let run_counts = run.and_then(|run| run.counts());
     let planned_early = early.and_then(|plan| plan.counts());
     let status = run.map_or_else(|| "no run".to_owned(), |run| run.plain_status());
     let approver = early.and_then(|plan| plan.approved_by.as_ref());
@@ -125,7 +125,7 @@ fn row(estate: &RolloutEstate) -> [String; 6] {
         estate.estate.clone(),
         estate.stage.clone().unwrap_or_default(),
         status,
-        own.or(planned_early).unwrap_or_default().line(),
+        run_counts.or(planned_early).unwrap_or_default().line(),
         notes.join(", "),
         run.map(|run| run.run.clone()).unwrap_or_default(),
     ]
@@ -151,12 +151,13 @@ async fn approve(
     let mut skipped = String::new();
     for estate in &rollout.estates {
         let name = &estate.estate;
-        let mut skip = |why: &str| skipped.push_str(&line(&format!("{name} is left out: {why}.")));
+        let mut skip =
+            |reason: &str| skipped.push_str(&line(&format!("{name} is left out: {reason}.")));
         let (Some(run), Some(Approvable { digest, needs_override })) =
             (&estate.run, &estate.approvable)
         else {
-            if let Some(why) = &estate.approval_refusal {
-                skip(why);
+            if let Some(reason) = &estate.approval_refusal {
+                skip(reason);
             }
             continue;
         };
@@ -233,8 +234,8 @@ async fn final_text(
     run: &RemoteRun,
     digest: &str,
 ) -> Result<Option<String>, Failure> {
-    let found: RunDetails = parse(&api.get_run(&run.path()).await.map_err(refused)?)?;
-    Ok((found.run.plan_digest.as_deref() == Some(digest)).then_some(found.text))
+    let details: RunDetails = parse(&api.get_run(&run.path()).await.map_err(refused)?)?;
+    Ok((details.run.plan_digest.as_deref() == Some(digest)).then_some(details.text))
 }
 
 /// Like [`final_text`], for an early plan.
@@ -245,10 +246,10 @@ async fn early_text(
     digest: &str,
 ) -> Result<Option<String>, Failure> {
     let path = format!("/rollouts/{commit}?estate={}", in_query(estate));
-    let found: Value = api.get(&path).await.map_err(refused)?;
-    let same = parse::<RolloutView>(&found)?
+    let response: Value = api.get(&path).await.map_err(refused)?;
+    let estate_with_digest = parse::<RolloutView>(&response)?
         .estates
         .into_iter()
         .find(|estate| estate.approvable.as_ref().is_some_and(|plan| plan.digest == digest));
-    Ok(same.and_then(|estate| estate.early_plan?.text))
+    Ok(estate_with_digest.and_then(|estate| estate.early_plan?.text))
 }

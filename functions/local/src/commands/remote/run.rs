@@ -32,8 +32,8 @@ impl RemoteRun {
         let mut unknown_run = None;
         if is_run_prefix(&name) {
             match api.get(&format!("/runs/{name}{query}")).await {
-                Ok(found) => {
-                    let RunDetails { run, .. } = parse(&found)?;
+                Ok(response) => {
+                    let RunDetails { run, .. } = parse(&response)?;
                     return Ok(RemoteRun { id: run.run, estate: run.estate });
                 }
                 Err(error) if is_not_found(&error) => unknown_run = Some(error),
@@ -44,7 +44,7 @@ impl RemoteRun {
         match (commit, unknown_run) {
             (Some(commit), unknown_run) => {
                 let in_rollout = match api.get(&format!("/rollouts/{commit}{query}")).await {
-                    Ok(found) => only_run_of(parse(&found)?),
+                    Ok(response) => only_run_of(parse(&response)?),
                     Err(error) if is_not_found(&error) => {
                         Err(refused(unknown_run.unwrap_or(error)))
                     }
@@ -65,7 +65,8 @@ impl RemoteRun {
         commit: &str,
         in_rollout: Result<RunView, Failure>,
     ) -> Result<RemoteRun, Failure> {
-        let named = |run: &RunView| RemoteRun { id: run.run.clone(), estate: run.estate.clone() };
+        let to_remote_run =
+            |run: &RunView| RemoteRun { id: run.run.clone(), estate: run.estate.clone() };
         let query = match in_rollout {
             Ok(ref run) => format!("?estate={}", in_query(&run.estate)),
             Err(_) if session.names_estate() => estate_query(session)?,
@@ -75,7 +76,7 @@ impl RemoteRun {
             parse(&api.get(&format!("/runs{query}")).await.map_err(refused)?)?;
         runs.retain(|run| {
             run.mode != Mode::Drift
-                && run.commit.as_ref().is_some_and(|own| own.sha.starts_with(commit))
+                && run.commit.as_ref().is_some_and(|run_commit| run_commit.sha.starts_with(commit))
         });
         let unfinished = runs
             .iter()
@@ -88,8 +89,8 @@ impl RemoteRun {
             .collect();
         let meant: Vec<&RunView> = meant.into_values().collect();
         match meant[..] {
-            [] => in_rollout.map(|run| named(&run)),
-            [only] => Ok(named(only)),
+            [] => in_rollout.map(|run| to_remote_run(&run)),
+            [only] => Ok(to_remote_run(only)),
             _ => {
                 let list: String =
                     meant.into_iter().map(|run| "  ".to_owned() + &line(run)).collect();
@@ -112,7 +113,7 @@ impl RemoteRun {
             return Ok(RemoteRun { id, estate: super::estate(session)?.to_string() });
         }
         let estate = match api.get(&format!("/runs/{id}")).await {
-            Ok(found) => match found["estate"].as_str() {
+            Ok(response) => match response["estate"].as_str() {
                 Some(estate) => estate.to_owned(),
                 None => super::estate(session)?.to_string(),
             },

@@ -29,14 +29,14 @@ async fn print(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     if session.names_estate() {
         path.push_str(&format!("&estate={}", percent_encoded(super::estate(session)?.as_str())));
     }
-    let found = api(session, flags).await?.get(&path).await.map_err(refused)?;
-    show(session, flags, &found, results)?;
+    let response = api(session, flags).await?.get(&path).await.map_err(refused)?;
+    show(session, flags, &response, results)?;
     Ok(0)
 }
 
-fn results(found: &SearchResults) -> String {
+fn results(response: &SearchResults) -> String {
     let width = |column: fn(&ResourceNames) -> &str| {
-        found
+        response
             .resources
             .iter()
             .map(|resource| column(resource).chars().count())
@@ -46,13 +46,13 @@ fn results(found: &SearchResults) -> String {
     let estates = width(|resource| &resource.estate);
     let addresses = width(|resource| &resource.address);
     let lines =
-        found.resources.iter().map(|ResourceNames { estate, address, id, arn, removed }| {
+        response.resources.iter().map(|ResourceNames { estate, address, id, arn, removed }| {
             let name = arn.as_deref().or(id.as_deref()).unwrap_or_default();
             let removed = if *removed { "  (removed)" } else { "" };
             format!("{}  {}  {name}{removed}", padded(estate, estates), padded(address, addresses))
         });
-    let none = found.resources.is_empty().then(|| "No resource matches.".to_owned());
-    lines.chain(none).chain(found.caveats()).map(|text| line(text.trim_end())).collect()
+    let none = response.resources.is_empty().then(|| "No resource matches.".to_owned());
+    lines.chain(none).chain(response.caveats()).map(|text| line(text.trim_end())).collect()
 }
 
 fn padded(text: &str, width: usize) -> String {

@@ -175,7 +175,7 @@ async fn upstream(
     let mut upstream = Upstream::new();
     for EstateView { name, repository, stage_position, .. } in estates {
         let path = format!("/estates/{}/dependencies", percent_encoded(name));
-        let known: EstateDependencies = parse(&api.get(&path).await.map_err(refused)?)?;
+        let dependencies: EstateDependencies = parse(&api.get(&path).await.map_err(refused)?)?;
         let declared =
             project.estates.get(name).into_iter().flat_map(|table| table.depends_on.clone());
         let is_earlier = |other: &&EstateView| {
@@ -184,28 +184,29 @@ async fn upstream(
                 && other.stage_position < *stage_position
         };
         let staged = estates.iter().filter(is_earlier).map(|other| other.name.clone());
-        let needed = known.upstream.into_iter().map(|link| link.estate).chain(declared);
-        let mut all: BTreeMap<_, _> = staged.map(|name| (name, Relation::EarlierStage)).collect();
-        all.extend(needed.map(|name| (name, Relation::Dependency)));
-        upstream.insert(name.clone(), all);
+        let needed = dependencies.upstream.into_iter().map(|link| link.estate).chain(declared);
+        let mut relations: BTreeMap<_, _> =
+            staged.map(|name| (name, Relation::EarlierStage)).collect();
+        relations.extend(needed.map(|name| (name, Relation::Dependency)));
+        upstream.insert(name.clone(), relations);
     }
     Ok(upstream)
 }
 
 /// The length of the longest chain of estates upstream. A cycle is cut where it is entered.
-fn depth(estate: &str, upstream: &Upstream, known: &mut BTreeMap<String, usize>) -> usize {
-    if let Some(depth) = known.get(estate) {
+fn depth(estate: &str, upstream: &Upstream, depths: &mut BTreeMap<String, usize>) -> usize {
+    if let Some(depth) = depths.get(estate) {
         return *depth;
     }
-    known.insert(estate.to_owned(), 0);
+    depths.insert(estate.to_owned(), 0);
     let found = upstream
         .get(estate)
         .into_iter()
         .flat_map(BTreeMap::keys)
-        .map(|other| depth(other, upstream, known) + 1)
+        .map(|other| depth(other, upstream, depths) + 1)
         .max()
         .unwrap_or_default();
-    known.insert(estate.to_owned(), found);
+    depths.insert(estate.to_owned(), found);
     found
 }
 
@@ -284,11 +285,11 @@ impl Batch<'_> {
     async fn wait_until_ordered(&self, run: &RemoteRun) -> Result<Stage, Failure> {
         let mut pause = MIN_PAUSE;
         loop {
-            let found: RunView = parse(&self.api.get(&run.path()).await.map_err(refused)?)?;
-            match known_status(&found)? {
-                Status::Requested | Status::Fetched if found.waiting_for.is_none() => {}
+            let view: RunView = parse(&self.api.get(&run.path()).await.map_err(refused)?)?;
+            match known_status(&view)? {
+                Status::Requested | Status::Fetched if view.waiting_for.is_none() => {}
                 status if status.is_final() && !status.is_success() => {
-                    let label = found.plain_status();
+                    let label = view.plain_status();
                     to_stderr(&format!("Run {} of {} has ended: {label}.\n", run.id, run.estate));
                     return Ok(Stage::Failed);
                 }

@@ -50,12 +50,14 @@ impl AtlantisProject {
         &self,
         directory: &'d Directory,
     ) -> Option<(Option<&'d str>, &'d EstateSettings)> {
-        let all = || directory.environments.all();
-        let in_workspace = all().filter(|(_, settings)| {
+        let all_environments = || directory.environments.all();
+        let in_workspace = all_environments().filter(|(_, settings)| {
             settings.workspace.as_deref().unwrap_or(DEFAULT_WORKSPACE) == self.workspace()
         });
         only(in_workspace).or_else(|| {
-            only(all().filter(|(name, _)| name.is_some_and(|name| self.mentions(name))))
+            only(
+                all_environments().filter(|(name, _)| name.is_some_and(|name| self.mentions(name))),
+            )
         })
     }
 }
@@ -72,9 +74,9 @@ pub(super) struct Atlantis(BTreeMap<PathBuf, Vec<AtlantisProject>>);
 impl Atlantis {
     /// There are no projects without the file. The error is a note for the summary.
     pub(super) fn read(root: &Path) -> Result<Atlantis, String> {
-        let mut all = Atlantis::default();
+        let mut atlantis = Atlantis::default();
         let Some(name) = FILES.iter().find(|name| root.join(name).is_file()) else {
-            return Ok(all);
+            return Ok(atlantis);
         };
         // Further lines of an error quote the file, whose workflows may hold secrets.
         let unreadable = |problem: String| {
@@ -86,17 +88,17 @@ impl Atlantis {
         let file: File =
             serde_saphyr::from_str(&text).map_err(|error| unreadable(error.to_string()))?;
         for project in file.projects.into_iter().flatten() {
-            all.0.entry(normalize(Path::new(&project.dir))).or_default().push(project);
+            atlantis.0.entry(normalize(Path::new(&project.dir))).or_default().push(project);
         }
-        Ok(all)
+        Ok(atlantis)
     }
 
     /// The workspaces of a directory's projects, unless all are in the default one. A custom
     /// workflow may then select another.
     pub(super) fn workspaces(&self, directory: &Path) -> Option<BTreeSet<String>> {
-        let all: BTreeSet<String> =
+        let workspaces: BTreeSet<String> =
             self.0.get(directory)?.iter().map(|project| project.workspace().to_owned()).collect();
-        all.iter().any(|workspace| workspace != DEFAULT_WORKSPACE).then_some(all)
+        workspaces.iter().any(|workspace| workspace != DEFAULT_WORKSPACE).then_some(workspaces)
     }
 
     /// Adds `env/WORKSPACE.tfvars`, which Atlantis passes to a project's plans without being asked.
@@ -104,10 +106,10 @@ impl Atlantis {
         &self,
         root: &Path,
         directory: &Path,
-        found: &mut Environments,
+        environments: &mut Environments,
     ) {
         let Some(projects) = self.0.get(directory) else { return };
-        for (_, settings) in found.all_mut() {
+        for (_, settings) in environments.all_mut() {
             let workspace = settings.workspace.as_deref().unwrap_or(DEFAULT_WORKSPACE);
             let file = format!("env/{workspace}.tfvars");
             if projects.iter().any(|project| project.workspace() == workspace)

@@ -78,7 +78,7 @@ pub(super) fn add_to(
     // The environments of a directory usually share one note.
     let mut readers = BTreeMap::<(&Path, Vec<String>), Vec<&str>>::new();
     for (name, estate) in estates {
-        let of_states = estate.remote_states.iter().map(|(address, state)| {
+        let state_dependencies = estate.remote_states.iter().map(|(address, state)| {
             let owner = state.as_ref().and_then(|state| {
                 let mut id = state_id(&state.backend, &state.workspace, &estate.directory);
                 // Backends often get their bucket from -backend-config.
@@ -89,15 +89,16 @@ pub(super) fn add_to(
             });
             owner.ok_or_else(|| address.clone())
         });
-        let of_unit = estate.unit.iter().flat_map(|unit| &unit.dependencies).map(|path| {
-            let folder = path.file_name().unwrap_or_default();
-            units
-                .get(&**path)
-                .copied()
-                .ok_or_else(|| format!("a dependency on the folder {folder:?}"))
-        });
+        let unit_dependencies =
+            estate.unit.iter().flat_map(|unit| &unit.dependencies).map(|path| {
+                let folder = path.file_name().unwrap_or_default();
+                units
+                    .get(&**path)
+                    .copied()
+                    .ok_or_else(|| format!("a dependency on the folder {folder:?}"))
+            });
         let mut unmatched = Vec::new();
-        for owner in of_states.chain(of_unit) {
+        for owner in state_dependencies.chain(unit_dependencies) {
             match owner {
                 Ok(owner) if reaches(&dependencies, owner, name) => note(
                     &estate.directory,
@@ -108,7 +109,7 @@ pub(super) fn add_to(
                 Ok(owner) => {
                     dependencies.entry(name.clone()).or_default().insert(owner.to_owned());
                 }
-                Err(what) => unmatched.push(what),
+                Err(description) => unmatched.push(description),
             }
         }
         if !unmatched.is_empty() {

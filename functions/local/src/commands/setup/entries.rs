@@ -39,10 +39,13 @@ impl Directory {
         &mut self,
         mut keeps: impl FnMut(&str, Option<&str>, &EstateSettings) -> bool,
     ) {
-        let mut all = std::mem::take(&mut self.environments);
-        all.plain = all.plain.take().filter(|settings| keeps(&self.estate(None), None, settings));
-        all.named.retain(|name, settings| keeps(&self.estate(Some(name)), Some(name), settings));
-        self.environments = all;
+        let mut environments = std::mem::take(&mut self.environments);
+        environments.plain =
+            environments.plain.take().filter(|settings| keeps(&self.estate(None), None, settings));
+        environments
+            .named
+            .retain(|name, settings| keeps(&self.estate(Some(name)), Some(name), settings));
+        self.environments = environments;
     }
 
     /// The estates, by name.
@@ -104,8 +107,9 @@ impl Directory {
             text += &match doubt {
                 None => tables,
                 Some(doubt) => {
-                    let why = format!("A guess, because {}. {}", doubt.reason(), doubt.advice());
-                    format!("\n{}{}", explanation(&why), commented(tables.trim_start()))
+                    let comment =
+                        format!("A guess, because {}. {}", doubt.reason(), doubt.advice());
+                    format!("\n{}{}", explanation(&comment), commented(tables.trim_start()))
                 }
             };
         }
@@ -127,7 +131,7 @@ impl Directory {
         {
             text += &self.single_table(None, settings, dependencies);
         }
-        let named: Named<'_> = self
+        let named_settings: Named<'_> = self
             .environments
             .named
             .iter()
@@ -135,12 +139,12 @@ impl Directory {
             .map(|(name, settings)| (name.as_str(), settings))
             .collect();
         if self.own_names.is_empty()
-            && let Some(pattern) = pattern(&named)
+            && let Some(pattern) = pattern(&named_settings)
         {
-            let environments: Vec<&str> = named.into_keys().collect();
+            let environments: Vec<&str> = named_settings.into_keys().collect();
             text += &self.pattern_tables(&environments, &pattern, repository, dependencies);
         } else {
-            for (environment, settings) in named {
+            for (environment, settings) in named_settings {
                 text += &self.single_table(Some(environment), settings, dependencies);
             }
         }
@@ -259,11 +263,11 @@ fn with_placeholder(estate: &str, environment: &str) -> String {
 }
 
 /// The settings with `{env}`, if they yield those of each of several environments.
-fn pattern(named: &Named<'_>) -> Option<EstateSettings> {
-    if named.len() < 2 {
+fn pattern(named_settings: &Named<'_>) -> Option<EstateSettings> {
+    if named_settings.len() < 2 {
         return None;
     }
-    let mut patterns = named.iter().flat_map(|(&name, settings)| {
+    let mut patterns = named_settings.iter().flat_map(|(&name, settings)| {
         // The name may also occur in a folder or a file that all environments share.
         let everywhere = settings.map(|text| text.replace(name, PLACEHOLDER));
         let last = settings.map(|text| match text.rsplit_once(name) {
@@ -273,7 +277,7 @@ fn pattern(named: &Named<'_>) -> Option<EstateSettings> {
         [everywhere, last]
     });
     let fits = |pattern: &EstateSettings| {
-        named.iter().all(|(name, &settings)| {
+        named_settings.iter().all(|(name, &settings)| {
             pattern.map(|text| text.replace(PLACEHOLDER, name)) == *settings
         })
     };
@@ -282,11 +286,11 @@ fn pattern(named: &Named<'_>) -> Option<EstateSettings> {
 
 impl EstateSettings {
     fn map(&self, change: impl Fn(&str) -> String) -> EstateSettings {
-        let all = |paths: &[String]| paths.iter().map(|path| change(path)).collect();
+        let change_all = |paths: &[String]| paths.iter().map(|path| change(path)).collect();
         EstateSettings {
             workspace: self.workspace.as_deref().map(&change),
-            var_files: all(&self.var_files),
-            backend_files: all(&self.backend_files),
+            var_files: change_all(&self.var_files),
+            backend_files: change_all(&self.backend_files),
             doubt: self.doubt,
         }
     }

@@ -106,8 +106,8 @@ pub(super) async fn new(
                 .filter_map(|directory| config_dirs.roots.get(&directory.path))
                 .map(block)
                 .collect();
-            let all = estates.values().map(|estate| &estate.backend).chain(&blocks);
-            Store::for_server(all, &repository_key(root))
+            let all_backends = estates.values().map(|estate| &estate.backend).chain(&blocks);
+            Store::for_server(all_backends, &repository_key(root))
         }
     };
     doubt_shared_states(&mut directories, &mut estates);
@@ -115,8 +115,8 @@ pub(super) async fn new(
     let mut text = store.text();
     text += "\n## An estate's name is part of every key in the store. Change it only before the first apply.";
     for directory in &mut directories {
-        let own = notes.remove(&normalize(&root.join(&directory.path)));
-        directory.environments.notes.extend(own.into_iter().flatten());
+        let own_notes = notes.remove(&normalize(&root.join(&directory.path)));
+        directory.environments.notes.extend(own_notes.into_iter().flatten());
         text += &directory.text(root, &dependencies);
     }
     text.extend(skipped.iter().map(|note| format!("\n{}", explanation(note))));
@@ -153,7 +153,7 @@ pub(super) async fn directories(
     let files = environments::read_all(root, listed, config_dirs);
     let alone =
         || Environments { plain: Some(EstateSettings::default()), ..Environments::default() };
-    let mut all: BTreeMap<PathBuf, Environments> =
+    let mut environments_by_path: BTreeMap<PathBuf, Environments> =
         config_dirs.units.keys().map(|path| (path.clone(), alone())).collect();
     let mut failed = Vec::new();
     let mut first_error = None;
@@ -170,11 +170,11 @@ pub(super) async fn directories(
         let module = Root { repository: root, directory, module, listed_workspaces };
         let mut environments = environments::find(&module, &files, config_dirs);
         atlantis.add_variable_files(root, directory, &mut environments);
-        all.insert(directory.clone(), environments);
+        environments_by_path.insert(directory.clone(), environments);
     }
     let former = read(root).unwrap_or_default();
-    let names = unique_names::choose(&all, &former);
-    let mut directories: Vec<Directory> = all
+    let names = unique_names::choose(&environments_by_path, &former);
+    let mut directories: Vec<Directory> = environments_by_path
         .into_iter()
         .zip(names.into_values())
         .map(|((path, environments), name)| Directory {
@@ -350,7 +350,7 @@ pub(super) fn existing(root: &Path, bucket: Option<&str>) -> Result<Layout, Fail
         )));
     }
     let estates = survey(root, &project);
-    let known: BTreeSet<PathBuf> =
+    let known_directories: BTreeSet<PathBuf> =
         project.estates.values().map(|table| normalize(&table.directory)).collect();
     let listed = listed_files(root)?;
     let config_dirs =
@@ -359,7 +359,7 @@ pub(super) fn existing(root: &Path, bucket: Option<&str>) -> Result<Layout, Fail
         .roots
         .keys()
         .chain(config_dirs.units.keys())
-        .filter(|path| !known.contains(*path))
+        .filter(|path| !known_directories.contains(*path))
         .map(|path| shown(path))
         .collect();
     let note = format!(

@@ -74,18 +74,18 @@ impl<'a> LeftBehind<'a> {
     }
 
     /// The advice to define an estate with the directory and the backend of `like`.
-    fn new_estate(&mut self, like: &EstateTable, workspace: Option<&str>) -> String {
+    fn new_estate(&mut self, template: &EstateTable, workspace: Option<&str>) -> String {
         let suffix =
             workspace.filter(|name| *name != DEFAULT_WORKSPACE).map(|name| format!("-{name}"));
-        let module = names::short(&normalize(&like.directory));
-        let wanted = names::plain_name(&(module + &suffix.unwrap_or_default()));
-        let mut name = wanted.clone();
+        let module = names::short(&normalize(&template.directory));
+        let preferred_name = names::plain_name(&(module + &suffix.unwrap_or_default()));
+        let mut name = preferred_name.clone();
         let mut number = 1;
         while !self.names.insert(name.clone()) {
             number += 1;
-            name = format!("{wanted}-{number}");
+            name = format!("{preferred_name}-{number}");
         }
-        let directory = like.directory.to_string_lossy();
+        let directory = template.directory.to_string_lossy();
         let directory = if directory.is_empty() { "." } else { &*directory };
         let mut lines = vec![
             "Add this to plumb.toml with its var_files, and run \"plumb migrate -all\":".to_owned(),
@@ -93,12 +93,12 @@ impl<'a> LeftBehind<'a> {
             format!("directory = {}", json!(directory)),
         ];
         lines.extend(workspace.map(|name| format!("workspace = {}", json!(name))));
-        if like.terragrunt {
+        if template.terragrunt {
             lines.push("terragrunt = true".to_owned());
         }
         // The values may be secret.
-        if like.configures_backend() {
-            lines.push(format!("# Copy backend_config and backend_files from {}.", like.name));
+        if template.configures_backend() {
+            lines.push(format!("# Copy backend_config and backend_files from {}.", template.name));
         }
         lines.join("\n    ")
     }
@@ -146,14 +146,14 @@ impl<'a> LeftBehind<'a> {
     /// The directories that have a configuration and no estate. Empty outside a git repository.
     pub(crate) fn modules_without_estate(&self) -> Vec<UnlistedModule> {
         let real = |path: &Path| self.root.join(path).canonicalize().ok();
-        let known: BTreeSet<_> =
+        let known_directories: BTreeSet<_> =
             self.project.estates.values().map(|table| real(&table.directory)).collect();
         let files = listed_files(self.root).unwrap_or_default();
         let files: Vec<&str> = files.iter().map(String::as_str).collect();
         let config_dirs = root_modules::find(self.root, &files);
         let mut modules = Vec::new();
         for path in &config_dirs.directories {
-            if known.contains(&real(path)) {
+            if known_directories.contains(&real(path)) {
                 continue;
             }
             let terragrunt = config_dirs.units.contains_key(path);
@@ -221,8 +221,9 @@ pub(crate) async fn stray_records<'a>(
     for (table, defined) in directories.into_values() {
         let survey = EstateSurvey::read(root, table, project.language.dialect);
         for from in local_stores(root, project, &survey) {
-            let found = workspaces_with_records(session, &survey.directory.join(&from)).await;
-            for workspace in found.difference(&defined) {
+            let recorded_workspaces =
+                workspaces_with_records(session, &survey.directory.join(&from)).await;
+            for workspace in recorded_workspaces.difference(&defined) {
                 let records =
                     StrayRecords { table, workspace: workspace.clone(), store: from.clone() };
                 stray.entry(table.directory.as_path()).or_default().push(records);
@@ -234,15 +235,15 @@ pub(crate) async fn stray_records<'a>(
 
 /// The workspaces that have records in a root module's own directory store.
 async fn workspaces_with_records(session: &Session, store: &Path) -> BTreeSet<WorkspaceName> {
-    let mut found = BTreeSet::new();
+    let mut workspaces = BTreeSet::new();
     for folder in estates_in(store) {
         let Some(Decoded::Text(name)) = decode(&folder) else { continue };
         let Ok(estate) = EstateName::new(&name) else { continue };
         let location = Location::in_directory(store.to_owned(), estate);
         if matches!(session.resolver().records(&location).await, Ok(Some(_))) {
             let workspace = workspace_of(&name);
-            found.extend(WorkspaceName::new(workspace).ok());
+            workspaces.extend(WorkspaceName::new(workspace).ok());
         }
     }
-    found
+    workspaces
 }

@@ -126,11 +126,11 @@ async fn set_up(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     };
 
     session.reporter.print(&summary::text(&layout));
-    let mut left = LeftBehind::new(&root, &layout.project);
-    left.add_local_workspaces(&layout);
-    Box::pin(left.add_local_records(session)).await;
-    left.add_local_modules(&left.modules_without_estate());
-    session.reporter.print(&left.text());
+    let mut left_behind = LeftBehind::new(&root, &layout.project);
+    left_behind.add_local_workspaces(&layout);
+    Box::pin(left_behind.add_local_records(session)).await;
+    left_behind.add_local_modules(&left_behind.modules_without_estate());
+    session.reporter.print(&left_behind.text());
     save(session, &root, &project_file, layout.new_text.as_deref())?;
     if let Some(text) = &settings
         && let Some(message) = backup::keep(&root, &settings_file, text)?
@@ -169,12 +169,12 @@ async fn unmigrated(session: &Session, root: &Path, layout: &Layout) -> BTreeSet
 }
 
 fn overwritten(flags: &Flags) -> Result<Vec<&str>, UsageError> {
-    let named: Vec<&str> = flags.all(&["overwrite"]).map(|(_, name)| name).collect();
-    match named
+    let names: Vec<&str> = flags.all(&["overwrite"]).map(|(_, name)| name).collect();
+    match names
         .iter()
         .find(|name| ![project_settings::FILE, run_model::deployment::OBJECT].contains(name))
     {
-        None => Ok(named),
+        None => Ok(names),
         Some(other) => Err(UsageError::other(
             "Invalid value for -overwrite",
             format!(
@@ -230,12 +230,12 @@ fn repository_key(root: &Path) -> String {
 }
 
 fn principals(session: &Session, flags: &Flags, is_local: bool) -> Result<Vec<String>, UsageError> {
-    let mut named: Vec<String> =
+    let mut names: Vec<String> =
         flags.all(&["principal"]).map(|(_, name)| name.to_owned()).collect();
-    named.sort();
-    named.dedup();
-    if !named.is_empty() {
-        Ok(named)
+    names.sort();
+    names.dedup();
+    if !names.is_empty() {
+        Ok(names)
     } else if is_local {
         Ok(vec![local_server::principal(session)])
     } else {

@@ -50,7 +50,7 @@ pub(super) fn choose<'e>(
 /// The providers that an estate uses. Remote modules are not read, so an estate that names none
 /// gets `hashicorp/null`, which allows the `hashicorp` namespace.
 fn providers(estate: &EstateSurvey) -> BTreeSet<ProviderAddress> {
-    let mut all: BTreeSet<_> = estate
+    let mut providers: BTreeSet<_> = estate
         .locks()
         .ok()
         .flatten()
@@ -59,10 +59,10 @@ fn providers(estate: &EstateSurvey) -> BTreeSet<ProviderAddress> {
         .into_keys()
         .chain(estate.providers.iter().cloned())
         .collect();
-    if all.is_empty() {
-        all.extend(estate.dialect.parse_provider("hashicorp/null"));
+    if providers.is_empty() {
+        providers.extend(estate.dialect.parse_provider("hashicorp/null"));
     }
-    all
+    providers
 }
 
 fn namespace(provider: &ProviderAddress) -> String {

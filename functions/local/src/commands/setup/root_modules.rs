@@ -47,17 +47,17 @@ pub(super) fn find(root: &Path, files: &[&str]) -> ConfigDirectories {
         let (directory, name) = file.rsplit_once('/').unwrap_or(("", *file));
         names.entry(Path::new(directory)).or_default().push(name);
     }
-    let with = |wanted: fn(&str) -> bool| -> BTreeSet<&Path> {
+    let directories_with = |is_match: fn(&str) -> bool| -> BTreeSet<&Path> {
         names
             .iter()
-            .filter(|(_, names)| names.iter().any(|name| wanted(name)))
+            .filter(|(_, names)| names.iter().any(|name| is_match(name)))
             .map(|(path, _)| *path)
             .collect()
     };
-    let configured = with(is_module_file);
-    let of_terragrunt = with(terragrunt::is_configuration);
-    let uses_terragrunt = !of_terragrunt.is_empty();
-    let mut units = terragrunt::find(root, of_terragrunt);
+    let configured = directories_with(is_module_file);
+    let terragrunt_directories = directories_with(terragrunt::is_configuration);
+    let uses_terragrunt = !terragrunt_directories.is_empty();
+    let mut units = terragrunt::find(root, terragrunt_directories);
     let modules: Vec<(&Path, Module)> =
         configured.iter().map(|path| (*path, read(&root.join(path)))).collect();
     let called: BTreeSet<PathBuf> =
@@ -71,7 +71,7 @@ pub(super) fn find(root: &Path, files: &[&str]) -> ConfigDirectories {
     let link_targets: BTreeSet<PathBuf> = targets.collect();
 
     let directories = configured.iter().map(|path| path.to_path_buf()).chain(units.keys().cloned());
-    let mut found =
+    let mut config_dirs =
         ConfigDirectories { directories: directories.collect(), ..ConfigDirectories::default() };
     for (path, module) in modules {
         let directory = normalize(&root.join(path));
@@ -85,15 +85,15 @@ pub(super) fn find(root: &Path, files: &[&str]) -> ConfigDirectories {
         let names = names.get(path).map_or(&[][..], Vec::as_slice);
         let folder = Folder { path, directory, names, module: &module };
         match folder.reason_to_skip(&link_targets, uses_terragrunt) {
-            Some(reason) => found.skipped.push((path.to_owned(), reason)),
+            Some(reason) => config_dirs.skipped.push((path.to_owned(), reason)),
             None => {
-                found.roots.insert(path.to_owned(), module);
+                config_dirs.roots.insert(path.to_owned(), module);
             }
         }
     }
     let templates = units.extract_if(.., |path, _| is_never_deployed(path));
-    found.skipped.extend(templates.map(|(path, _)| (path, TEMPLATE)));
-    ConfigDirectories { units, ..found }
+    config_dirs.skipped.extend(templates.map(|(path, _)| (path, TEMPLATE)));
+    ConfigDirectories { units, ..config_dirs }
 }
 
 const TEMPLATE: &str = "it looks like a template, an example or a fixture";

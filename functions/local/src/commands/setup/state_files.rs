@@ -46,11 +46,12 @@ impl Content {
 /// The workspaces that have a state in the `local` backend of the module in `directory`.
 pub(super) fn workspaces(directory: &Path, backend: &BackendSettings) -> BTreeMap<String, Content> {
     let folder = directory.join(backend.string("workspace_dir").unwrap_or(WORKSPACES_BESIDE));
-    let named = std::fs::read_dir(folder).into_iter().flatten().flatten().filter_map(|folder| {
-        Some((folder.file_name().into_string().ok()?, folder.path().join(STATE_FILE)))
-    });
+    let workspace_files =
+        std::fs::read_dir(folder).into_iter().flatten().flatten().filter_map(|folder| {
+            Some((folder.file_name().into_string().ok()?, folder.path().join(STATE_FILE)))
+        });
     let default = directory.join(backend.string("path").unwrap_or(STATE_FILE));
-    named
+    workspace_files
         .chain([(DEFAULT_WORKSPACE.to_owned(), default)])
         .map(|(name, path)| (name, Content::at(&path)))
         .filter(|(_, content)| *content != Content::Absent)

@@ -21,8 +21,8 @@ pub(super) fn text(layout: &Layout) -> String {
     for (table, estate) in listed() {
         text += &format!("  {:width$}  {}\n", table.name, description(table, estate));
     }
-    if let more @ 1.. = layout.estates.len().saturating_sub(LISTED) {
-        text += &format!("  and {more} more\n");
+    if let omitted @ 1.. = layout.estates.len().saturating_sub(LISTED) {
+        text += &format!("  and {omitted} more\n");
     }
     let notes: String = layout.notes.iter().map(|note| format!("{note}\n")).collect();
     if notes.is_empty() { format!("{text}\n") } else { format!("{text}\n{notes}\n") }

@@ -45,15 +45,16 @@ pub(super) fn choose(
         });
         // An estate for which no name is short enough must not shorten the others.
         let room = rooms.filter(|room| *room >= MIN_NAME_LENGTH).min().unwrap_or(MAX_NAME_LENGTH);
-        let whole = plain_name(&path.to_string_lossy());
+        let full_name = plain_name(&path.to_string_lossy());
         let short = Some(short(path))
             .filter(|name| short_names.get(name) == Some(&1) || path.as_os_str().is_empty());
-        let fitting = short.into_iter().chain([whole.clone()]).map(|name| shortened(&name, room));
+        let shortened_names =
+            short.into_iter().chain([full_name.clone()]).map(|name| shortened(&name, room));
         let numbered =
-            (2..).map(|number| format!("{}-{number}", shortened(&whole, room - SUFFIX_LENGTH)));
+            (2..).map(|number| format!("{}-{number}", shortened(&full_name, room - SUFFIX_LENGTH)));
         let base = kept
             .into_iter()
-            .chain(fitting)
+            .chain(shortened_names)
             .chain(numbered)
             .find(|base| estates(base).iter().all(|name| !taken.contains(name)))
             .unwrap_or_default();

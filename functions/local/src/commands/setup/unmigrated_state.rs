@@ -64,21 +64,21 @@ pub(crate) async fn find(
     }
     let file = backend.string("path").unwrap_or(STATE_FILE);
     let workspaces = backend.string("workspace_dir").unwrap_or(WORKSPACES_BESIDE);
-    let own = Content::at(&directory.join(workspace.state_file(file, workspaces)));
+    let own_content = Content::at(&directory.join(workspace.state_file(file, workspaces)));
     // The user may mean another workspace's state, unless other estates cover those workspaces.
     let may_mean_other = || {
         workspace.is_default()
             && state_files::workspaces(directory, backend).into_values().any(Content::is_filled)
             && !project.shares_directory(relative)
     };
-    let has_state = own.is_filled()
+    let has_state = own_content.is_filled()
         || may_mean_other()
         || survey.is_unit() && has_state_below(&directory.join(terragrunt::CACHE));
     let is_unmigrated = if has_state {
         in_store().await != Some(true)
     } else {
         // The pointer then names records in another store, which a run would not see either.
-        own == Content::OnlyPointer && in_store().await == Some(false)
+        own_content == Content::OnlyPointer && in_store().await == Some(false)
     };
     is_unmigrated.then_some(Unmigrated::State)
 }

@@ -65,12 +65,12 @@ impl TestObserver for Observer {
         match &self.reporter.output_format {
             OutputFormat::Json(stream) => {
                 stream.test_run(&file.name, &run.name, RunProgress::Complete(report.status));
-                let place = TestPlace { file: &file.name, run: Some(&run.name) };
+                let location = TestPlace { file: &file.name, run: Some(&run.name) };
                 if let Some(shown) = &report.shown {
-                    stream.test_result(place, shown);
+                    stream.test_result(location, shown);
                 }
                 let sorted = report.diagnostics.clone().sorted(sources);
-                stream.test_diagnostics(place, &sorted, sources);
+                stream.test_diagnostics(location, &sorted, sources);
             }
             OutputFormat::Human(_) => {
                 let text = self.reporter.text;
@@ -96,18 +96,18 @@ impl TestObserver for Observer {
             if !leftovers.objects.is_empty() {
                 stream.test_cleanup(&file.name, &run.name, leftovers);
             }
-            let place = TestPlace { file: &file.name, run: Some(&run.name) };
-            stream.test_diagnostics(place, &leftovers.diagnostics, sources);
+            let location = TestPlace { file: &file.name, run: Some(&run.name) };
+            stream.test_diagnostics(location, &leftovers.diagnostics, sources);
             return;
         }
-        let place = place(file, run);
+        let location = place(file, run);
         let width = self.reporter.text.width;
         if leftovers.diagnostics.has_errors() {
-            crate::reporter::to_stderr(&destroying_failed(&place, width));
+            crate::reporter::to_stderr(&destroying_failed(&location, width));
         }
         self.reporter.diagnostics(&leftovers.diagnostics, sources);
         if !leftovers.objects.is_empty() {
-            crate::reporter::to_stderr(&left_text(&place, leftovers, width));
+            crate::reporter::to_stderr(&left_text(&location, leftovers, width));
         }
     }
 

@@ -21,14 +21,14 @@ pub(super) fn load(session: &Session, flags: &Flags) -> Result<TestSuite, Failur
     let fail = |diagnostics| Failure::Diagnostics(diagnostics, sources.clone());
     let files = &*session.directory.files;
     let directory = flags.value("test-directory").unwrap_or(DEFAULT_DIRECTORY);
-    let (found, mut diagnostics) =
+    let (loaded_files, mut diagnostics) =
         test_file::load_as(configuration.dialect(), files, directory, &sources);
     let mut modules = TestedModules::new(session, &configuration)?;
     let mut loaded = Vec::new();
-    for file in found {
-        let (of_runs, problems) = modules.of_runs(&file);
+    for file in loaded_files {
+        let (run_modules, problems) = modules.of_runs(&file);
         diagnostics.extend(problems);
-        loaded.push((file, of_runs));
+        loaded.push((file, run_modules));
     }
     if diagnostics.has_errors() {
         return Err(fail(diagnostics));
@@ -40,23 +40,24 @@ pub(super) fn load(session: &Session, flags: &Flags) -> Result<TestSuite, Failur
     let arguments = variables::arguments(flags);
     let inputs = VariableInputs { environment, arguments, ..VariableInputs::default() };
     let module = &configuration.root.module;
-    let (values, found) = given_values_for(module, files, Path::new(""), &inputs, &sources);
-    diagnostics.extend(found);
+    let (values, root_diagnostics) =
+        given_values_for(module, files, Path::new(""), &inputs, &sources);
+    diagnostics.extend(root_diagnostics);
     // Variable files in the test directory apply only to the test files in that directory.
     let beside = Path::new(directory);
-    let (inner, found) =
+    let (inner, directory_diagnostics) =
         given_values_for(module, files, beside, &VariableInputs::default(), &sources);
-    diagnostics.extend(found);
+    diagnostics.extend(directory_diagnostics);
     if diagnostics.has_errors() {
         return Err(fail(diagnostics));
     }
     session.reporter.diagnostics(&warnings, &sources);
     session.reporter.diagnostics(&diagnostics, &sources);
     let within = values.overlaid(&inner);
-    let wanted: Vec<&str> = flags.all(&["filter"]).map(|(_, name)| name).collect();
+    let filters: Vec<&str> = flags.all(&["filter"]).map(|(_, name)| name).collect();
     let files = loaded
         .into_iter()
-        .filter(|(file, _)| wanted.is_empty() || wanted.contains(&&*file.name))
+        .filter(|(file, _)| filters.is_empty() || filters.contains(&&*file.name))
         .map(|(file, modules)| {
             let values = if file.name.contains('/') { &within } else { &values };
             SuiteFile { file, modules, values: values.clone() }

@@ -9,8 +9,8 @@ const MAIN: &str = "variable \"city\" {\n  sensitive = true\n}\noutput \"o\" {\n
 
 /// Like `assert_refused`, but allows a follow-on error, which Terraform also reports.
 #[track_caller]
-fn assert_fails(ran: &CommandOutput, says: &str) {
-    assert!(ran.code == 1 && flat(&ran.stderr).contains(says), "{}", ran.stderr);
+fn assert_fails(output: &CommandOutput, says: &str) {
+    assert!(output.code == 1 && flat(&output.stderr).contains(says), "{}", output.stderr);
 }
 
 fn marked(text: &str) -> Vec<u8> {

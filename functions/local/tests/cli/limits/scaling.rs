@@ -28,11 +28,11 @@ fn reused_results_belong_to_their_module_instance_and_loop() {
     let scene = Scene::new(&[("main.tf", main), ("m/main.tf", SOURCES)]);
     scene.succeed(&["init"]);
     scene.succeed(&["apply", "-auto-approve"]);
-    let all: serde_json::Value =
+    let all_values: serde_json::Value =
         serde_json::from_str(&scene.succeed(&["output", "-json", "all"]).stdout).unwrap();
     let mut random = std::collections::BTreeSet::new();
     for (tag, index) in ["x", "y"].into_iter().flat_map(|tag| (0..70).map(move |i| (tag, i))) {
-        let b = &all[tag]["b"][index];
+        let b = &all_values[tag]["b"][index];
         assert_eq!(b["id"], format!("{tag}{index}"));
         assert_eq!(b["nested"], format!("{tag}0-{index}"));
         assert!(random.insert(b["random"].to_string()));
@@ -61,8 +61,8 @@ fn a_list_that_doubles_is_refused_at_the_limit_of_functions() {
     for step in ["concat(LAST, LAST)", "flatten([LAST, LAST])"] {
         let line = |n| format!("l{} = {}\n", n + 1, step.replace("LAST", &format!("local.l{n}")));
         let main = format!("locals {{\nl0 = [1]\n{}}}", (0..40).map(line).collect::<String>());
-        let ran = Scene::new(&[("main.tf", &main)]).run(&["validate"]);
-        ran.assert_refused("2097152");
+        let output = Scene::new(&[("main.tf", &main)]).run(&["validate"]);
+        output.assert_refused("2097152");
     }
 }
 
@@ -70,9 +70,9 @@ fn a_list_that_doubles_is_refused_at_the_limit_of_functions() {
 fn too_many_instances_are_refused_without_a_partial_plan() {
     let main = "resource \"terraform_data\" \"a\" { count = 100 }\n\
         resource \"terraform_data\" \"b\" { count = 1048500 + length(terraform_data.a) - 100 }";
-    let ran = Scene::new(&[("main.tf", main)]).run(&["plan"]);
-    ran.assert_refused("Too many instances");
-    assert!(ran.stdout.len() < 1_000, "{}", ran.stdout);
+    let output = Scene::new(&[("main.tf", main)]).run(&["plan"]);
+    output.assert_refused("Too many instances");
+    assert!(output.stdout.len() < 1_000, "{}", output.stdout);
 }
 
 #[test]
@@ -84,9 +84,9 @@ fn an_error_does_not_print_a_huge_value() {
         "regex(\"(${local.s}\", \"\")",
     ] {
         let main = format!("locals {{\n s = format(\"%100000s\", \"x\")\n wrong = {wrong}\n}}");
-        let ran = Scene::new(&[("main.tf", &main)]).run(&["validate"]);
-        assert_eq!(ran.code, 1, "{wrong}");
-        assert!(ran.stderr.len() < 2_000, "{wrong}: {} bytes", ran.stderr.len());
-        assert!(ran.stderr.contains("a string of"), "{}", ran.stderr);
+        let output = Scene::new(&[("main.tf", &main)]).run(&["validate"]);
+        assert_eq!(output.code, 1, "{wrong}");
+        assert!(output.stderr.len() < 2_000, "{wrong}: {} bytes", output.stderr.len());
+        assert!(output.stderr.contains("a string of"), "{}", output.stderr);
     }
 }

@@ -33,9 +33,9 @@ override_data {
 "#;
     let scene =
         Scene::new(&[("main.tf", "resource \"terraform_data\" \"a\" {}"), ("a.tftest.hcl", tests)]);
-    let ran = scene.run(&["test", "-no-color"]);
-    assert_eq!((ran.code, ran.stdout.as_str()), (1, ""));
-    let said = flat(&ran.stderr);
+    let output = scene.run(&["test", "-no-color"]);
+    assert_eq!((output.code, output.stdout.as_str()), (1, ""));
+    let printed = flat(&output.stderr);
     for expected in [
         "Blocks of type \"foo\" are not expected here.",
         "The \"command\" argument requires one of the following keywords without quotes: apply or plan.",
@@ -48,7 +48,7 @@ override_data {
         "override_resource blocks must specify a target address.",
         "You can only target data sources from override_data blocks, not terraform_data.a.",
     ] {
-        assert!(said.contains(expected), "{expected}\n{}", ran.stderr);
+        assert!(printed.contains(expected), "{expected}\n{}", output.stderr);
     }
 }
 
@@ -56,9 +56,14 @@ override_data {
 fn a_directory_of_tests_that_is_not_there_is_told() {
     let scene = Scene::new(&[("main.tf", "output \"a\" {\n  value = 1\n}\n")]);
     for command in ["init", "validate", "test"] {
-        let ran = scene.succeed(&[command, "-no-color", "-test-directory=elsewhere"]);
+        let output = scene.succeed(&[command, "-no-color", "-test-directory=elsewhere"]);
         let warned = "Warning: Test directory does not exist Requested test directory elsewhere does not exist.";
-        assert!(flat(&ran.stdout).contains(warned), "{command}: {}{}", ran.stdout, ran.stderr);
+        assert!(
+            flat(&output.stdout).contains(warned),
+            "{command}: {}{}",
+            output.stdout,
+            output.stderr
+        );
     }
 }
 

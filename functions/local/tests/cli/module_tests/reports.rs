@@ -84,10 +84,10 @@ fn named() -> Scene {
 #[test]
 fn runs_pass_fail_and_are_left_out_after_errors() {
     let scene = named();
-    let ran = scene.run(&["test", "-no-color"]);
-    assert_printed(&ran, 1, NAMED_OUTPUT);
+    let output = scene.run(&["test", "-no-color"]);
+    assert_printed(&output, 1, NAMED_OUTPUT);
     assert_eq!(
-        ran.stderr,
+        output.stderr,
         r#"
 Error: Test assertion failed
 
@@ -112,10 +112,10 @@ The checkable object, check.c, was expected to report an error but did not.
 #[test]
 fn programs_follow_tests_in_a_stream() {
     let scene = named();
-    let ran = scene.run(&["test", "-json"]);
-    assert_eq!(ran.code, 1);
-    let messages = ran.messages();
-    let told: Vec<String> = messages
+    let output = scene.run(&["test", "-json"]);
+    assert_eq!(output.code, 1);
+    let messages = output.messages();
+    let run_events: Vec<String> = messages
         .iter()
         .filter(|m| m["type"] == "test_run")
         .map(|m| {
@@ -129,7 +129,7 @@ fn programs_follow_tests_in_a_stream() {
         })
         .collect();
     assert_eq!(
-        told,
+        run_events,
         [
             "first starting ",
             "first complete pass",
@@ -148,9 +148,9 @@ fn programs_follow_tests_in_a_stream() {
         ]
     );
     assert_eq!(messages[1]["@message"], "Found 1 file and 7 run blocks");
-    let said = messages.iter().find(|m| m["type"] == "diagnostic").unwrap();
-    assert_eq!(said["@testrun"], "planned");
-    assert_eq!(said["diagnostic"]["snippet"]["context"], "run \"planned\"");
+    let diagnostic = messages.iter().find(|m| m["type"] == "diagnostic").unwrap();
+    assert_eq!(diagnostic["@testrun"], "planned");
+    assert_eq!(diagnostic["diagnostic"]["snippet"]["context"], "run \"planned\"");
     let summary = messages.last().unwrap();
     assert_eq!(
         summary["test_summary"],
@@ -161,8 +161,8 @@ fn programs_follow_tests_in_a_stream() {
 #[test]
 fn a_report_counts_tests_as_junit_does() {
     let scene = named();
-    let ran = scene.run(&["test", "-no-color", "-junit-xml=report.xml"]);
-    assert_printed(&ran, 1, NAMED_OUTPUT);
+    let output = scene.run(&["test", "-no-color", "-junit-xml=report.xml"]);
+    assert_printed(&output, 1, NAMED_OUTPUT);
     let report = String::from_utf8(scene.read("report.xml")).unwrap();
     assert!(report.contains(
         "<testsuite name=\"tests/main.tftest.hcl\" tests=\"7\" skipped=\"1\" failures=\"1\" errors=\"1\">"
@@ -188,12 +188,13 @@ fn verbose_messages_have_plans_and_states_without_what_is_sensitive() {
     "#;
     let tests = "run \"made\" {}\nrun \"planned\" { command = plan }\n";
     let scene = Scene::new(&[("main.tf", main), ("a.tftest.hcl", tests)]);
-    let ran = scene.succeed(&["test", "-json", "-verbose"]);
-    assert!(!ran.stdout.contains("canary"), "{}", ran.stdout);
-    let messages = ran.messages();
-    let told = |kind: &str| messages.iter().find(|m| m["type"] == kind).unwrap()[kind].clone();
-    let state = told("test_state");
-    let plan = told("test_plan");
+    let output = scene.succeed(&["test", "-json", "-verbose"]);
+    assert!(!output.stdout.contains("canary"), "{}", output.stdout);
+    let messages = output.messages();
+    let payload_of =
+        |kind: &str| messages.iter().find(|m| m["type"] == kind).unwrap()[kind].clone();
+    let state = payload_of("test_state");
+    let plan = payload_of("test_plan");
     let shown = serde_json::json!(["open", null]);
     assert_eq!(state["root_module"]["resources"][0]["values"]["triggers_replace"], shown);
     assert_eq!(state["outputs"]["o"]["sensitive"], true);
@@ -213,8 +214,8 @@ fn verbose_messages_lack_a_sensitive_import_id() {
     "#;
     let tests = "run \"planned\" { command = plan }\n";
     let scene = Scene::new(&[("main.tf", main), ("a.tftest.hcl", tests)]);
-    let ran = scene.succeed(&["test", "-json", "-verbose"]);
-    let messages = ran.messages();
+    let output = scene.succeed(&["test", "-json", "-verbose"]);
+    let messages = output.messages();
     let plan = &messages.iter().find(|m| m["type"] == "test_plan").unwrap()["test_plan"];
     assert_eq!(plan["resource_changes"][0]["change"]["importing"], serde_json::json!({"id": null}));
 }

@@ -45,21 +45,21 @@ run "skipped" {}
     let scene =
         Scene::new(&[("main.tf", main), ("setup/main.tf", setup), ("tests/a.tftest.hcl", tests)]);
     scene.succeed(&["get"]);
-    let ran = scene.run(&["test", "-json"]);
-    assert_eq!(ran.code, 1, "{}", ran.stdout);
-    let messages = ran.messages();
+    let output = scene.run(&["test", "-json"]);
+    assert_eq!(output.code, 1, "{}", output.stdout);
+    let messages = output.messages();
     let torn_down: Vec<&str> = messages
         .iter()
         .filter(|m| m["test_run"]["progress"] == "teardown")
         .map(|m| m["test_run"]["run"].as_str().unwrap())
         .collect();
     assert_eq!(torn_down, ["itself", "key", "setup"], "the last to change a state comes first");
-    let said: Vec<&str> = messages
+    let summaries: Vec<&str> = messages
         .iter()
         .filter(|m| m["type"] == "diagnostic")
         .map(|m| m["diagnostic"]["summary"].as_str().unwrap())
         .collect();
-    assert_eq!(said, ["Reference to unevaluated run block"]);
+    assert_eq!(summaries, ["Reference to unevaluated run block"]);
 }
 
 const CONDITIONS: &str = r#"
@@ -115,9 +115,9 @@ run "out" {
         ("tests/b.tftest.hcl", expecting),
         ("tests/c.tftest.hcl", "run \"e\" {\n  expect_failures = [ local.foo ]\n}\n"),
     ]);
-    let ran = scene.run(&["test", "-no-color"]);
+    let output = scene.run(&["test", "-no-color"]);
     assert_printed(
-        &ran,
+        &output,
         1,
         r#"a.tftest.hcl... in progress
   run "missing"... fail
@@ -151,13 +151,13 @@ tests/c.tftest.hcl... fail
 Failure! 3 passed, 3 failed, 1 skipped.
 "#,
     );
-    let said = flat(&ran.stderr);
+    let printed = flat(&output.stderr);
     for expected in [
         "on main.tf line 2: 2: variable \"name\" {} The module under test for run block \"missing\" has a required variable \"name\" with no set value. Use a -var or -var-file command line argument or add this variable into a \"variables\" block within the test file or run block.",
         "Error: Module output value precondition failed",
         "You cannot expect failures from local.foo. You can only expect failures from checkable objects such as input variables, output values, check blocks, managed resources and data sources.",
     ] {
-        assert!(said.contains(expected), "{}", ran.stderr);
+        assert!(printed.contains(expected), "{}", output.stderr);
     }
 }
 
@@ -202,22 +202,24 @@ run "y" {
         ("r.tftest.hcl", root),
         ("tests/b.tftest.hcl", inner),
     ]);
-    let ran = scene.run(&["test", "-no-color"]);
-    assert_eq!(ran.code, 1, "{}{}", ran.stdout, ran.stderr);
+    let output = scene.run(&["test", "-no-color"]);
+    assert_eq!(output.code, 1, "{}{}", output.stdout, output.stderr);
     assert!(
-        ran.stdout.contains("\nFailure! 2 passed, 1 failed.\n"),
+        output.stdout.contains("\nFailure! 2 passed, 1 failed.\n"),
         "{}{}",
-        ran.stdout,
-        ran.stderr
+        output.stdout,
+        output.stderr
     );
-    assert!(ran.stdout.contains("The module under test does not declare a variable named \"zz\""));
-    let said = flat(&ran.stderr);
+    assert!(
+        output.stdout.contains("The module under test does not declare a variable named \"zz\"")
+    );
+    let printed = flat(&output.stderr);
     for expected in [
         "The variable \"nope\" has no value here.",
         "The run block \"wrong\" has not executed yet.",
         "The run block \"f\" does not exist within this test file.",
     ] {
-        assert!(said.contains(expected), "{}", ran.stderr);
+        assert!(printed.contains(expected), "{}", output.stderr);
     }
     let chosen = scene.run(&["test", "-no-color", "-filter=r.tftest.hcl", "-var=x=1"]);
     assert_eq!(chosen.stdout.matches("run \"").count(), 1, "{}", chosen.stdout);
@@ -262,9 +264,14 @@ run "unknown" {
         ("tests/a.tftest.hcl", tests),
         ("tests/b.tftest.hcl", condition),
     ]);
-    let ran = scene.run(&["test", "-no-color"]);
-    assert!(ran.stdout.contains("Failure! 1 passed, 2 failed."), "{}{}", ran.stdout, ran.stderr);
-    let said = flat(&ran.stderr);
+    let output = scene.run(&["test", "-no-color"]);
+    assert!(
+        output.stdout.contains("Failure! 1 passed, 2 failed."),
+        "{}{}",
+        output.stdout,
+        output.stderr
+    );
+    let printed = flat(&output.stderr);
     for expected in [
         "The value for run.a.un is unknown. Run block \"a\" is executing a \"plan\" operation, and the specified output value is only known after apply.",
         "Error: Unknown condition value",
@@ -273,7 +280,7 @@ run "unknown" {
         "Invalid condition run value: a bool is required.",
         "This object has no argument, nested block, or exported attribute named \"foo\".",
     ] {
-        assert!(said.contains(expected), "{}", ran.stderr);
+        assert!(printed.contains(expected), "{}", output.stderr);
     }
 }
 
@@ -350,7 +357,7 @@ run "mocks" {
         ("tests/b.tftest.hcl", mocked),
     ]);
     scene.succeed(&["get"]);
-    let ran = scene.run(&["test", "-no-color"]);
-    assert_eq!(ran.code, 0, "{}{}", ran.stdout, ran.stderr);
-    assert!(ran.stdout.ends_with("\nSuccess! 3 passed, 0 failed.\n"), "{}", ran.stdout);
+    let output = scene.run(&["test", "-no-color"]);
+    assert_eq!(output.code, 0, "{}{}", output.stdout, output.stderr);
+    assert!(output.stdout.ends_with("\nSuccess! 3 passed, 0 failed.\n"), "{}", output.stdout);
 }

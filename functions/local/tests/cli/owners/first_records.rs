@@ -21,9 +21,13 @@ fn neither_of_two_estates_gets_the_state_that_both_lead_to() {
     for team in [Team::s3("default", ""), Team::http()] {
         let scene = dev_and_prod(&team.main_tf(), &team.main_tf());
         scene.run(&["-chdir=dev", "migrate"]).assert_refused("estates dev and prod");
-        let all = scene.run(&["migrate", "-all"]);
-        assert!(all.stdout.contains("0 migrated") && all.code == 1, "{}", all.stdout);
-        assert!(flat(&all.stderr).contains("estates prod and dev"), "{}", all.stderr);
+        let migrated = scene.run(&["migrate", "-all"]);
+        assert!(
+            migrated.stdout.contains("0 migrated") && migrated.code == 1,
+            "{}",
+            migrated.stdout
+        );
+        assert!(flat(&migrated.stderr).contains("estates prod and dev"), "{}", migrated.stderr);
 
         // An estate that cannot be initialized does not lose its state.
         let broken = team.main_tf() + "module \"m\" { source = \"./missing\" }\n";
@@ -54,8 +58,12 @@ fn migrating_all_estates_refuses_the_second_copy_of_a_state() {
     let scene = dev_and_prod(OUTPUT, OUTPUT);
     scene.write("dev/terraform.tfstate", STATE.as_bytes());
     scene.write("prod/terraform.tfstate", STATE.as_bytes());
-    let all = scene.run(&["migrate", "-all"]);
-    assert!(flat(&all.stderr).contains("estate dev already has records"), "{}", all.stderr);
+    let migrated = scene.run(&["migrate", "-all"]);
+    assert!(
+        flat(&migrated.stderr).contains("estate dev already has records"),
+        "{}",
+        migrated.stderr
+    );
 }
 
 #[test]

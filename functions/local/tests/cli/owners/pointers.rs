@@ -54,8 +54,8 @@ fn two_first_applies_at_once_leave_one_pointer() {
     }
     let start = |name| scene.command(&["apply", name]).stdout(Stdio::piped()).spawn().unwrap();
     for ended in ["0", "1"].map(start).map(|child| child.wait_with_output().unwrap()) {
-        let said = String::from_utf8_lossy(&ended.stdout);
-        assert!(ended.status.success() && !said.contains("does not point"), "{ended:?}");
+        let printed = String::from_utf8_lossy(&ended.stdout);
+        assert!(ended.status.success() && !printed.contains("does not point"), "{ended:?}");
     }
     assert!(team.has_pointer());
     assert_eq!(team.bucket().keys(), ["net"]);

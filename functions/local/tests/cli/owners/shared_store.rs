@@ -123,25 +123,25 @@ fn a_transfer_excludes_the_former_repository_although_it_has_the_same_backend() 
 #[test]
 fn a_workspace_that_a_colleague_has_created_again_replaces_its_local_pointer() {
     let store = Scene::new(&[]);
-    let [own, other] = [(); 2].map(|()| repository(&store, "acme/shop", "net"));
-    own.succeed(&["workspace", "new", "review"]);
-    own.succeed(&APPLY);
+    let [own_checkout, other] = [(); 2].map(|()| repository(&store, "acme/shop", "net"));
+    own_checkout.succeed(&["workspace", "new", "review"]);
+    own_checkout.succeed(&APPLY);
     other.succeed(&["workspace", "delete", "review"]);
     other.succeed(&["workspace", "new", "review"]);
     other.succeed(&APPLY);
-    own.succeed(&APPLY);
+    own_checkout.succeed(&APPLY);
 }
 
 #[test]
 fn a_mistyped_key_is_refused_after_a_colleague_has_gone_back() {
     let store = Scene::new(&[]);
-    let [own, other] = [(); 2].map(|()| repository(&store, "acme/shop", "net"));
-    let backend = add_backend(&own);
+    let [own_checkout, other] = [(); 2].map(|()| repository(&store, "acme/shop", "net"));
+    let backend = add_backend(&own_checkout);
     other.write("main.tf", backend.main_tf().as_bytes());
-    own.succeed(&APPLY);
+    own_checkout.succeed(&APPLY);
     other.succeed(&["migrate", "-back"]);
-    own.write("main.tf", backend.main_tf().replace("\"net\"", "\"nte\"").as_bytes());
-    own.run(&APPLY).assert_refused("Backend configuration changed");
+    own_checkout.write("main.tf", backend.main_tf().replace("\"net\"", "\"nte\"").as_bytes());
+    own_checkout.run(&APPLY).assert_refused("Backend configuration changed");
 }
 
 #[test]

@@ -40,10 +40,10 @@ output "password" {{ value = data.terraform_remote_state.up.outputs.password }}
     // Neither the directory nor the environment names the estate or the deployment.
     let environment = [("PLUMB_TOKEN", token.as_str())];
     let client = |arguments: &[&str]| {
-        let ran =
+        let output =
             laptop.scene.run_with(&[&["-estate=network"], arguments].concat(), &environment, "");
-        assert_eq!(ran.code, 0, "{arguments:?}: {}", ran.stderr);
-        ran.stdout
+        assert_eq!(output.code, 0, "{arguments:?}: {}", output.stderr);
+        output.stdout
     };
     let logs = client(&["logs", &remote, &run]);
     let page = client(&["runs", "show", "-html", &remote, &run]);

@@ -24,8 +24,8 @@ fn a_browser_decides_on_the_runs_page_and_from_nowhere_else() {
     let password = |token: &str| format!("Basic {}", STANDARD.encode(format!("me:{token}")));
     let grace_asks = password(&grace);
     let ada_asks = password(&ada);
-    let of_grace = ("authorization", &*grace_asks);
-    let (head, shown) = serving.exchange("GET", &page, &[html, of_grace], "");
+    let grace_header = ("authorization", &*grace_asks);
+    let (head, shown) = serving.exchange("GET", &page, &[html, grace_header], "");
     assert!(head.starts_with("HTTP/1.1 200 "), "{head}");
     for header in ["frame-ancestors 'none'", "form-action 'self'", "x-frame-options: DENY"] {
         assert!(head.contains(header), "{header}: {head}");
@@ -44,12 +44,12 @@ fn a_browser_decides_on_the_runs_page_and_from_nowhere_else() {
     let approve = format!("/runs/{run}/approve");
     let form = format!("estate=network&plan_digest={digest}");
     let json = json!({"estate": "network", "plan_digest": digest}).to_string();
-    let sent = |who: &str, content: &str, site: (&str, &str), body: &str| {
-        let headers = [html, ("authorization", who), ("content-type", content), site];
+    let sent = |authorization: &str, content: &str, site: (&str, &str), body: &str| {
+        let headers = [html, ("authorization", authorization), ("content-type", content), site];
         serving.exchange("POST", &approve, &headers, body)
     };
     let kind = "application/x-www-form-urlencoded";
-    let own = ("sec-fetch-site", "same-origin");
+    let same_origin = ("sec-fetch-site", "same-origin");
     for site in [
         ("sec-fetch-site", "cross-site"),
         ("sec-fetch-site", "same-site"),
@@ -58,22 +58,22 @@ fn a_browser_decides_on_the_runs_page_and_from_nowhere_else() {
         ("x-says", "nothing"),
     ] {
         for (content, body) in [(kind, &form), ("application/json", &json), ("text/plain", &json)] {
-            let (head, said) = sent(&grace_asks, content, site, body);
+            let (head, page) = sent(&grace_asks, content, site, body);
             assert!(head.starts_with("HTTP/1.1 403 "), "{site:?} {content}: {head}");
-            assert!(said.contains("cross-site request"), "{said}");
+            assert!(page.contains("cross-site request"), "{page}");
         }
     }
-    let (head, said) = sent(&ada_asks, kind, own, &form);
+    let (head, said) = sent(&ada_asks, kind, same_origin, &form);
     assert!(head.starts_with("HTTP/1.1 403 ") && said.contains("is an author of"), "{said}");
-    let (head, said) = sent(&grace_asks, kind, own, "estate=network&plan_digest=0");
+    let (head, said) = sent(&grace_asks, kind, same_origin, "estate=network&plan_digest=0");
     assert!(head.starts_with("HTTP/1.1 409 ") && said.contains("has digest"), "{said}");
     assert_eq!(serving.look(&run, &grace)["status"], "waiting_for_approval");
 
-    let (head, _) = sent(&grace_asks, kind, own, &form);
+    let (head, _) = sent(&grace_asks, kind, same_origin, &form);
     assert!(head.starts_with("HTTP/1.1 303 "), "{head}");
     assert!(head.contains(&format!("location: ../{run}?estate=network")), "{head}");
     serving.reaches(&run, &grace, "applied");
-    let (_, shown) = serving.exchange("GET", &page, &[html, of_grace], "");
+    let (_, shown) = serving.exchange("GET", &page, &[html, grace_header], "");
     assert!(shown.contains("<dt>Approved by</dt><dd><code>grace</code>"), "{shown}");
     assert!(!shown.contains("method=\"post\""), "{shown}");
 }

@@ -29,8 +29,8 @@ fn applied() -> Team {
     team
 }
 
-fn inspect(team: &Team, what: &str) -> String {
-    team.succeed("olga", "app", &["inspect", what]).stdout
+fn inspect(team: &Team, topic: &str) -> String {
+    team.succeed("olga", "app", &["inspect", topic]).stdout
 }
 
 /// Submits a run, and checks that the approver sees its options before it is applied.
@@ -254,6 +254,6 @@ fn a_partial_backend_is_checked_with_the_key_that_the_migration_recorded() {
     team.laptop.scene.write("app/.terraform/terraform.tfstate", saved);
     team.laptop.scene.succeed(&["-chdir=app", "-estate=app", "migrate"]);
     state.terraform_apply("newer");
-    let said = team.plumb("olga", "app", &["submit", "-follow", "main"]).stdout;
-    assert!(said.contains("state push -force"), "{said}");
+    let printed = team.plumb("olga", "app", &["submit", "-follow", "main"]).stdout;
+    assert!(printed.contains("state push -force"), "{printed}");
 }

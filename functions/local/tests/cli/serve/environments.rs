@@ -84,8 +84,8 @@ fn apply(scene: &Scene, serving: &Serving, environment: &str) -> String {
 fn assert_fails(scene: &Scene, estate: &str, says: &str) {
     let arguments = [&format!("-estate={estate}"), "submit", "-follow", "trunk"];
     let CommandOutput { code, stdout, stderr } = scene.run_with(&arguments, &ada(), "");
-    let said = crate::scene::flat(&format!("{stdout}{stderr}"));
-    assert!(code == 1 && said.contains(says), "{code}: {said}");
+    let printed = crate::scene::flat(&format!("{stdout}{stderr}"));
+    assert!(code == 1 && printed.contains(says), "{code}: {printed}");
 }
 
 #[test]

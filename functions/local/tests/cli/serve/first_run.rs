@@ -82,10 +82,10 @@ fn common_mistakes_are_explained() {
     refused.assert_refused(
         "503 Service Unavailable: the deployment's settings (deployment.toml) are invalid",
     );
-    let said = crate::scene::flat(&refused.stderr);
+    let printed = crate::scene::flat(&refused.stderr);
     assert!(
-        said.contains("doctor") && !said.contains("aprove") && !said.contains("may have"),
-        "{said}"
+        printed.contains("doctor") && !printed.contains("aprove") && !printed.contains("may have"),
+        "{printed}"
     );
     let checked = run("doctor").stdout;
     assert!(checked.contains("author_may_aprove") && !checked.contains("execute-api"), "{checked}");

@@ -21,13 +21,13 @@ fn a_bundle_is_followed_and_the_exit_code_says_how_its_run_ended() {
         [(CONFIGURATION, 0, "1 to add"), ("resource {", 1, "failed (configuration)")]
     {
         pack(&laptop, configuration);
-        let ran = laptop.client(&serving, "ada", &submit);
+        let output = laptop.client(&serving, "ada", &submit);
         assert_eq!(
-            (ran.code, ran.stdout.matches(says).count()),
+            (output.code, output.stdout.matches(says).count()),
             (code, 1),
             "{}{}",
-            ran.stdout,
-            ran.stderr
+            output.stdout,
+            output.stderr
         );
     }
     // The server reads the head of the branch when it starts.
@@ -59,12 +59,12 @@ fn apply_with_remote_applies_the_plan_of_a_run_whether_that_waits_or_has_ended()
             .assert_refused("not supported with -remote");
         grace(&["apply", &digest, run]).assert_refused("requires -remote");
         grace(&["apply", &remote, "-digest=0", run]).assert_refused("409");
-        let ran = grace(&["apply", &remote, &digest, run]);
+        let output = grace(&["apply", &remote, &digest, run]);
         assert!(
-            ran.code == 0 && ran.stdout.contains("Apply complete"),
+            output.code == 0 && output.stdout.contains("Apply complete"),
             "{}{}",
-            ran.stdout,
-            ran.stderr
+            output.stdout,
+            output.stderr
         );
         assert_eq!(serving.look(run, &token)["status"], ends);
     }

@@ -17,9 +17,9 @@ fn plumb(team: &Team, user: &str, arguments: &[&str]) -> CommandOutput {
 
 #[track_caller]
 fn succeed(team: &Team, arguments: &[&str]) -> CommandOutput {
-    let ran = plumb(team, "grace", arguments);
-    assert_eq!(ran.code, 0, "{arguments:?}: {}{}", ran.stdout, ran.stderr);
-    ran
+    let output = plumb(team, "grace", arguments);
+    assert_eq!(output.code, 0, "{arguments:?}: {}{}", output.stdout, output.stderr);
+    output
 }
 
 fn id(run: &Value) -> &str {
@@ -79,8 +79,8 @@ removed {
     let waiting = format!("Change ada waiting_for_approval {new} 1 to forget, 1 to move");
     assert_eq!(row(&listed, id(&second)), waiting);
     for (name, run) in [("HEAD", &second), ("HEAD~1", &first), (old, &first)] {
-        let found = succeed(&team, &["-estate=network", "logs", "-json", name]).json();
-        assert_eq!(found["run"], run["run"], "{name}");
+        let details = succeed(&team, &["-estate=network", "logs", "-json", name]).json();
+        assert_eq!(details["run"], run["run"], "{name}");
     }
     // The first push has planned both estates.
     plumb(&team, "grace", &["logs", "HEAD~1"]).assert_refused("Add -estate=NAME");

@@ -105,31 +105,31 @@ impl Team {
         mac.update(body.as_bytes());
         let signature = format!("sha256={}", hex::encode(mac.finalize().into_bytes()));
         let headers = [("x-github-event", "push"), ("x-hub-signature-256", &*signature)];
-        let (status, found) = self.serving.ask("POST", "/webhooks/github", &headers, &body);
-        assert_eq!(status, 202, "{found}");
+        let (status, response) = self.serving.ask("POST", "/webhooks/github", &headers, &body);
+        assert_eq!(status, 202, "{response}");
     }
 
     /// Runs `plumb` as a client of the server.
-    pub(super) fn plumb(&self, who: &str, estate: &str, arguments: &[&str]) -> CommandOutput {
+    pub(super) fn plumb(&self, user: &str, estate: &str, arguments: &[&str]) -> CommandOutput {
         let remote = format!("http://{}", self.serving.address);
-        let token = self.laptop.token(who);
+        let token = self.laptop.token(user);
         let environment = [("PLUMB_TOKEN", token.as_str()), ("PLUMB_REMOTE", remote.as_str())];
         let directory = format!("-chdir={estate}");
         self.laptop.scene.run_with(&[&[directory.as_str()], arguments].concat(), &environment, "")
     }
 
     #[track_caller]
-    pub(crate) fn succeed(&self, who: &str, estate: &str, arguments: &[&str]) -> CommandOutput {
-        let ran = self.plumb(who, estate, arguments);
-        assert_eq!(ran.code, 0, "{arguments:?}: {}{}", ran.stdout, ran.stderr);
-        ran
+    pub(crate) fn succeed(&self, user: &str, estate: &str, arguments: &[&str]) -> CommandOutput {
+        let output = self.plumb(user, estate, arguments);
+        assert_eq!(output.code, 0, "{arguments:?}: {}{}", output.stdout, output.stderr);
+        output
     }
 
     fn get(&self, path: &str) -> Value {
         let bearer = format!("Bearer {}", self.laptop.token("grace"));
-        let (status, found) = self.serving.ask("GET", path, &[("authorization", &bearer)], "");
-        assert_eq!(status, 200, "{found}");
-        found
+        let (status, response) = self.serving.ask("GET", path, &[("authorization", &bearer)], "");
+        assert_eq!(status, 200, "{response}");
+        response
     }
 
     /// The estate's runs, except those of pushes that did not affect it.

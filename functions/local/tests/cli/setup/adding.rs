@@ -172,8 +172,8 @@ fn neither_file_changes_if_one_is_invalid() {
     write(&scene, "new/main.tf", APP);
     write(&scene, SETTINGS, &files(&scene)[1].replace("\"4d\"", "\"8d\""));
     let before = files(&scene);
-    let ran = scene.run_with(&["setup", "-add"], &ada(), "");
-    assert!(ran.code == 1 && ran.stderr.contains("seven days"), "{}", ran.stderr);
+    let output = scene.run_with(&["setup", "-add"], &ada(), "");
+    assert!(output.code == 1 && output.stderr.contains("seven days"), "{}", output.stderr);
     assert_eq!(files(&scene), before);
 }
 

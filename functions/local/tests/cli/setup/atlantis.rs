@@ -24,14 +24,14 @@ fn names(scene: &Scene) -> Vec<String> {
 
 #[test]
 fn estates_are_named_after_their_projects() {
-    let more = [
+    let extra_files = [
         ("atlantis.yaml", PROJECTS),
         ("network/env/default.tfvars", ""),
         ("jobs/main.tf", "terraform {\n  backend \"local\" {}\n}\n"),
         ("jobs/dev.tfbackend", "path = \"dev.tfstate\"\n"),
         ("jobs/prod.tfbackend", "path = \"prod.tfstate\"\n"),
     ];
-    let scene = repository(&[&CHAIN[..], &more[..]].concat());
+    let scene = repository(&[&CHAIN[..], &extra_files[..]].concat());
     let printed = as_ada(&scene, &["setup"]).stdout;
     assert!(printed.contains("covers them: gone."), "{printed}");
     let expected = ["batch", "core-net", "db", "dev_jobs", "service-green", "shop-blue"];

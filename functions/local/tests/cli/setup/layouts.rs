@@ -9,9 +9,9 @@ const PARTIAL: &str = "terraform {\n  backend \"s3\" {}\n}\nvariable \"size\" {}
 const SIZE: &str = "size = 1\n";
 const RESOURCE: &str = "resource \"terraform_data\" \"a\" {}\n";
 
-fn complete(key: &str, more: &str) -> String {
+fn complete(key: &str, extra_lines: &str) -> String {
     format!(
-        "terraform {{\n  backend \"s3\" {{\n    bucket = \"states\"\n    key = \"{key}\"\n  }}\n}}\nvariable \"size\" {{}}\n{more}"
+        "terraform {{\n  backend \"s3\" {{\n    bucket = \"states\"\n    key = \"{key}\"\n  }}\n}}\nvariable \"size\" {{}}\n{extra_lines}"
     )
 }
 
@@ -266,12 +266,12 @@ remote_state {
   config  = { bucket = "states", key = "${path_relative_to_include()}/state", region = "eu-west-1" }
 }
 "#;
-    let unit = |more: &str| {
+    let unit = |extra_lines: &str| {
         format!(
-            "include {{\n  path = find_in_parent_folders()\n}}\nterraform {{\n  source = \"${{get_repo_root()}}/catalog//thing\"\n}}\n{more}"
+            "include {{\n  path = find_in_parent_folders()\n}}\nterraform {{\n  source = \"${{get_repo_root()}}/catalog//thing\"\n}}\n{extra_lines}"
         )
     };
-    let of_app = r#"
+    let app_lines = r#"
 locals { up = "${get_terragrunt_dir()}/.." }
 dependency "db" { config_path = "${local.up}/db" }
 dependency "computed" { config_path = run_cmd("pwd") }
@@ -289,7 +289,7 @@ dependency "off" {
             "provider \"registry.terraform.io/other/y\" {\n  version = \"1.0.0\"\n}\n",
         ),
         ("live/db/terragrunt.hcl", &unit("dependencies { paths = [\"../vpc\"] }\n")),
-        ("live/app/terragrunt.hcl", &unit(of_app)),
+        ("live/app/terragrunt.hcl", &unit(app_lines)),
         ("catalog/thing/main.tf", module),
     ]);
     let (project, printed) = set_up(&scene, &["app", "db", "vpc"]);

@@ -53,9 +53,9 @@ fn readers_go_back_only_after_every_workspace_of_their_upstream_estates() {
 
     let migrated = scene.read(dev);
     scene.write(dev, state("foreign").as_bytes());
-    let ran = scene.run(&BACK);
-    assert_eq!(ran.code, 1);
-    assert_has(&ran.stdout, &["1 returned, 0 without records, 2 skipped, 1 failed"]);
+    let output = scene.run(&BACK);
+    assert_eq!(output.code, 1);
+    assert_has(&output.stdout, &["1 returned, 0 without records, 2 skipped, 1 failed"]);
     assert_eq!(["a", "b", "d"].map(|estate| has_pointer(&scene, estate)), [true, true, false]);
 
     scene.write(dev, &migrated);
@@ -73,9 +73,9 @@ fn the_printed_lines_take_along_the_states_that_were_left_behind() {
     scene.write("a/terraform.tfstate.d/unused/terraform.tfstate", EMPTY.as_bytes());
     scene.write("b/main.tf", b"");
     scene.write("b/terraform.tfstate", state("b").as_bytes());
-    let of_setup = as_ada(&scene, &["setup"]).stdout;
+    let setup_output = as_ada(&scene, &["setup"]).stdout;
     let printed = as_ada(&scene, &ALL).stdout;
-    for output in [&of_setup, &printed] {
+    for output in [&setup_output, &printed] {
         assert_has(output, &["\"dev\" next to a", "\"default\" in b"]);
         assert!(!output.contains("unused"), "{output}");
     }

@@ -96,10 +96,10 @@ fn what_the_store_lacks_is_reported_once_and_a_forgotten_workspace_is_named() {
     let waived = "allow_insecure = [\"lifecycle\", \"conditional_writes\"]\nbucket =";
     let written = String::from_utf8(scene.read("plumb.toml")).unwrap();
     scene.write("plumb.toml", written.replace("bucket =", waived).as_bytes());
-    let ran = scene.run(&["migrate", "-all"]);
-    assert_has(&ran.stdout, &["1 migrated, 0 without a Terraform state, 1 failed"]);
-    assert_has(&ran.stderr, &["prod", "They are for: net."]);
-    assert_has(&ran.stdout, &["TF_WORKSPACE=prod plumb -chdir=net -estate=net migrate"]);
+    let output = scene.run(&["migrate", "-all"]);
+    assert_has(&output.stdout, &["1 migrated, 0 without a Terraform state, 1 failed"]);
+    assert_has(&output.stderr, &["prod", "They are for: net."]);
+    assert_has(&output.stdout, &["TF_WORKSPACE=prod plumb -chdir=net -estate=net migrate"]);
 }
 
 #[test]
@@ -130,8 +130,8 @@ fn a_unit_is_migrated_with_the_environment_of_its_runs() {
     let environment = "[estates.prod.environment]\nSTAGE = 'prod'\nAWS_PROFILE = 'runs'\n";
     scene.write(SETTINGS, &[&scene.read(SETTINGS)[..], environment.as_bytes()].concat());
     let path = format!("{}/bin:{}", scene.path().display(), crate::search_path());
-    let ran = scene.run_with(&["migrate", "-all"], &[("PATH", &path), ("STAGE", "dev")], "");
-    assert_has(&ran.stderr, &["stage=prod profile=."]);
+    let output = scene.run_with(&["migrate", "-all"], &[("PATH", &path), ("STAGE", "dev")], "");
+    assert_has(&output.stderr, &["stage=prod profile=."]);
 }
 
 #[test]

@@ -281,10 +281,10 @@ impl Story {
                 self.project() + "[estates.reader]\ndirectory = \"reader\"\n",
             );
         }
-        let ran = self.run_as_printed(&["-chdir=../reader", "plan"])?;
+        let output = self.run_as_printed(&["-chdir=../reader", "plan"])?;
         files::remove(&self.root().join("reader"));
         self.write_files();
-        if ran.code == 0 {
+        if output.code == 0 {
             require(
                 self.said(&format!("{:?}", self.cloud.output(self.current))),
                 Fault::WrongOutput,

@@ -159,7 +159,7 @@ impl Story {
         let command =
             command.replace("select NAME", &format!("select {}", self.workspace)).replace('\'', "");
         let arguments = command.strip_prefix("plumb ").ok_or(Fault::NoAdvice)?;
-        let ran = self.run_as_printed(&Vec::from_iter(arguments.split(' ')))?;
-        require(ran.code == 0, Fault::AdviceFailed)
+        let output = self.run_as_printed(&Vec::from_iter(arguments.split(' ')))?;
+        require(output.code == 0, Fault::AdviceFailed)
     }
 }

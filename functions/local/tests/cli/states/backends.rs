@@ -161,8 +161,8 @@ impl Backend {
             Backend::Cloud(_) => kind.to_owned(),
             _ => format!("backend {kind:?}"),
         };
-        let own = state.map(|key| self.settings(key).concat()).unwrap_or_default();
-        format!("terraform {{\n{header} {{\n{common}{own}}}\n}}\n")
+        let state_settings = state.map(|key| self.settings(key).concat()).unwrap_or_default();
+        format!("terraform {{\n{header} {{\n{common}{state_settings}}}\n}}\n")
     }
 
     /// The name of the file or object in which Terraform keeps a state.

@@ -49,7 +49,7 @@ impl Story {
 
     /// The `-from` option of `migrate-store` for the estate's records in this store.
     fn source_option(&self, store: Store) -> String {
-        let place = match (store, &self.backend) {
+        let location = match (store, &self.backend) {
             (Store::InCheckout, _) | (Store::Unset, Backend::Absent) => ".plumb".to_owned(),
             (Store::Unset, Backend::S3(_)) => {
                 format!("s3://records/{}.plumb", self.backend.object(&self.address()))
@@ -58,7 +58,7 @@ impl Story {
             (Store::Directory(number), _) => format!("../../store-{number}"),
             (Store::Bucket, _) => "../old.toml".to_owned(),
         };
-        format!("-from={place}")
+        format!("-from={location}")
     }
 
     pub(super) fn rename_estate(&mut self) -> Verdict {

@@ -66,9 +66,9 @@ impl Story {
         let [who, count] = self.variables();
         let apply = format!("-apply={}", self.repository().store != Store::Unset);
         let arguments = ["submit", &apply, &who, &count];
-        let said = self.server().succeed("olga", "net", &arguments).stdout;
+        let printed = self.server().succeed("olga", "net", &arguments).stdout;
         let run = self.server().run_where("net", |run| {
-            said.contains(run["run"].as_str().unwrap())
+            printed.contains(run["run"].as_str().unwrap())
                 && (run["status"] == "waiting_for_approval" || has_ended(run))
         });
         self.note_run(&arguments.join(" "), &run);

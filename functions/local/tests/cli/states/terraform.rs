@@ -49,13 +49,13 @@ impl Story {
         let who = self.current;
         let last = self.cloud.count(self.current);
         let trigger = json!({ "type": "string", "value": who.to_string() });
-        let found = self.instances("object");
+        let instances = self.instances("object");
         require(
-            found.iter().all(|instance| instance["attributes"]["triggers_replace"] == trigger),
+            instances.iter().all(|instance| instance["attributes"]["triggers_replace"] == trigger),
             Fault::ChangedByAnotherEstate,
         )?;
         if !self.estate().has_records() {
-            require(found.len() == last, Fault::CreatedTwice)?;
+            require(instances.len() == last, Fault::CreatedTwice)?;
             self.estate_mut().phase = Phase::InTerraform;
         }
         self.cloud.create(who, last)?;

@@ -50,17 +50,17 @@ impl Story {
         let may_refuse = self.may_refuse(arguments);
         let mut refusals = Vec::new();
         loop {
-            let ran = self.attempt(arguments)?;
-            if ran.code == 0 {
-                return Ok(ran);
+            let output = self.attempt(arguments)?;
+            if output.code == 0 {
+                return Ok(output);
             }
             require(may_refuse, Fault::OrdinaryWorkRefused)?;
             require(
-                refusals.len() < REFUSALS && !refusals.contains(&ran.stderr),
+                refusals.len() < REFUSALS && !refusals.contains(&output.stderr),
                 Fault::AdviceFailed,
             )?;
-            self.follow_advice(&ran.stderr)?;
-            refusals.push(ran.stderr);
+            self.follow_advice(&output.stderr)?;
+            refusals.push(output.stderr);
         }
     }
 
@@ -131,8 +131,8 @@ impl Story {
     }
 
     pub(super) fn check_output(&mut self) -> Verdict {
-        let ran = self.work(&["output", "-raw", "o"])?;
-        require(ran.stdout == self.cloud.output(self.current), Fault::WrongOutput)
+        let output = self.work(&["output", "-raw", "o"])?;
+        require(output.stdout == self.cloud.output(self.current), Fault::WrongOutput)
     }
 
     /// Takes a step for each estate of the current repository.

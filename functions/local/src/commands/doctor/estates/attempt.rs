@@ -147,9 +147,9 @@ impl<'a> Attempts<'a> {
                         }
                         upload => upload,
                     };
-                    let ran =
+                    let outcome =
                         self.run(unpacked, (estate, source), &mut causes, &mut estate_result).await;
-                    if let Err(error) = ran {
+                    if let Err(error) = outcome {
                         causes.add_error(&error);
                     }
                 }

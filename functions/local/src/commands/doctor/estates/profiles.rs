@@ -77,19 +77,19 @@ impl Profiles {
         profiles
     }
 
-    fn add(&mut self, place: &str, profile: &Value, has_own_files: bool) {
+    fn add(&mut self, location: &str, profile: &Value, has_own_files: bool) {
         if profile.is_null() || profile.as_str() == Some("") {
             return;
         }
         let is_usable = !has_own_files && profile.marks().is_empty();
         let name = profile.as_str().filter(|name| is_usable && !name.contains(UNKNOWN));
-        self.named.insert((place.to_owned(), name.map(str::to_owned)));
+        self.named.insert((location.to_owned(), name.map(str::to_owned)));
     }
 
-    fn add_body(&mut self, place: &str, body: &Body, evaluate: impl Fn(&Expression) -> Value) {
+    fn add_body(&mut self, location: &str, body: &Body, evaluate: impl Fn(&Expression) -> Value) {
         if let Some(profile) = body.attribute(PROFILE) {
             let has_own_files = OWN_FILES.iter().any(|name| body.attribute(name).is_some());
-            self.add(place, &evaluate(&profile.expression), has_own_files);
+            self.add(location, &evaluate(&profile.expression), has_own_files);
         }
     }
 
@@ -165,13 +165,13 @@ impl Profiles {
         let mut missing = BTreeMap::<&str, Vec<&str>>::new();
         let defined =
             if self.named.is_empty() { None } else { self.files.as_deref().map(defined_in) };
-        for (place, name) in &self.named {
+        for (location, name) in &self.named {
             match name.as_ref().zip(defined.as_ref()) {
                 Some((name, defined)) if defined.contains(name) => {}
-                Some((name, _)) => missing.entry(name).or_default().push(place),
+                Some((name, _)) => missing.entry(name).or_default().push(location),
                 None => {
                     let message = "The AWS profile of these estates was not checked, because only a run can find it.";
-                    causes.add(NotChecked, message, SUBMIT, place);
+                    causes.add(NotChecked, message, SUBMIT, location);
                 }
             }
         }

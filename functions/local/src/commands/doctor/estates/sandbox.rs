@@ -117,12 +117,12 @@ impl<'a> Sandbox<'a> {
         let mut owners = Owners::new(without_records);
         let mut error = None;
         if self.store == Store::Readable && !self.target.has_records_in_cluster {
-            let mut known = self.environment.known_estates(bundle)?;
-            known.project.store = self.target.project.store.clone();
-            if let StoreTable::Dir(DirectoryTable { path }) = &mut known.project.store {
+            let mut known_estates = self.environment.known_estates(bundle)?;
+            known_estates.project.store = self.target.project.store.clone();
+            if let StoreTable::Dir(DirectoryTable { path }) = &mut known_estates.project.store {
                 *path = Some(self.target.root.join(path.as_deref().unwrap_or(Path::new(STORE))));
             }
-            let real = Owners::new(known);
+            let real = Owners::new(known_estates);
             match real.read().await {
                 Ok(()) => owners = real,
                 Err(cause) => error = Some(cause),

@@ -54,7 +54,7 @@ pub(super) fn check(
         }
     }
     profiles.find_in_unit(&unit);
-    let own = &fetched.source.configuration;
+    let configuration = &fetched.source.configuration;
     let copied = match &source {
         Some(UnitSource::Local(folder)) => {
             Some(ConfinedDisk::new(Disk::new(folder), &[&unit.root]))
@@ -65,14 +65,18 @@ pub(super) fn check(
     let module = pinned.or(copied.as_ref().map(|files| files as &dyn FileSystem)).map(|files| {
         let mut inputs = inputs.clone();
         inputs.files = files;
-        let (loaded, _) =
-            source::read_into(own.sources.clone(), &inputs, Modules::All, Queries::Ignored);
+        let (loaded, _) = source::read_into(
+            configuration.sources.clone(),
+            &inputs,
+            Modules::All,
+            Queries::Ignored,
+        );
         find_profiles(profiles, &loaded.configuration, inputs, &unit);
         loaded.configuration
     });
-    find_profiles(profiles, own, inputs.clone(), &unit);
+    find_profiles(profiles, configuration, inputs.clone(), &unit);
     // `fetch` selects the providers that the unit's own files require.
-    if !bundle.directory.join(Locks::FILE).exists() && !needs_provider(own) {
+    if !bundle.directory.join(Locks::FILE).exists() && !needs_provider(configuration) {
         let is_remote = match &source {
             Some(UnitSource::Git(git)) => matches!(git.repository, GitRepository::Url(_)),
             _ => true,
@@ -111,7 +115,7 @@ fn missing_units(unit: &Unit) -> Vec<String> {
     needed
         .iter()
         .filter(|(_, path)| path.starts_with(&unit.root) && !is_unit(path))
-        .map(|(what, path)| format!("{what} has no {}.", path.join(FILE).display()))
+        .map(|(label, path)| format!("{label} has no {}.", path.join(FILE).display()))
         .collect()
 }
 
@@ -135,8 +139,8 @@ fn find_profiles(
     let has_others = unit.get(&["inputs"]).is_some_and(|inputs| !inputs.is_known())
         || unit.get(&["terraform", "extra_arguments"]).is_some();
     for name in configuration.root.module.variables.keys() {
-        let given = unit.get(&["inputs", name]);
-        match given.as_ref().map(|value| value.as_str()) {
+        let input = unit.get(&["inputs", name]);
+        match input.as_ref().map(|value| value.as_str()) {
             Some(Some(text)) if !has_others => {
                 let environment = &mut inputs.variables.environment;
                 environment.entry(format!("TF_VAR_{name}")).or_insert_with(|| text.to_owned());
@@ -166,9 +170,9 @@ impl Programs<'_> {
         if tools.iter().any(|(tool, _)| !is_other(&tool.name)) {
             return true;
         }
-        let given =
+        let configured_path =
             self.settings.plan.environment.get("PATH").or(self.settings.environment.get("PATH"));
-        let path = match given {
+        let path = match configured_path {
             _ if self.sandbox.target.bucket.is_some() => None,
             Some(Input::Plain(path)) => Some(path.as_str()),
             Some(_) => return true,
@@ -223,12 +227,14 @@ impl Programs<'_> {
             GitRepository::Url(url) => {
                 let host =
                     url.split('/').nth(2).and_then(|authority| authority.rsplit('@').next())?;
-                let own = self.settings.repository.as_deref().is_some_and(|own| {
-                    git.reference.is_some() && url.trim_end_matches(".git").ends_with(own)
-                });
-                (!own && host != modules::GITHUB && !self.may_have("git")).then(|| {
-                    format!("A source on {host} needs git. Add [tools.git] to deployment.toml.")
-                })
+                let is_own_repository =
+                    self.settings.repository.as_deref().is_some_and(|repository| {
+                        git.reference.is_some()
+                            && url.trim_end_matches(".git").ends_with(repository)
+                    });
+                (!is_own_repository && host != modules::GITHUB && !self.may_have("git")).then(
+                    || format!("A source on {host} needs git. Add [tools.git] to deployment.toml."),
+                )
             }
         }
     }

@@ -79,12 +79,13 @@ impl<'a> Trial<'a> {
         let deployment = DeploymentStores { project, root, store_environment };
         let estate = EstateName::new(ESTATE)?;
         let directories = StoreDirectories { root, beside: root };
-        let own = Stores::open(project, &estate, directories, Opening::Existing, store_environment)
-            .await?;
+        let estate_stores =
+            Stores::open(project, &estate, directories, Opening::Existing, store_environment)
+                .await?;
         let stores = TrialStores {
             runs: deployment.runs().await?,
-            records: own.records,
-            artifacts: Arc::new(MarkedArtifacts::for_trial(own.artifacts)),
+            records: estate_stores.records,
+            artifacts: Arc::new(MarkedArtifacts::for_trial(estate_stores.artifacts)),
         };
         let mut random = [0; 32];
         session.random.fill(&mut random);

@@ -51,10 +51,10 @@ fn report(role: &str, purpose: Purpose, verdict: &RoleVerdict, findings: &mut Fi
         ),
     };
     let subject = format!("The {kind} role {role} of {}", named(estates));
-    if let Some(why) = failure {
+    if let Some(reason) = failure {
         findings.fail(
             Area::Roles,
-            format!("{subject} cannot be assumed by {}: {why}.", places(refused)),
+            format!("{subject} cannot be assumed by {}: {reason}.", places(refused)),
             "Check the role's ARN, and that STS is active in the region for both accounts. In a VPC, SubnetIds need a route to STS.",
         );
     } else if !refused.is_empty() {
@@ -90,11 +90,11 @@ fn report(role: &str, purpose: Purpose, verdict: &RoleVerdict, findings: &mut Fi
             ),
         }
     }
-    if let Some(why) = unchecked.values().next() {
+    if let Some(reason) = unchecked.values().next() {
         let unchecked_places = places(&unchecked.keys().copied().collect());
         findings.skip(
             Area::Roles,
-            format!("{subject} was not checked in {unchecked_places}: {why}."),
+            format!("{subject} was not checked in {unchecked_places}: {reason}."),
             "Fix any failure under Trial. STS must be active in the region; in a VPC, SubnetIds need a route to it.",
         );
     }
@@ -105,16 +105,18 @@ fn report(role: &str, purpose: Purpose, verdict: &RoleVerdict, findings: &mut Fi
 
 /// Names the long runner only if it differs from the step's function.
 fn places(places: &BTreeSet<StepLocation>) -> String {
-    let in_lambda =
-        |place: &StepLocation| places.contains(&StepLocation { on_long_runner: false, ..*place });
-    let named = places.iter().filter(|place| !place.on_long_runner || !in_lambda(place));
-    list(named.map(ToString::to_string).collect())
+    let in_lambda = |location: &StepLocation| {
+        places.contains(&StepLocation { on_long_runner: false, ..*location })
+    };
+    let listed_locations =
+        places.iter().filter(|location| !location.on_long_runner || !in_lambda(location));
+    list(listed_locations.map(ToString::to_string).collect())
 }
 
 fn named(estates: &BTreeSet<String>) -> String {
-    let more = estates.len().saturating_sub(NAMED_ESTATES);
+    let omitted = estates.len().saturating_sub(NAMED_ESTATES);
     let names = estates.iter().take(NAMED_ESTATES).cloned();
-    list(names.chain((more > 0).then(|| format!("{more} more"))).collect())
+    list(names.chain((omitted > 0).then(|| format!("{omitted} more"))).collect())
 }
 
 fn list(items: Vec<String>) -> String {

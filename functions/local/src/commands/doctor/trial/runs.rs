@@ -120,21 +120,21 @@ impl Trial<'_> {
                 return Err(Problem::Interrupted);
             }
             let path = format!("/runs/{run}?estate={}", in_query(ESTATE));
-            let found: RunDetails = self.parse(self.api.get_run(&path).await?)?;
-            match found.run.status {
+            let details: RunDetails = self.parse(self.api.get_run(&path).await?)?;
+            match details.run.status {
                 Open::Known(status) if status.is_final() => {
-                    return if is_as_expected(stage, &found, is_approved) {
+                    return if is_as_expected(stage, &details, is_approved) {
                         Ok(())
                     } else {
-                        Err(Problem::Ended(Box::new(found)))
+                        Err(Problem::Ended(Box::new(details)))
                     };
                 }
                 Open::Known(Status::WaitingForApproval) if !is_approved => {
-                    let body = json!({"estate": ESTATE, "plan_digest": found.run.plan_digest});
+                    let body = json!({"estate": ESTATE, "plan_digest": details.run.plan_digest});
                     self.api.post(&format!("/runs/{run}/approve"), &body).await?;
                     is_approved = true;
                 }
-                _ if clock.elapsed() >= end => return Err(Problem::TooSlow(Box::new(found))),
+                _ if clock.elapsed() >= end => return Err(Problem::TooSlow(Box::new(details))),
                 _ => {}
             }
         }
@@ -143,8 +143,8 @@ impl Trial<'_> {
     /// The checks of a probe that is missing or unreadable are reported as not made.
     async fn probes(&self, stage: Stage, run: &RunId) -> Vec<Probe> {
         let mut probes = Vec::new();
-        for place in stage.places() {
-            let probe = run_store::trial::probe(&*self.stores.artifacts, run, place).await;
+        for location in stage.places() {
+            let probe = run_store::trial::probe(&*self.stores.artifacts, run, location).await;
             probes.extend(probe.ok().flatten());
         }
         probes
@@ -173,24 +173,28 @@ fn is_as_expected(stage: Stage, RunDetails { run, .. }: &RunDetails, is_approved
 fn report(stage: Stage, problem: &Problem, findings: &mut Findings) {
     let title = title(stage);
     let (message, fix) = match problem {
-        Problem::Ended(found) if found.run.code.as_deref() == Some(BUILD_QUOTA) => (
-            format!("{title} failed, because CodeBuild refuses builds.{}", output(found, 1)),
+        Problem::Ended(details) if details.run.code.as_deref() == Some(BUILD_QUOTA) => (
+            format!("{title} failed, because CodeBuild refuses builds.{}", output(details, 1)),
             "Raise that quota. Until then, a change that needs more time than Lambda has fails before its first write.",
         ),
-        Problem::Ended(found) if stage == Stage::LongRunner && has_failed_outside(found) => (
-            format!("{title} did not succeed, because a build has failed: {}.", standing(found)),
+        Problem::Ended(details) if stage == Stage::LongRunner && has_failed_outside(details) => (
+            format!("{title} did not succeed, because a build has failed: {}.", standing(details)),
             "Read the last build's log in the CodeBuild project STACK-plan, STACK-validate or STACK-apply. The stack's roles need codebuild:StartBuild and lambda:GetFunction. In a VPC, SubnetIds need routes to Lambda, CodeBuild and CloudWatch Logs.",
         ),
-        Problem::Ended(found) => (
-            format!("{title} did not succeed: {}.{}", standing(found), output(found, SHOWN_LINES)),
+        Problem::Ended(details) => (
+            format!(
+                "{title} did not succeed: {}.{}",
+                standing(details),
+                output(details, SHOWN_LINES)
+            ),
             "Correct what the output names. Otherwise search the stack's logs for the run's ID, and check that no permissions boundary or service control policy denies the stack's roles.",
         ),
-        Problem::TooSlow(found) => (
+        Problem::TooSlow(details) => (
             format!(
                 "{title} did not end within {} minutes: {}.{}",
                 time_limit(stage).as_secs() / 60,
-                standing(found),
-                output(found, SHOWN_LINES)
+                standing(details),
+                output(details, SHOWN_LINES)
             ),
             "Open the execution with the run's ID in Step Functions. If it waits, raise the Lambda quota \"Concurrent executions\" or the CodeBuild quota \"Concurrently running builds\". If it has ended, read the log of the report function. In a VPC, check the routes of SubnetIds and RepositorySubnetIds.",
         ),
@@ -217,7 +221,7 @@ fn standing(RunDetails { run, .. }: &RunDetails) -> String {
 }
 
 /// The last lines of a run's output, in which the stack has masked secrets. Each starts a new line.
-fn output(found: &RunDetails, most: usize) -> String {
-    let lines: Vec<_> = found.text.lines().filter(|line| !line.trim().is_empty()).collect();
+fn output(details: &RunDetails, most: usize) -> String {
+    let lines: Vec<_> = details.text.lines().filter(|line| !line.trim().is_empty()).collect();
     lines[lines.len().saturating_sub(most)..].iter().map(|line| format!("\n  {line}")).collect()
 }

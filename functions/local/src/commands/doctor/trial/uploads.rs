@@ -22,15 +22,15 @@ pub(super) fn check(probes: &[Probe], findings: &mut Findings) {
     let failure = |result: fn(&Uploads) -> &Result<(), String>| {
         tried
             .iter()
-            .map(|(place, uploads)| (place, result(uploads).as_ref().err()))
-            .find_map(|(place, error)| Some(format!("failed in {place}: {}", error?)))
+            .map(|(location, uploads)| (location, result(uploads).as_ref().err()))
+            .find_map(|(location, error)| Some(format!("failed in {location}: {}", error?)))
     };
     match failure(|uploads| &uploads.conditional) {
-        Some(how) => findings.fail(Area::Store, format!("A conditional upload {how}"), FIX),
+        Some(failure) => findings.fail(Area::Store, format!("A conditional upload {failure}"), FIX),
         None => findings.pass(Area::Store, "Conditional uploads work, and stale ones are refused."),
     }
     match failure(|uploads| &uploads.streamed) {
-        Some(how) => findings.fail(Area::Store, format!("A streamed upload {how}"), FIX),
+        Some(failure) => findings.fail(Area::Store, format!("A streamed upload {failure}"), FIX),
         None if tried.iter().all(|(_, uploads)| uploads.sends_checksums) => {
             findings.pass(Area::Store, "An upload with a checksum was read back unchanged.");
         }

@@ -21,7 +21,7 @@ pub(super) struct Extended {
 pub(super) fn extend(
     target: &Target<'_>,
     layout: &Layout,
-    wanted: &BTreeSet<&str>,
+    to_enable: &BTreeSet<&str>,
     unmigrated: &BTreeSet<String>,
 ) -> Result<Extended, Failure> {
     let path = target.settings_file;
@@ -34,7 +34,7 @@ pub(super) fn extend(
     for table in
         layout.project.estates.values().filter(|table| !old.estates.contains_key(&table.name))
     {
-        if !wanted.contains(table.name.as_str()) {
+        if !to_enable.contains(table.name.as_str()) {
             left_out.push(table.name.clone());
             continue;
         }
@@ -64,7 +64,7 @@ fn source(target: &Target<'_>, layout: &Layout, old: &Deployment) -> (String, St
     let mut followers = BTreeMap::<(&str, &str), usize>::new();
     for estate in layout.project.estates.keys().filter_map(|name| old.estates.get(name)) {
         if let Some(name) = estate.repository.as_deref()
-            && listed.is_none_or(|own| own == name)
+            && listed.is_none_or(|listed_name| listed_name == name)
         {
             *followers.entry((name, estate.branch.as_str())).or_default() += 1;
         }

@@ -35,11 +35,12 @@ pub(super) async fn add(
     let layout = Box::pin(project::extend(root, &old.project, backends)).await?;
     let declared: Vec<String> =
         layout.estates.keys().filter(|name| !old.estates.contains_key(*name)).cloned().collect();
-    let wanted = to_enable(flags, &layout, &declared)?;
+    let estates_to_enable = to_enable(flags, &layout, &declared)?;
     let unmigrated = unmigrated(session, root, &layout).await;
     // Both texts are checked before either is written.
-    let settings =
-        settings_file.exists().then(|| deployment::extend(target, &layout, &wanted, &unmigrated));
+    let settings = settings_file
+        .exists()
+        .then(|| deployment::extend(target, &layout, &estates_to_enable, &unmigrated));
     let settings = settings.transpose()?;
 
     let save = |path: &Path, text: Option<&String>, added: &[String]| -> Result<(), Failure> {
@@ -75,7 +76,7 @@ pub(super) async fn add(
         steps.push(Step::new(title, [enabling(&["NAME"].into())]));
     }
     match &settings {
-        None => steps.push(get_settings(bucket, &wanted)),
+        None => steps.push(get_settings(bucket, &estates_to_enable)),
         Some(settings) if settings.added.is_empty() => {}
         Some(settings) => steps.extend(enable(bucket, &settings.added)),
     }
@@ -103,28 +104,28 @@ fn to_enable<'a>(
     layout: &Layout,
     declared: &'a [String],
 ) -> Result<BTreeSet<&'a str>, UsageError> {
-    let named: BTreeSet<&str> = flags.all(&["enable"]).map(|(_, name)| name).collect();
-    if let Some(name) = named.iter().find(|name| !layout.project.estates.contains_key(**name)) {
+    let names: BTreeSet<&str> = flags.all(&["enable"]).map(|(_, name)| name).collect();
+    if let Some(name) = names.iter().find(|name| !layout.project.estates.contains_key(**name)) {
         let detail = format!(
             "plumb.toml has no estate {name:?}, and setup has found no new one of that name. Correct the name, or add its table to plumb.toml."
         );
         return Err(UsageError::other("Invalid value for -enable", detail));
     }
-    Ok(if named.is_empty() { declared.iter().map(String::as_str).collect() } else { named })
+    Ok(if names.is_empty() { declared.iter().map(String::as_str).collect() } else { names })
 }
 
 /// The step for a clone without `deployment.toml`. A new file must not replace that of a stack.
-fn get_settings(bucket: Option<&str>, wanted: &BTreeSet<&str>) -> Step {
+fn get_settings(bucket: Option<&str>, to_enable: &BTreeSet<&str>) -> Step {
     let Some(bucket) = bucket else {
         let title = format!(
             "This clone has no deployment.toml. Run \"{}\" where the server runs, or write one:",
-            enabling(wanted)
+            enabling(to_enable)
         );
         return Step::new(title, ["plumb setup".to_owned()]);
     };
     let title = "This clone has no deployment.toml. Download it, and add the estates to it:";
     let download = format!("aws s3 cp {} .plumb/deployment.toml", settings_object(bucket));
-    Step::new(title, [download, enabling(wanted)])
+    Step::new(title, [download, enabling(to_enable)])
 }
 
 /// The steps that remain after estates were added to `deployment.toml`.

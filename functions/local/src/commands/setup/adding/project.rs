@@ -27,9 +27,9 @@ pub(super) async fn extend(
     let mut document = Document::read(&path)?;
     let listed = layout::listed_files(root)?;
     let listed: Vec<&str> = listed.iter().map(String::as_str).collect();
-    let found = root_modules::find(root, &listed);
+    let config_dirs = root_modules::find(root, &listed);
     let (mut directories, mut notes) =
-        layout::directories(root, &listed, &found, backends.as_ref()).await;
+        layout::directories(root, &listed, &config_dirs, backends.as_ref()).await;
     remove_known(&mut directories, old, &document.original);
     let joining = name_estates(&mut directories, old, &document);
 
@@ -117,28 +117,28 @@ fn remove_known(directories: &mut [Directory], old: &Project, text: &str) {
 fn stands_for(
     table: &EstateTable,
     environment: Option<&str>,
-    found: &EstateSettings,
+    detected: &EstateSettings,
     shared: &Shared,
 ) -> bool {
     let workspace = table.workspace.as_ref().map(|workspace| workspace.as_str().to_owned());
     let files = table.var_files.iter().chain(&table.backend_files);
     environment.is_none()
         || table.environment.as_deref() == environment
-        || workspace.is_some() && workspace == found.workspace
-        || has_files_of(files.cloned(), found, shared)
+        || workspace.is_some() && workspace == detected.workspace
+        || has_files_of(files.cloned(), detected, shared)
 }
 
 /// Whether `files` include one that only the found estate reads.
 fn has_files_of(
     files: impl Iterator<Item = PathBuf>,
-    found: &EstateSettings,
+    detected: &EstateSettings,
     shared: &Shared,
 ) -> bool {
     let files: BTreeSet<PathBuf> = files.map(|file| normalize(&file)).collect();
-    found
+    detected
         .var_files
         .iter()
-        .chain(&found.backend_files)
+        .chain(&detected.backend_files)
         .any(|file| !shared.contains(file) && files.contains(&normalize(Path::new(file))))
 }
 
@@ -194,7 +194,7 @@ fn environment_in(
     table: &WrittenEstate,
     directory: &Path,
     environment: Option<&str>,
-    found: &EstateSettings,
+    detected: &EstateSettings,
 ) -> Option<String> {
     let pattern = relative(Path::new(&table.directory)).unwrap_or_default();
     let directory = directory.to_str()?;
@@ -203,19 +203,19 @@ fn environment_in(
         let name = directory.strip_prefix(before)?.strip_suffix(after)?;
         return project_settings::check_environment(name).is_ok().then(|| name.to_owned());
     };
-    let own = |text: &String| text.replace(PLACEHOLDER, environment);
+    let fill_in = |text: &String| text.replace(PLACEHOLDER, environment);
     let files = table
         .var_files
         .iter()
         .chain(&table.backend_files)
         .filter(|file| file.contains(PLACEHOLDER))
-        .map(|file| PathBuf::from(own(file)));
-    let workspace = table.workspace.as_ref().map(own);
-    let has_state = match found.workspace.as_deref() {
-        Some(known) if found.doubt.is_none() => {
-            workspace.as_deref().unwrap_or(DEFAULT_WORKSPACE) == known
+        .map(|file| PathBuf::from(fill_in(file)));
+    let workspace = table.workspace.as_ref().map(fill_in);
+    let has_state = match detected.workspace.as_deref() {
+        Some(detected_workspace) if detected.doubt.is_none() => {
+            workspace.as_deref().unwrap_or(DEFAULT_WORKSPACE) == detected_workspace
         }
-        _ => has_files_of(files, found, &Shared::new()),
+        _ => has_files_of(files, detected, &Shared::new()),
     };
-    (own(&pattern) == directory && has_state).then(|| environment.to_owned())
+    (fill_in(&pattern) == directory && has_state).then(|| environment.to_owned())
 }

@@ -355,10 +355,10 @@ impl SettingsFile {
 
 /// A path of the repository, as seen from one of its directories.
 fn relative(path: &Path, directory: &Path) -> String {
-    let found = directory
+    let common_ancestor = directory
         .ancestors()
         .enumerate()
         .find_map(|(up, parent)| Some((up, path.strip_prefix(parent).ok()?)));
-    let (up, rest) = found.unwrap_or((0, path));
+    let (up, rest) = common_ancestor.unwrap_or((0, path));
     format!("{}{}", "../".repeat(up), rest.display())
 }

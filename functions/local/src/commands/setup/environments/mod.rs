@@ -66,36 +66,37 @@ pub(super) fn find(
     let candidates =
         candidates::for_module(root.repository, (root.directory, root.module), files, config_dirs);
     let block = BackendSettings::of_storage(root.module.settings.storage.as_ref());
-    let of_backends = names(&candidates, Kind::Backend);
-    let of_variables = names(&candidates, Kind::Variables);
+    let backend_names = names(&candidates, Kind::Backend);
+    let variable_file_names = names(&candidates, Kind::Variables);
     let workspaces = root.workspaces(&block);
     let may_have_workspaces = workspaces.is_none() && root.uses_workspace(&block);
     let has_backend_file =
-        !of_backends.is_empty() || !root.settings(&candidates, None).backend_files.is_empty();
+        !backend_names.is_empty() || !root.settings(&candidates, None).backend_files.is_empty();
     let missing = if has_backend_file { Vec::new() } else { block.missing_settings() };
     // A module that is itself one environment reads only that one's files. The others belong to
     // sibling modules.
-    let of_block =
+    let block_environment =
         block.location().0.remove("workspaces.name").and_then(|name| {
             root.environments_of([name.as_str()], &candidates).into_values().next()
         });
     let in_path = root.directory.iter().rev().filter_map(|part| part.to_str());
-    let own = of_block
+    let own_environment = block_environment
         .as_deref()
         .into_iter()
         .chain(in_path)
-        .find(|part| of_backends.contains(part) || of_variables.contains(part));
+        .find(|part| backend_names.contains(part) || variable_file_names.contains(part));
     let mut environments = Environments::default();
-    if own.is_none() {
-        for &name in &of_backends {
+    if own_environment.is_none() {
+        for &name in &backend_names {
             environments.named.insert(name.to_owned(), root.settings(&candidates, Some(name)));
         }
     }
-    let has_alternatives = own.is_none() && !of_variables.is_empty();
-    if let Some(all) =
-        workspaces.as_ref().filter(|all| all.iter().any(|name| name != DEFAULT_WORKSPACE))
+    let has_alternatives = own_environment.is_none() && !variable_file_names.is_empty();
+    if let Some(workspace_names) = workspaces
+        .as_ref()
+        .filter(|workspace_names| workspace_names.iter().any(|name| name != DEFAULT_WORKSPACE))
     {
-        root.add_workspaces(all, &candidates, &mut environments);
+        root.add_workspaces(workspace_names, &candidates, &mut environments);
     } else if !environments.named.is_empty() {
         if may_have_workspaces {
             environments.note(
@@ -112,7 +113,7 @@ pub(super) fn find(
     } else if has_alternatives && !missing.is_empty() {
         environments.named = root.guesses(&candidates, Doubt::BackendSettings, None);
     } else {
-        let mut plain = root.settings(&candidates, own);
+        let mut plain = root.settings(&candidates, own_environment);
         if may_have_workspaces && block.kind != BackendSettings::LOCAL {
             if is_for_workspaces(&block) {
                 plain.workspace = Some(String::new());
@@ -134,7 +135,9 @@ pub(super) fn find(
     }
     let mut unused = environments.unused(&candidates);
     unused.retain(|candidate| {
-        own.is_none() || !environments.named.is_empty() || candidate.environment().is_none()
+        own_environment.is_none()
+            || !environments.named.is_empty()
+            || candidate.environment().is_none()
     });
     let has_other_environments =
         unused.iter().any(|candidate| matches!(candidate.role, Role::Alternative(_)));
@@ -211,13 +214,15 @@ fn names<'c>(candidates: &'c [Candidate<'_>], kind: Kind) -> BTreeSet<&'c str> {
 impl Environments {
     /// The estates, each with the name of its environment.
     pub(super) fn all(&self) -> impl Iterator<Item = (Option<&str>, &EstateSettings)> {
-        let named = self.named.iter().map(|(name, settings)| (Some(name.as_str()), settings));
-        self.plain.iter().map(|settings| (None, settings)).chain(named)
+        let named_settings =
+            self.named.iter().map(|(name, settings)| (Some(name.as_str()), settings));
+        self.plain.iter().map(|settings| (None, settings)).chain(named_settings)
     }
 
     pub(super) fn all_mut(&mut self) -> impl Iterator<Item = (Option<&str>, &mut EstateSettings)> {
-        let named = self.named.iter_mut().map(|(name, settings)| (Some(name.as_str()), settings));
-        self.plain.iter_mut().map(|settings| (None, settings)).chain(named)
+        let named_settings =
+            self.named.iter_mut().map(|(name, settings)| (Some(name.as_str()), settings));
+        self.plain.iter_mut().map(|settings| (None, settings)).chain(named_settings)
     }
 
     fn note(&mut self, predicate: &str) {
@@ -248,18 +253,20 @@ impl Root<'_> {
     /// Adds an estate for each workspace, unless a backend file has defined its environment.
     fn add_workspaces(
         &self,
-        all: &BTreeSet<String>,
+        workspace_names: &BTreeSet<String>,
         candidates: &[Candidate<'_>],
         environments: &mut Environments,
     ) {
-        for (workspace, name) in self.environments_of(all.iter().map(String::as_str), candidates) {
+        for (workspace, name) in
+            self.environments_of(workspace_names.iter().map(String::as_str), candidates)
+        {
             let has_own_file =
                 candidates.iter().any(|candidate| candidate.environment() == Some(workspace));
             let files = self
                 .settings(candidates, Some(if has_own_file { workspace } else { name.as_str() }));
             let settings = EstateSettings { workspace: Some(workspace.to_owned()), ..files };
             let is_named_after_module =
-                self.directory.ends_with(workspace) && !all.contains(DEFAULT_WORKSPACE);
+                self.directory.ends_with(workspace) && !workspace_names.contains(DEFAULT_WORKSPACE);
             if workspace == DEFAULT_WORKSPACE || is_named_after_module {
                 environments.plain = Some(settings);
             } else {
@@ -326,8 +333,9 @@ impl Root<'_> {
             files: files.iter().map(Into::into).collect(),
             ..VariableInputs::default()
         };
-        let (given, _) = given_values_for(self.module, &disk, Path::new(""), &inputs, &sources);
-        given.resolve(self.module, &sources).0.missing
+        let (given_values, _) =
+            given_values_for(self.module, &disk, Path::new(""), &inputs, &sources);
+        given_values.resolve(self.module, &sources).0.missing
     }
 
     /// The workspaces that have a state, if that is known.
@@ -336,9 +344,9 @@ impl Root<'_> {
             return self.listed_workspaces.clone();
         }
         let directory = self.repository.join(self.directory);
-        let mut all = self.listed_workspaces.clone().unwrap_or_default();
-        all.extend(state_files::workspaces(&directory, block).into_keys());
-        (!all.is_empty()).then_some(all)
+        let mut workspaces = self.listed_workspaces.clone().unwrap_or_default();
+        workspaces.extend(state_files::workspaces(&directory, block).into_keys());
+        (!workspaces.is_empty()).then_some(workspaces)
     }
 
     /// Whether the module reads `terraform.workspace`, or its backend has settings that only
