@@ -95,7 +95,7 @@ impl AccountLookup<'_> {
 /// Whether `text` is a part of a marked string in `value`, as an account is of a sensitive role.
 fn is_in_secret(text: &str, value: &Value, is_below_mark: bool) -> bool {
     let is_marked = is_below_mark || !value.marks().is_empty();
-    let mut found = is_marked && value.as_str().is_some_and(|own| own.contains(text));
+    let mut found = is_marked && value.as_str().is_some_and(|string| string.contains(text));
     value.for_each_child(|_, child| found |= is_in_secret(text, child, is_marked));
     found
 }

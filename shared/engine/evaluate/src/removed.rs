@@ -73,12 +73,12 @@ impl RemovedProvisioners {
                 ModuleInstance(address.module.0.iter().take(declaring.0.len()).cloned().collect());
             return Some((scope, provisioners.clone()));
         };
-        let wanted: Vec<Provisioner> = block
+        let destroy_provisioners: Vec<Provisioner> = block
             .provisioners
             .iter()
             .filter(|p| p.when == ProvisionerWhen::Destroy)
             .cloned()
             .collect();
-        (!wanted.is_empty()).then(|| (address.module.clone(), wanted))
+        (!destroy_provisioners.is_empty()).then(|| (address.module.clone(), destroy_provisioners))
     }
 }

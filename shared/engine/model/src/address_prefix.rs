@@ -65,19 +65,19 @@ impl AddressPrefix {
 
     /// Every prefix that contains an address, so that sets of prefixes need no scan.
     pub fn all_of(address: &ResourceInstance) -> Vec<AddressPrefix> {
-        let mut all = vec![AddressPrefix::default()];
+        let mut prefixes = vec![AddressPrefix::default()];
         let mut module = ModuleInstance::root();
         for step in address.module.0.iter() {
-            all.push(Self::call(&module, &step.name));
+            prefixes.push(Self::call(&module, &step.name));
             module = module.child(step.name.clone(), step.key.clone());
-            all.extend([Self::module_block(&module), Self::module(&module)]);
+            prefixes.extend([Self::module_block(&module), Self::module(&module)]);
         }
-        all.extend([
+        prefixes.extend([
             Self::block(address),
             Self::resource(&address.containing()),
             Self::instance(address),
         ]);
-        all
+        prefixes
     }
 }
 

@@ -82,7 +82,7 @@ impl PlannedUpstream {
     /// `None` unless a read of this state has returned planned outputs.
     pub fn change_of(&self, state: &StateSelector) -> Option<Arc<UpstreamChange>> {
         let reads = read(&self.reads);
-        reads.iter().find(|(own, _)| own == state).map(|(_, change)| change.clone())
+        reads.iter().find(|(location, _)| location == state).map(|(_, change)| change.clone())
     }
 
     /// The changes of all states that were read, by estate.

@@ -82,8 +82,8 @@ impl Target {
     pub fn concerns(&self, resource: &ConfigResource) -> bool {
         match self {
             Target::Module(module) => resource.module.0.starts_with(&module.path().0),
-            Target::Resource(wanted) => wanted.config() == *resource,
-            Target::Instance(wanted) => wanted.config() == *resource,
+            Target::Resource(address) => address.config() == *resource,
+            Target::Instance(address) => address.config() == *resource,
         }
     }
 }

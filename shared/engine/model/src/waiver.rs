@@ -30,9 +30,13 @@ impl Waiver {
 
     /// Whether this waiver covers a difference at this address and path.
     pub fn accepts(&self, address: &ResourceInstance, path: Option<&Path>) -> bool {
-        let named =
-            || self.path.as_deref().zip(path).is_some_and(|(own, path)| own == path.to_string());
-        self.address == *address && (self.path.is_none() || named())
+        let names_path = || {
+            self.path
+                .as_deref()
+                .zip(path)
+                .is_some_and(|(waived_path, path)| waived_path == path.to_string())
+        };
+        self.address == *address && (self.path.is_none() || names_path())
     }
 }
 
@@ -52,7 +56,7 @@ impl std::str::FromStr for Waiver {
 
     /// `ADDRESS`, or `ADDRESS` and the path of an attribute.
     fn from_str(text: &str) -> Result<Waiver, AddressError> {
-        let whole = match text.parse() {
+        let address_error = match text.parse() {
             Ok(address) => return Ok(Waiver { address, path: None, principal: None }),
             Err(error) => error,
         };
@@ -63,7 +67,7 @@ impl std::str::FromStr for Waiver {
                 return Ok(Waiver { address, path: Some(path.into()), principal: None });
             }
         }
-        Err(whole)
+        Err(address_error)
     }
 }
 

@@ -55,7 +55,7 @@ fn imported_object(plan: &Plan, address: &ResourceInstance) -> Option<String> {
     if !plan.imports.contains_key(address) {
         return None;
     }
-    let found = plan.refreshed.get(address)?;
-    let id = found.current.as_ref()?.value.attribute("id")?;
-    Some(format!("{} {} {}", found.provider, address.resource.ty, id.as_str()?))
+    let refreshed = plan.refreshed.get(address)?;
+    let id = refreshed.current.as_ref()?.value.attribute("id")?;
+    Some(format!("{} {} {}", refreshed.provider, address.resource.ty, id.as_str()?))
 }

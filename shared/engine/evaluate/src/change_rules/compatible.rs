@@ -10,7 +10,7 @@ use values::{Kind, Path, PathStep, Type, Value};
 pub fn assert_object_compatible(schema: &Block, planned: &Value, actual: &Value) -> Vec<Violation> {
     let mut violations = Vec::new();
     object(schema, planned, actual, &Path::root(), &mut violations);
-    violations.into_iter().map(|found| found.concealed(&[planned, actual])).collect()
+    violations.into_iter().map(|violation| violation.concealed(&[planned, actual])).collect()
 }
 
 fn object(schema: &Block, planned: &Value, actual: &Value, path: &Path, out: &mut Vec<Violation>) {
@@ -47,12 +47,12 @@ fn attribute_value(
     out: &mut Vec<Violation>,
 ) {
     let sensitive = schema.sensitive || (planned.deep_marks() | actual.deep_marks()).is_secret();
-    let mut found = Vec::new();
-    value(&planned.unmark_deep(), &actual.unmark_deep(), path, &mut found);
-    if sensitive && !found.is_empty() {
+    let mut violations = Vec::new();
+    value(&planned.unmark_deep(), &actual.unmark_deep(), path, &mut violations);
+    if sensitive && !violations.is_empty() {
         out.push(Violation::new(path, "inconsistent values for sensitive attribute"));
     } else {
-        out.extend(found);
+        out.extend(violations);
     }
 }
 
@@ -113,14 +113,14 @@ fn nested_block(
 fn count_changed(
     planned: &Value,
     actual: &Value,
-    what: &str,
+    noun: &str,
     path: &Path,
     out: &mut Vec<Violation>,
 ) -> bool {
     let before = length(planned);
     let after = length(actual);
     if before != after {
-        out.push(Violation::new(path, format!("{what} changed from {before} to {after}")));
+        out.push(Violation::new(path, format!("{noun} changed from {before} to {after}")));
     }
     before != after
 }
@@ -256,9 +256,9 @@ fn other_value(planned: &Value, actual: &Value, path: &Path, out: &mut Vec<Viola
         }
         (Kind::Set(..), Kind::Set(..)) => {
             set_elements(planned, actual, path, out, |p, a| {
-                let mut found = Vec::new();
-                value(p, a, path, &mut found);
-                found.is_empty()
+                let mut violations = Vec::new();
+                value(p, a, path, &mut violations);
+                violations.is_empty()
             });
             if length(planned) < length(actual) {
                 count_changed(planned, actual, "length", path, out);

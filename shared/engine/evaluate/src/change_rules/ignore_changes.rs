@@ -20,23 +20,23 @@ pub fn ignore_changes(prior: &Value, config: &Value, ignored: &[Path]) -> Value 
 /// `None` if there is no change to ignore. A final `["k"]` selects one element of a map. On any
 /// other type it selects the whole value, as in Terraform.
 fn ignore(prior: &Value, config: &Value, path: &Path) -> Option<Value> {
-    let whole = match path.0.split_last() {
+    let whole_path = match path.0.split_last() {
         Some((PathStep::Key(_), map)) => &Path(map.to_vec()),
         _ => path,
     };
-    let before = whole.get(prior)?;
-    let wanted = whole.get(config)?;
-    if before == wanted {
+    let before = whole_path.get(prior)?;
+    let configured_value = whole_path.get(config)?;
+    if before == configured_value {
         return None;
     }
     // The value that is kept is probably an earlier version of the same secret.
-    let before = mark_like(&before, &wanted, values::Marks::CONCEALED);
-    if whole == path || !matches!(wanted.ty(), Type::Map(_)) {
-        return Some(put(config, &whole.0, Some(&before)));
+    let before = mark_like(&before, &configured_value, values::Marks::CONCEALED);
+    if whole_path == path || !matches!(configured_value.ty(), Type::Map(_)) {
+        return Some(put(config, &whole_path.0, Some(&before)));
     }
     // The element inherits the old map's mark only if the new map is not sensitive itself.
-    let before = if wanted.marks().is_sensitive() { before.unmark() } else { before };
-    let element = Path(path.0[whole.0.len()..].to_vec()).get(&before);
+    let before = if configured_value.marks().is_sensitive() { before.unmark() } else { before };
+    let element = Path(path.0[whole_path.0.len()..].to_vec()).get(&before);
     Some(put(config, &path.0, element.as_ref()))
 }
 

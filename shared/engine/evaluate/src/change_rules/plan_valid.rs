@@ -152,7 +152,7 @@ fn keyed(
     planned: &Value,
     config: &Value,
     path: &Path,
-    what: &str,
+    noun: &str,
     out: &mut Vec<Violation>,
     mut check: impl FnMut(&str, &Value, &Value, &Path, &mut Vec<Violation>),
 ) {
@@ -163,7 +163,7 @@ fn keyed(
         match config.get(key) {
             None => out.push(Violation::new(
                 path,
-                format!("{what} key {key:?} from plan is not present in config"),
+                format!("{noun} key {key:?} from plan is not present in config"),
             )),
             Some(config) => {
                 let path = path.child(PathStep::Key(key.clone()));
@@ -174,7 +174,7 @@ fn keyed(
     for key in config.keys().filter(|k| !planned.contains_key(*k)) {
         out.push(Violation::new(
             path,
-            format!("{what} key {key:?} from config is not present in plan"),
+            format!("{noun} key {key:?} from config is not present in plan"),
         ));
     }
 }

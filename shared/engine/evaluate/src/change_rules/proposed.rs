@@ -51,10 +51,10 @@ impl<'s> Shape<'s> {
             Shape::Block(b) => (&b.attributes, Some(&b.blocks)),
             Shape::Object(n) => (&n.attributes, None),
         };
-        if let Some(found) = attributes.get(name) {
-            return match (&found.ty, rest.iter().any(|s| matches!(s, PathStep::Attribute(_)))) {
+        if let Some(attribute) = attributes.get(name) {
+            return match (&attribute.ty, rest.iter().any(|s| matches!(s, PathStep::Attribute(_)))) {
                 (AttributeType::Nested(n), true) => Shape::Object(n).attribute_at(rest),
-                _ => Some(found),
+                _ => Some(attribute),
             };
         }
         Shape::Block(&blocks?.get(name)?.block).attribute_at(rest)
@@ -173,9 +173,9 @@ fn set(shape: Shape<'_>, prior: &Value, config: &Value) -> Value {
     let merged = elements
         .iter()
         .map(|element| {
-            let found = (0..before.len())
+            let position = (0..before.len())
                 .find(|i| !used[*i] && may_have_come_from(shape, &before[*i], element));
-            match found {
+            match position {
                 Some(i) => {
                     used[i] = true;
                     shape.merge(&before[i], element)

@@ -35,16 +35,16 @@ pub async fn close_left(ephemerals: &OpenEphemerals, environment: &Environment) 
 async fn close_one(context: &EvalContext, mut closing: Closing) {
     let block = context.configuration.resource(&closing.address.config());
     let body = block.map(|b| &*b.config);
-    let place = block.map(|b| b.span);
+    let span = block.map(|b| b.span);
     let shown = closing.address.to_string();
     let warnings = std::mem::take(&mut closing.warnings);
-    context.report(in_body(warnings, body, place, &shown));
+    context.report(in_body(warnings, body, span, &shown));
     if let Some(failure) = closing.failure.take() {
-        context.report(failure.into_diagnostics(body, place, &shown));
+        context.report(failure.into_diagnostics(body, span, &shown));
     }
     match call(&closing, &context.environment).await {
-        Ok(warnings) => context.report(in_body(warnings, body, place, &shown)),
-        Err(failure) => context.report(failure.into_diagnostics(body, place, &shown)),
+        Ok(warnings) => context.report(in_body(warnings, body, span, &shown)),
+        Err(failure) => context.report(failure.into_diagnostics(body, span, &shown)),
     };
 }
 

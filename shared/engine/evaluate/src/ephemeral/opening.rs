@@ -45,7 +45,7 @@ pub async fn open(context: &Arc<EvalContext>, resource: &ConfigResource) -> Walk
     let opened = stream::iter(instances)
         .map(|opening| Arc::new(opening).open())
         .buffer_unordered(limit)
-        .fold(ok, |all, one| async move { all && one });
+        .fold(ok, |all_ok, is_ok| async move { all_ok && is_ok });
     if !opened.await {
         return Walked::Failed;
     }
@@ -73,8 +73,8 @@ impl Opening {
         let Some(config) = self.configuration().await else { return false };
         let schema = &self.declared.schema;
         if !config.is_wholly_known() {
-            let known = planned_unknown(&schema.block, &config.unmark_deep());
-            self.set(&config, &known);
+            let placeholder = planned_unknown(&schema.block, &config.unmark_deep());
+            self.set(&config, &placeholder);
             context.environment.hook(|h| h.ephemeral_deferred(&self.address));
             return true;
         }
@@ -86,8 +86,8 @@ impl Opening {
             }
             Err(failure) if context.deferrals.grant(&self.address, &failure) => return false,
             Err(failure) => {
-                let (body, place) = self.declared.place();
-                context.report(failure.into_diagnostics(body, place, &self.address.to_string()));
+                let (body, span) = self.declared.place();
+                context.report(failure.into_diagnostics(body, span, &self.address.to_string()));
                 return false;
             }
         };
@@ -141,8 +141,8 @@ impl Opening {
         let answer = answer.and_then(|answer| not_deferred(answer.0.deferred).map(|()| answer));
         let error_summary = answer.as_ref().err().map(CallFailure::summary);
         environment.hook(|h| h.post_ephemeral(&self.address, step, error_summary.as_deref()));
-        let (answer, more) = answer?;
-        warnings.extend(more);
+        let (answer, more_diagnostics) = answer?;
+        warnings.extend(more_diagnostics);
         Ok((answer, warnings))
     }
 
@@ -196,7 +196,7 @@ impl Opening {
     }
 
     fn report(&self, diagnostics: Vec<ProviderDiagnostic>) {
-        let (body, place) = self.declared.place();
-        self.context.report(in_body(diagnostics, body, place, &self.address.to_string()));
+        let (body, span) = self.declared.place();
+        self.context.report(in_body(diagnostics, body, span, &self.address.to_string()));
     }
 }

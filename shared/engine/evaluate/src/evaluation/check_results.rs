@@ -44,12 +44,12 @@ fn instances(context: &EvalContext, block: &CheckedBlock) -> Option<Vec<CheckedI
     if !working.has_expanded(&block.module) {
         return None;
     }
-    let mut found = Vec::new();
+    let mut checked_instances = Vec::new();
     for module in working.module_instances(&block.module).iter() {
         let of = |key| CheckedInstance { module: module.clone(), key };
         if let CheckedName::Resource(resource) = &block.name {
             let expansion = working.expansion(&resource.absolute(module))?;
-            found.extend(expansion.keys().into_iter().map(of));
+            checked_instances.extend(expansion.keys().into_iter().map(of));
             continue;
         }
         let instance = of(InstanceKey::None);
@@ -66,9 +66,9 @@ fn instances(context: &EvalContext, block: &CheckedBlock) -> Option<Vec<CheckedI
         if !has_value && !is_evaluated {
             return None;
         }
-        found.push(instance);
+        checked_instances.push(instance);
     }
-    Some(found)
+    Some(checked_instances)
 }
 
 fn root_output(block: &CheckedBlock) -> Option<CheckedInstance> {

@@ -33,11 +33,11 @@ impl CheckedObject<'_> {
         }
     }
 
-    fn rule(self, place: usize) -> Rule {
+    fn rule(self, index: usize) -> Rule {
         match self {
-            CheckedObject::ResourcePostcondition(_) => Rule::Postcondition(place),
+            CheckedObject::ResourcePostcondition(_) => Rule::Postcondition(index),
             CheckedObject::ResourcePrecondition(_) | CheckedObject::OutputPrecondition(_) => {
-                Rule::Precondition(place)
+                Rule::Precondition(index)
             }
         }
     }
@@ -61,9 +61,9 @@ pub fn check_rules(
     object: CheckedObject<'_>,
     rules: &[CheckRule],
 ) -> bool {
-    rules.iter().enumerate().fold(true, |hold, (place, rule)| {
+    rules.iter().enumerate().fold(true, |hold, (index, rule)| {
         let evaluate = |evaluation: &mut Evaluation<'_>| {
-            check_rule(context, evaluation, module, object, (place, rule))
+            check_rule(context, evaluation, module, object, (index, rule))
         };
         context.evaluate(module, data, this.cloned(), evaluate).is_some() && hold
     })
@@ -79,9 +79,9 @@ pub fn check_rules_for(
     object: CheckedObject<'_>,
     rules: &[CheckRule],
 ) -> bool {
-    rules.iter().enumerate().fold(true, |hold, (place, rule)| {
+    rules.iter().enumerate().fold(true, |hold, (index, rule)| {
         let evaluate = |evaluation: &mut Evaluation<'_>| {
-            check_rule(context, evaluation, module, object, (place, rule))
+            check_rule(context, evaluation, module, object, (index, rule))
         };
         context.evaluate_for(reader, module, data, this.cloned(), evaluate).is_some() && hold
     })
@@ -108,7 +108,7 @@ fn check_rule(
     evaluation: &mut Evaluation<'_>,
     module: &ModuleInstance,
     object: CheckedObject<'_>,
-    (place, rule): (usize, &CheckRule),
+    (index, rule): (usize, &CheckRule),
 ) {
     let outcome = evaluate_rule(evaluation, rule, RuleWords::Condition);
     // Validation evaluates only output preconditions, and adds these checks to them.
@@ -116,7 +116,7 @@ fn check_rule(
         validate_output_rule(evaluation, rule);
     }
     let (status, problem) = CheckStatus::from_outcome(&outcome);
-    context.checks.add(module, object.checkable(), object.rule(place), status, problem);
+    context.checks.add(module, object.checkable(), object.rule(index), status, problem);
     if let RuleOutcome::Fail(message) = outcome {
         let values = evaluation.describe(&rule.condition, None);
         let failed = Diagnostic::error(object.summary(), condition_detail(&message))

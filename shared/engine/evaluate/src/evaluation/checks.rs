@@ -19,8 +19,8 @@ pub(crate) fn check(context: &EvalContext, path: &ModulePath, name: &Arc<str>) -
     };
     for module in context.working.module_instances(path).iter() {
         if !context.checks.is_unread(module, Checkable::Check(name.clone())) {
-            for (place, rule) in check.asserts.iter().enumerate() {
-                assert(context, module, check, (place, rule));
+            for (index, rule) in check.asserts.iter().enumerate() {
+                assert(context, module, check, (index, rule));
             }
         }
     }
@@ -31,7 +31,7 @@ fn assert(
     context: &EvalContext,
     module: &ModuleInstance,
     check: &Check,
-    (place, rule): (usize, &CheckRule),
+    (index, rule): (usize, &CheckRule),
 ) {
     if context.operation == Operation::Validate {
         context.evaluate_in_check(module, &check.name, |e| validate_check_rule(e, rule));
@@ -61,7 +61,7 @@ fn assert(
     });
     let (status, problem) = CheckStatus::from_outcome(&outcome.unwrap_or(RuleOutcome::Error));
     let object = Checkable::Check(check.name.clone());
-    context.checks.add(module, object, Rule::Assertion(place), status, problem);
+    context.checks.add(module, object, Rule::Assertion(index), status, problem);
 }
 
 /// Reports a failed read of a check block's data source as warnings. Only the check fails.

@@ -166,9 +166,9 @@ impl EvalContext {
     }
 
     /// Whether a value can be stored in a record and read back. Reports an error if not.
-    pub fn can_be_stored(&self, value: &Value, place: Span) -> bool {
+    pub fn can_be_stored(&self, value: &Value, span: Span) -> bool {
         let extent = value.extent();
-        let (summary, what) = if extent.depth > MAX_STORED_DEPTH {
+        let (summary, problem) = if extent.depth > MAX_STORED_DEPTH {
             (
                 "Value nested too deeply",
                 format!("is nested more than {MAX_STORED_DEPTH} levels deep"),
@@ -176,18 +176,18 @@ impl EvalContext {
         } else if extent.bytes > Extent::MOST_WRITTEN {
             let bytes = Extent::MOST_WRITTEN;
             let digits = values::Number::MOST_DIGITS;
-            let what = format!(
+            let problem = format!(
                 "takes more than {bytes} bytes or has a number with over {digits} digits (in YAML, \
                  quote a hash such as 1e23456)"
             );
-            ("Result too large", what)
+            ("Result too large", problem)
         } else if self.operation != Operation::Validate && value.holds_infinity() {
             ("Infinite number", "contains an infinite number".to_owned())
         } else {
             return true;
         };
-        let detail = format!("This value {what}, so it cannot be stored in a record.");
-        self.report([Diagnostic::error(summary, detail).at(place)]);
+        let detail = format!("This value {problem}, so it cannot be stored in a record.");
+        self.report([Diagnostic::error(summary, detail).at(span)]);
         false
     }
 
@@ -202,12 +202,12 @@ impl EvalContext {
         let (Repetition::Count(expression) | Repetition::ForEach(expression)) = repetition else {
             return true;
         };
-        let more = expansion.len();
-        let before = self.instances.fetch_add(more, Ordering::Relaxed);
-        if before <= MAX_INSTANCES && before + more > MAX_INSTANCES {
+        let added = expansion.len();
+        let before = self.instances.fetch_add(added, Ordering::Relaxed);
+        if before <= MAX_INSTANCES && before + added > MAX_INSTANCES {
             self.report([too_many_instances(expression)]);
         }
-        before + more <= MAX_INSTANCES
+        before + added <= MAX_INSTANCES
     }
 
     /// Logs the reads of a value, in a planning walk.

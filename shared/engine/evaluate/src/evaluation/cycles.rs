@@ -12,7 +12,7 @@ use language::reference::{Subject, references_in};
 /// Reports the graph's cycles, and returns whether it has any.
 pub fn has_cycles(context: &EvalContext, graph: &Graph<Vertex>) -> bool {
     let errors = graph.cycles().into_iter().map(|cycle| match cycle.as_slice() {
-        [own] => refers_to_itself(&context.configuration, graph.vertex(*own)),
+        [id] => refers_to_itself(&context.configuration, graph.vertex(*id)),
         cycle => {
             // Internal join vertices would mean nothing to the user.
             let steps = cycle
@@ -44,10 +44,10 @@ fn refers_to_itself(configuration: &Configuration, own: &Vertex) -> Diagnostic {
             let error = Diagnostic::error("Self-referencing local value", detail);
             (error, references, Some(Subject::Local(name.clone())))
         }
-        own => {
-            let detail = format!("Configuration for {own} may not refer to itself.");
+        vertex => {
+            let detail = format!("Configuration for {vertex} may not refer to itself.");
             let error = Diagnostic::error("Self-referential block", detail);
-            match own {
+            match vertex {
                 Vertex::Resource(resource) => {
                     let block = configuration.resource(resource);
                     let references = block.map(references_of_block).unwrap_or_default();

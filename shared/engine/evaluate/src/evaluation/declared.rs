@@ -131,7 +131,7 @@ fn unsupported(
     schemas: &ProviderSchema,
 ) -> Diagnostic {
     let ty = &resource.ty;
-    let (summary, what, other) = match resource.mode {
+    let (summary, noun, other) = match resource.mode {
         ResourceMode::Managed => (
             "Invalid resource type",
             "resource type",
@@ -150,7 +150,7 @@ fn unsupported(
         ResourceMode::List => ("Invalid list resource", "list resource", None),
     };
     let name = provider.for_display();
-    let mut detail = format!("The provider {name} does not support {what} {:?}.", &**ty);
+    let mut detail = format!("The provider {name} does not support {noun} {:?}.", &**ty);
     let near = match resource.mode {
         ResourceMode::Managed => suggest(ty, schemas.resources.keys().map(|name| &**name)),
         ResourceMode::Data => suggest(ty, schemas.data_sources.keys().map(|name| &**name)),

@@ -117,8 +117,8 @@ impl DeclaredAction {
                 &**name
             );
             let error = Diagnostic::error("Invalid use of ephemeral value", detail);
-            let place = locate(&block.config, &path).unwrap_or(block.span);
-            context.report([error.at(place).for_address(address.to_string())]);
+            let span = locate(&block.config, &path).unwrap_or(block.span);
+            context.report([error.at(span).for_address(address.to_string())]);
         }
         reported.is_empty()
     }
@@ -138,8 +138,8 @@ impl DeclaredAction {
     ) -> bool {
         let block = self.block();
         let body = block.map(|b| &*b.config);
-        let place = block.map(|b| b.span);
-        context.report(in_body(provider_diagnostics, body, place, &address.to_string()))
+        let span = block.map(|b| b.span);
+        context.report(in_body(provider_diagnostics, body, span, &address.to_string()))
     }
 
     pub fn report_failure(
@@ -148,8 +148,8 @@ impl DeclaredAction {
         address: &ActionInstance,
         error: &ProviderError,
     ) {
-        let place = self.block().map(|block| block.span);
-        context.report([failed_call(error, place, &address.to_string())]);
+        let span = self.block().map(|block| block.span);
+        context.report([failed_call(error, span, &address.to_string())]);
     }
 }
 

@@ -225,7 +225,7 @@ pub fn evaluate_import_for_each(
     }
     let is_set = matches!(value.kind(), Kind::Set(..));
     let marks = value.marks();
-    let each = |(position, element): (u64, &Value)| RepetitionData {
+    let element_data = |(position, element): (u64, &Value)| RepetitionData {
         count_index: None,
         each_key: Some(if is_set {
             element.clone().with_marks(marks)
@@ -237,10 +237,10 @@ pub fn evaluate_import_for_each(
     let has_keys =
         marks.without(values::Marks::CONCEALED).is_empty() && (!is_set || value.is_wholly_known());
     let repetitions = if has_keys && let Some(elements) = value.as_slice() {
-        Some((0..).zip(elements).map(each).collect())
+        Some((0..).zip(elements).map(element_data).collect())
     } else {
         for_each(evaluation, expression, value, false)
-            .map(|all| all.keys().iter().map(|key| all.data(key)).collect())
+            .map(|expansion| expansion.keys().iter().map(|key| expansion.data(key)).collect())
     };
     (repetitions, reads)
 }

@@ -31,10 +31,10 @@ impl EvalContext {
         let scope = ModuleScope::new(self, node, module, &data, None);
         let (outcomes, reads, diagnostics) = check_variable(&scope, module, variable, subject);
         self.keep_reads(Reader::Validation(module.clone(), variable.name.clone()), reads.into());
-        for (place, outcome) in outcomes.iter().enumerate() {
+        for (index, outcome) in outcomes.iter().enumerate() {
             let (status, problem) = CheckStatus::from_outcome(outcome);
             let object = Checkable::Variable(variable.name.clone());
-            self.checks.add(module, object, Rule::Validation(place), status, problem);
+            self.checks.add(module, object, Rule::Validation(index), status, problem);
         }
         !self.report(diagnostics)
     }

@@ -86,8 +86,8 @@ fn root_variable(context: &EvalContext, variable: &Variable) -> Option<Value> {
     if given.is_none() && unasked {
         return Some(any_value(variable));
     }
-    if let Some(given) = &given {
-        deprecations::check_given(context, variable, &given.value, None);
+    if let Some(input) = &given {
+        deprecations::check_given(context, variable, &input.value, None);
     }
     match final_value(variable, given.as_ref(), &context.configuration.sources) {
         Ok(value) => Some(value),
@@ -103,7 +103,7 @@ pub(super) fn place(context: &EvalContext, module: &ModuleInstance, variable: &V
     if let Some(span) = argument_span(context, module, variable) {
         return span;
     }
-    match context.variables.get(&variable.name).map(|given| &given.source) {
+    match context.variables.get(&variable.name).map(|input| &input.source) {
         Some(ValueSource::Test(span)) if module.is_root() => *span,
         _ => variable.span,
     }
@@ -132,16 +132,18 @@ fn argument(context: &EvalContext, module: &ModuleInstance, variable: &Variable)
         _ => context.working.call_data(module),
     };
     let site = Site::Variable(module, &variable.name);
-    let (given, reads) = context.evaluate_at(site, &parent, &data, |evaluation| {
+    let (argument_value, reads) = context.evaluate_at(site, &parent, &data, |evaluation| {
         evaluation.expression_in_parts(&argument.expression)
     })?;
-    deprecations::check_given(context, variable, &given, Some(argument.expression.span));
+    deprecations::check_given(context, variable, &argument_value, Some(argument.expression.span));
     let reads = if keeps_parts(&variable.constraint.ty) { reads } else { reads.merged() };
     let reader = Reader::Named(module.clone(), Named::Variable(variable.name.clone()));
     context.keep_reads(reader, reads);
     // Attributes that the type does not have are dropped with their marks.
-    let converted = variable.constraint.apply(&given);
-    if converted.as_ref().unwrap_or(&given).deep_marks().is_ephemeral() && !variable.ephemeral {
+    let converted = variable.constraint.apply(&argument_value);
+    if converted.as_ref().unwrap_or(&argument_value).deep_marks().is_ephemeral()
+        && !variable.ephemeral
+    {
         context.report([Diagnostic::error(
             "Ephemeral value not allowed",
             "This input variable is not declared as accepting a ephemeral values, so it cannot be set to a result derived from an ephemeral value.",
@@ -152,7 +154,7 @@ fn argument(context: &EvalContext, module: &ModuleInstance, variable: &Variable)
     let path = module.path();
     let name = &variable.name;
     let declared = context.configuration.sources.range(variable.span);
-    if given.is_null() && !variable.nullable {
+    if argument_value.is_null() && !variable.nullable {
         if variable.default.is_some() {
             return final_value(variable, None, &context.configuration.sources).ok();
         }
@@ -378,9 +380,9 @@ pub(crate) fn module(context: &EvalContext, path: &ModulePath) -> Walked {
 /// Sets a module instance's outputs from a test's override, and returns whether there is one.
 /// Outputs that the override omits are null.
 fn override_outputs(context: &EvalContext, module: &ModuleInstance) -> bool {
-    let Some(given) = context.pool.doubles.of_module(module) else { return false };
+    let Some(overrides) = context.pool.doubles.of_module(module) else { return false };
     for name in context.node(&module.path()).iter().flat_map(|node| node.module.outputs.keys()) {
-        let value = given.attribute(name).unwrap_or_else(Value::dynamic_null);
+        let value = overrides.attribute(name).unwrap_or_else(Value::dynamic_null);
         context.working.set_named(module, Named::Output(name.clone()), value);
     }
     true

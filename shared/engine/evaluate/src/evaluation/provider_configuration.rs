@@ -101,9 +101,9 @@ pub(super) async fn configure_provider(
         fingerprints.configured(address, &package, &config, schema.provider.ty());
     }
     let body = block.map(|b| &*b.config);
-    let place = block.map(|b| b.span);
+    let span = block.map(|b| b.span);
     let shown = address.to_string();
-    let placed = |d| crate::provider::diagnostics::in_body(d, body, place, &shown);
+    let placed = |d| crate::provider::diagnostics::in_body(d, body, span, &shown);
     context.pool.note_configuration(address, config.clone());
     let config = config.unmark_deep();
     // A provider with required arguments needs a provider block.
@@ -126,7 +126,7 @@ pub(super) async fn configure_provider(
             }
         }
         Err(e) => {
-            context.report([crate::provider::diagnostics::failed_call(&e, place, &shown)]);
+            context.report([crate::provider::diagnostics::failed_call(&e, span, &shown)]);
             return Walked::Failed;
         }
     }
@@ -142,7 +142,7 @@ pub(super) async fn configure_provider(
     match provider.configure(request).await {
         Ok(response) => outcome(!context.report(placed(response.diagnostics))),
         Err(e) => {
-            context.report([crate::provider::diagnostics::failed_call(&e, place, &shown)]);
+            context.report([crate::provider::diagnostics::failed_call(&e, span, &shown)]);
             Walked::Failed
         }
     }
@@ -163,8 +163,8 @@ pub(super) async fn configure(
         });
     let Some(expansion) = expansion.flatten() else { return Walked::Failed };
     if validating {
-        let any = super::Expansion::unknown(&repetition).data(&InstanceKey::None);
-        return configure_provider(context, block, &any, adjust).await;
+        let unknown_data = super::Expansion::unknown(&repetition).data(&InstanceKey::None);
+        return configure_provider(context, block, &unknown_data, adjust).await;
     }
     if let Err(errors) = context.pool.start(block).await {
         context.report(errors);

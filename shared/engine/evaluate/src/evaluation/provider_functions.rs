@@ -80,10 +80,11 @@ fn schema(
     context: &EvalContext,
     provider: &ProviderAddress,
 ) -> Result<Arc<ProviderSchema>, Box<Diagnostic>> {
-    if let Some(known) = context.pool.schema(provider) {
-        return Ok(known);
+    if let Some(schemas) = context.pool.schema(provider) {
+        return Ok(schemas);
     }
-    let unavailable = |why: &str| Box::new(Diagnostic::error("Failed to load plugin schemas", why));
+    let unavailable =
+        |reason: &str| Box::new(Diagnostic::error("Failed to load plugin schemas", reason));
     match wait(context.pool.unconfigured(provider)) {
         None => Err(unavailable(NO_THREAD)),
         Some(Err(errors)) => Err(Box::new(first(errors))),

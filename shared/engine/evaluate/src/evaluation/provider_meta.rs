@@ -104,11 +104,13 @@ struct WithMeta {
 impl WithMeta {
     /// The module's `provider_meta`, overridden by the attributes that a request already has.
     fn with(&self, own: Option<Value>) -> Option<Value> {
-        let Some(own) = own else { return Some(self.meta.clone()) };
-        let mut all: BTreeMap<Arc<str>, Value> = self.meta.as_map().cloned().unwrap_or_default();
-        let non_null = own.as_map().into_iter().flatten().filter(|(_, value)| !value.is_null());
-        all.extend(non_null.map(|(name, value)| (name.clone(), value.clone())));
-        Some(Value::object(all))
+        let Some(module_meta) = own else { return Some(self.meta.clone()) };
+        let mut attributes: BTreeMap<Arc<str>, Value> =
+            self.meta.as_map().cloned().unwrap_or_default();
+        let non_null =
+            module_meta.as_map().into_iter().flatten().filter(|(_, value)| !value.is_null());
+        attributes.extend(non_null.map(|(name, value)| (name.clone(), value.clone())));
+        Some(Value::object(attributes))
     }
 }
 

@@ -10,18 +10,18 @@ pub struct ReportedDiagnostics(Arc<Mutex<Diagnostics>>);
 
 impl ReportedDiagnostics {
     pub(super) fn add(&self, diagnostics: impl IntoIterator<Item = Diagnostic>) -> bool {
-        let mut all = self.lock();
+        let mut reported = self.lock();
         let mut errors = false;
         for diagnostic in diagnostics {
             errors |= diagnostic.is_error();
-            all.push(diagnostic);
+            reported.push(diagnostic);
         }
         errors
     }
 
     pub(super) fn add_first(&self, diagnostics: impl IntoIterator<Item = Diagnostic>) {
-        let mut all = self.lock();
-        *all = diagnostics.into_iter().chain(std::mem::take(&mut *all)).collect();
+        let mut reported = self.lock();
+        *reported = diagnostics.into_iter().chain(std::mem::take(&mut *reported)).collect();
     }
 
     pub fn has_errors(&self) -> bool {

@@ -330,12 +330,12 @@ fn unsupported_in_blocks(
 fn unsupported<'k>(
     name: &Arc<str>,
     at: Span,
-    known: impl Iterator<Item = &'k Arc<str>> + Clone,
+    candidates: impl Iterator<Item = &'k Arc<str>> + Clone,
 ) -> Option<Diagnostic> {
-    if known.clone().any(|known| known == name) {
+    if candidates.clone().any(|candidate| candidate == name) {
         return None;
     }
-    let hint = suggest(name, known.map(|known| &**known))
+    let hint = suggest(name, candidates.map(|candidate| &**candidate))
         .map_or_else(String::new, |near| format!(" Did you mean {near:?}?"));
     let detail = format!(
         "This object has no argument, nested block, or exported attribute named {:?}.{hint}",
@@ -379,10 +379,11 @@ impl Scope for ModuleScope<'_> {
 
     fn value(&self, reference: &Reference) -> Result<Value, Diagnostics> {
         let working = &self.context.working;
-        let named = |name: Named| working.named(self.module, name).unwrap_or_else(Value::dynamic);
+        let named_value =
+            |name: Named| working.named(self.module, name).unwrap_or_else(Value::dynamic);
         Ok(match &reference.subject {
-            Subject::Variable(name) => named(Named::Variable(name.clone())),
-            Subject::Local(name) => named(Named::Local(name.clone())),
+            Subject::Variable(name) => named_value(Named::Variable(name.clone())),
+            Subject::Local(name) => named_value(Named::Local(name.clone())),
             Subject::Resource(resource) if resource.mode == ResourceMode::Ephemeral => {
                 self.ephemeral(reference, resource)?
             }
@@ -416,7 +417,7 @@ impl Scope for ModuleScope<'_> {
             })?,
             Subject::EachKey | Subject::EachValue => {
                 let key = matches!(reference.subject, Subject::EachKey);
-                let found = if key { &self.data.each_key } else { &self.data.each_value };
+                let each_attribute = if key { &self.data.each_key } else { &self.data.each_value };
                 let (summary, detail) = if key {
                     (
                         "Reference to \"each\" in context without for_each",
@@ -428,7 +429,7 @@ impl Scope for ModuleScope<'_> {
                         "A reference to \"each.value\" has been used in a context in which it is unavailable, such as when the configuration no longer contains the value in its \"for_each\" expression. Remove this reference to each.value in your configuration to work around this error.",
                     )
                 };
-                found.clone().ok_or_else(|| Self::missing(reference, summary, detail.into()))?
+                each_attribute.clone().ok_or_else(|| Self::missing(reference, summary, detail.into()))?
             }
             Subject::SelfObject => self.this.clone().map(withheld::mark).ok_or_else(|| {
                 Self::missing(

@@ -142,8 +142,9 @@ impl Working {
     /// Combines a resource's instances into one cached value, so that references are cheap.
     /// Instances without a value are left out.
     pub fn finish_resource(&self, resource: &AbsoluteResource) {
-        let Some(expansion) =
-            self.expansion(resource).filter(|known| !matches!(**known, Expansion::Unknown(_)))
+        let Some(expansion) = self
+            .expansion(resource)
+            .filter(|expansion| !matches!(**expansion, Expansion::Unknown(_)))
         else {
             return;
         };

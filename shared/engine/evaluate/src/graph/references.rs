@@ -8,9 +8,10 @@ use values::address::InstanceKey;
 
 /// All references in a body, found without a schema.
 pub fn references_in_body(body: &Body) -> Vec<Reference> {
-    let own = body.attributes.iter().flat_map(|attribute| references_in(&attribute.expression));
+    let in_attributes =
+        body.attributes.iter().flat_map(|attribute| references_in(&attribute.expression));
     let inner = body.blocks.iter().flat_map(|block| references_in_body(&block.body));
-    own.flatten().chain(inner).collect()
+    in_attributes.flatten().chain(inner).collect()
 }
 
 /// The references in creation-time provisioners and their connections. Destroy-time provisioners

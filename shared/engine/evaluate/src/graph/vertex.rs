@@ -70,7 +70,7 @@ pub enum Vertex {
 impl Vertex {
     /// Whether this vertex stands for the value of `resource`, or of some of its instances.
     fn is_value_of(&self, resource: &ConfigResource) -> bool {
-        matches!(self, Vertex::Resource(own) | Vertex::Keyed(own, _) if own == resource)
+        matches!(self, Vertex::Resource(address) | Vertex::Keyed(address, _) if address == resource)
     }
 
     /// Whether its visit may start a provider call that the plan lists.
@@ -153,15 +153,15 @@ impl ConfigurationEdges<'_> {
     pub fn add_named_values(&mut self) {
         let nodes: Vec<Arc<ModuleNode>> = self.configuration.modules().cloned().collect();
         for node in &nodes {
-            let own = self.module_vertex(&node.path);
+            let module_vertex = self.module_vertex(&node.path);
             for (name, local) in &node.module.locals {
                 let id = self.graph.add(Vertex::Local(node.path.clone(), name.clone()));
-                self.after(id, own);
+                self.after(id, module_vertex);
                 self.refer(id, node, &local.expression);
             }
             for (name, output) in &node.module.outputs {
                 let id = self.graph.add(Vertex::Output(node.path.clone(), name.clone()));
-                self.after(id, own);
+                self.after(id, module_vertex);
                 self.refer(id, node, &output.expression);
                 self.depend(id, node, &output.depends_on);
                 for rule in &output.preconditions {
@@ -171,12 +171,12 @@ impl ConfigurationEdges<'_> {
             }
             for name in node.module.variables.keys() {
                 let id = self.graph.add(Vertex::Variable(node.path.clone(), name.clone()));
-                self.after(id, own);
+                self.after(id, module_vertex);
                 self.add_variable_edges(id, node, name);
             }
             for (name, check) in &node.module.checks {
                 let id = self.graph.add(Vertex::Check(node.path.clone(), name.clone()));
-                self.after(id, own);
+                self.after(id, module_vertex);
                 for rule in &check.asserts {
                     self.refer(id, node, &rule.condition);
                     self.refer(id, node, &rule.error_message);
@@ -190,7 +190,7 @@ impl ConfigurationEdges<'_> {
             }
             for (name, call) in &node.module.module_calls {
                 let id = self.graph.add(Vertex::Module(node.path.child(name.clone())));
-                self.after(id, own);
+                self.after(id, module_vertex);
                 for expression in call.meta_expressions() {
                     self.refer(id, node, expression);
                 }
@@ -292,8 +292,9 @@ impl ConfigurationEdges<'_> {
 
     /// The vertices that a `depends_on` names. For a module, this includes its ephemeral resources.
     pub fn depended(&self, node: &ModuleNode, depends: &[Arc<Traversal>]) -> Vec<Vertex> {
-        let mut found = self.targets(node, depends.iter().filter_map(|t| Reference::parse(t).ok()));
-        let opened: Vec<Vertex> = found
+        let mut vertices =
+            self.targets(node, depends.iter().filter_map(|t| Reference::parse(t).ok()));
+        let opened: Vec<Vertex> = vertices
             .iter()
             .filter_map(|vertex| match vertex {
                 Vertex::WholeModule(path) => self.configuration.get(path),
@@ -301,8 +302,8 @@ impl ConfigurationEdges<'_> {
             })
             .flat_map(|module| ephemeral_resources(module))
             .collect();
-        found.extend(opened);
-        found
+        vertices.extend(opened);
+        vertices
     }
 
     /// The vertices that references in a module name.
@@ -311,38 +312,38 @@ impl ConfigurationEdges<'_> {
         node: &ModuleNode,
         references: impl IntoIterator<Item = Reference>,
     ) -> Vec<Vertex> {
-        let mut found = Vec::new();
+        let mut vertices = Vec::new();
         for reference in references {
             match &reference.subject {
-                Subject::Variable(name) => found.push(valid_variable(node, name)),
+                Subject::Variable(name) => vertices.push(valid_variable(node, name)),
                 Subject::Local(name) => {
-                    found.push(Vertex::Local(node.path.clone(), name.clone()));
+                    vertices.push(Vertex::Local(node.path.clone(), name.clone()));
                 }
                 Subject::Resource(resource) => {
                     let resource = resource.in_module(&node.path);
                     let key = reference.remaining().first().and_then(written_key);
                     let keyed = key.map(|key| Vertex::Keyed(resource.clone(), key));
                     let keyed = keyed.filter(|keyed| self.graph.id(keyed).is_some());
-                    found.push(keyed.unwrap_or(Vertex::Resource(resource)));
+                    vertices.push(keyed.unwrap_or(Vertex::Resource(resource)));
                 }
                 Subject::ModuleCall(name) => {
                     let Some(child) = node.children.get(name) else { continue };
-                    found.push(Vertex::Module(child.path.clone()));
+                    vertices.push(Vertex::Module(child.path.clone()));
                     match output_named(reference.remaining()) {
                         Some(output) if child.module.outputs.contains_key(&**output) => {
-                            found.push(Vertex::Output(child.path.clone(), output.clone()));
+                            vertices.push(Vertex::Output(child.path.clone(), output.clone()));
                         }
                         // As in Terraform, a reference that names no output waits for the whole
                         // module.
-                        _ => found.push(Vertex::WholeModule(child.path.clone())),
+                        _ => vertices.push(Vertex::WholeModule(child.path.clone())),
                     }
                 }
                 _ => {}
             }
         }
         // Undeclared names get no vertex. Static validation has already reported them.
-        found.retain(|target| self.is_declared(target));
-        found
+        vertices.retain(|target| self.is_declared(target));
+        vertices
     }
 
     fn is_declared(&self, target: &Vertex) -> bool {
@@ -363,8 +364,8 @@ impl ConfigurationEdges<'_> {
     /// of them.
     pub fn add_resource_edges(&mut self, id: VertexId, resource: &ConfigResource) {
         let Some(node) = self.configuration.get(&resource.module).cloned() else { return };
-        let own = self.module_vertex(&node.path);
-        self.after(id, own);
+        let module_vertex = self.module_vertex(&node.path);
+        self.after(id, module_vertex);
         let Some(block) = node.module.resources.get(&resource.resource) else { return };
         let lists = block.list.iter().flat_map(|list| list.expressions());
         for expression in block.meta_expressions().chain(lists) {
@@ -437,8 +438,8 @@ impl ConfigurationEdges<'_> {
         }
         let id = self.graph.add(vertex);
         let Some(node) = self.configuration.get(&address.module).cloned() else { return id };
-        let own = self.module_vertex(&node.path);
-        self.after(id, own);
+        let module_vertex = self.module_vertex(&node.path);
+        self.after(id, module_vertex);
         if let Some(block) = node.module.actions.get(&address.action) {
             let repetition = &block.repetition;
             for expression in repetition.count().into_iter().chain(repetition.for_each()) {
@@ -462,8 +463,8 @@ impl ConfigurationEdges<'_> {
         }
         let id = self.graph.add(vertex);
         if let Some(node) = self.configuration.get(&address.module).cloned() {
-            let own = self.module_vertex(&node.path);
-            self.after(id, own);
+            let module_vertex = self.module_vertex(&node.path);
+            self.after(id, module_vertex);
             if let Some(config) = self.configuration.provider_config(address) {
                 let body = config.config.clone();
                 self.refer_body(id, &node, &body);
@@ -480,24 +481,24 @@ impl ConfigurationEdges<'_> {
 /// resources, but not through other resources.
 pub fn direct_resources(graph: &Graph<Vertex>, of: VertexId) -> Vec<ConfigResource> {
     let mut seen = engine_model::hashing::HashSet::default();
-    let mut found = std::collections::BTreeSet::new();
+    let mut resources = std::collections::BTreeSet::new();
     let mut pending: Vec<VertexId> = graph.dependencies(of).collect();
     while let Some(id) = pending.pop() {
         if !seen.insert(id) {
             continue;
         }
         if let Vertex::Resource(resource) = graph.vertex(id) {
-            found.insert(resource.clone());
+            resources.insert(resource.clone());
             if resource.resource.mode != ResourceMode::Ephemeral {
                 continue;
             }
         }
         pending.extend(graph.dependencies(id));
     }
-    if let Vertex::Resource(own) = graph.vertex(of) {
-        found.remove(own);
+    if let Vertex::Resource(own_resource) = graph.vertex(of) {
+        resources.remove(own_resource);
     }
-    found.into_iter().collect()
+    resources.into_iter().collect()
 }
 
 /// The vertex that a reference to the variable must wait for.
@@ -511,10 +512,13 @@ fn valid_variable(node: &ModuleNode, name: &Arc<str>) -> Vertex {
 
 /// The ephemeral resources of a module and its descendants.
 fn ephemeral_resources(node: &ModuleNode) -> Vec<Vertex> {
-    let own =
+    let ephemerals =
         node.module.resources.keys().filter(|resource| resource.mode == ResourceMode::Ephemeral);
     let below = node.children.values().flat_map(|child| ephemeral_resources(child));
-    own.map(|resource| Vertex::Resource(resource.in_module(&node.path))).chain(below).collect()
+    ephemerals
+        .map(|resource| Vertex::Resource(resource.in_module(&node.path)))
+        .chain(below)
+        .collect()
 }
 
 /// Whether a provider configuration exists. Only the root module's default configurations exist

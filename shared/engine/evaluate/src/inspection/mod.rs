@@ -166,8 +166,8 @@ fn add_expansions(edges: &mut ConfigurationEdges<'_>) {
     for resource in declared_resources(edges.configuration) {
         let Some(node) = edges.configuration.get(&resource.module).cloned() else { continue };
         let id = edges.graph.add(Vertex::Resource(resource.clone()));
-        let own = edges.module_vertex(&node.path);
-        edges.after(id, own);
+        let module_vertex = edges.module_vertex(&node.path);
+        edges.after(id, module_vertex);
         let Some(block) = node.module.resources.get(&resource.resource) else { continue };
         for expression in block.meta_expressions() {
             edges.refer(id, &node, expression);

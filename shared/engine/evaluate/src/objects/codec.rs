@@ -83,8 +83,8 @@ pub async fn upgrade(
     let value = upgraded(provider.upgrade_resource_state(request).await, address, &mut warnings)?;
     // Treating the object as deleted would create it a second time.
     if value.is_null() {
-        let what = format!("returned no object when upgrading {address}");
-        let failure = CallFailure::invalid("Invalid resource state upgrade", provider, &what);
+        let problem = format!("returned no object when upgrading {address}");
+        let failure = CallFailure::invalid("Invalid resource state upgrade", provider, &problem);
         return Err(failure.into_diagnostics(None, None, &address.to_string()));
     }
     completed(provider, schema, address, stored, &value, warnings).await
@@ -178,22 +178,22 @@ pub fn check_storable(
     address: &ResourceInstance,
     object: &Value,
 ) -> Result<(), CallFailure> {
-    let what = match assert_write_only_null(&schema.block, object).first() {
+    let problem = match assert_write_only_null(&schema.block, object).first() {
         Some(violation) => format!("returned an invalid value for {address}{violation}"),
         None if !object.is_wholly_known() => {
             format!("returned a value that is not wholly known for {address}")
         }
         None => return Ok(()),
     };
-    Err(CallFailure::invalid("Provider produced invalid object", provider, &what))
+    Err(CallFailure::invalid("Provider produced invalid object", provider, &problem))
 }
 
 /// Builds an object from an import response.
-pub fn imported(schema: &TypedSchema, found: ImportedResource) -> Object {
+pub fn imported(schema: &TypedSchema, resource: ImportedResource) -> Object {
     Object {
-        identity: StoredIdentity::from_response(schema, found.identity.as_ref()),
-        private: found.private,
-        ..Object::from_value(mark_by_schema(schema, &found.state))
+        identity: StoredIdentity::from_response(schema, resource.identity.as_ref()),
+        private: resource.private,
+        ..Object::from_value(mark_by_schema(schema, &resource.state))
     }
 }
 

@@ -67,8 +67,9 @@ impl PlanAnswer {
             );
             return Vec::new();
         }
-        let violations =
-            violations.into_iter().map(|found| found.concealed(&[prior, &self.effective, planned]));
+        let violations = violations
+            .into_iter()
+            .map(|violation| violation.concealed(&[prior, &self.effective, planned]));
         let errors = violations.map(|violation| {
             let detail = format!(
                 "Provider {:?} planned an invalid value for {address}{}{violation}.\n\nThis is a bug in the provider, which should be reported in the provider's own issue tracker.",
@@ -103,19 +104,19 @@ impl PlanRequest<'_> {
         if let Some(violation) =
             assert_write_only_null(&self.schema.block, &response.planned_state).first()
         {
-            let what = format!("planned an invalid value for {}{violation}", self.ty);
+            let problem = format!("planned an invalid value for {}{violation}", self.ty);
             return Err(CallFailure::invalid(
                 "Provider produced invalid plan",
                 self.provider,
-                &what,
+                &problem,
             ));
         }
         if response.legacy_type_system {
             // The legacy SDK may reintroduce ignored changes. With `ignore_changes = all`, its
             // changes to computed attributes are dropped too.
-            let all =
+            let ignores_all =
                 !self.ignored.is_empty() && self.ignored == all_configurable(&self.schema.block);
-            response.planned_state = if all {
+            response.planned_state = if ignores_all {
                 prior
             } else {
                 ignore_changes(&prior, &response.planned_state, self.ignored)

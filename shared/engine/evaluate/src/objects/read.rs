@@ -19,12 +19,12 @@ pub async fn read_object(
     provider: &dyn Provider,
     schema: &TypedSchema,
     object: &HookObject<'_>,
-    known: &Object,
+    prior: &Object,
 ) -> ReadResult {
-    context.environment.hook(|h| h.pre_refresh(object, &known.value));
-    let (now, warnings) = read_unobserved(context, provider, schema, object.address, known).await?;
+    context.environment.hook(|h| h.pre_refresh(object, &prior.value));
+    let (now, warnings) = read_unobserved(context, provider, schema, object.address, prior).await?;
     let after = now.as_ref().map_or_else(|| schema.null(), |now| now.value.clone());
-    context.environment.hook(|h| h.post_refresh(object, &known.value, &after));
+    context.environment.hook(|h| h.post_refresh(object, &prior.value, &after));
     Ok((now, warnings))
 }
 
@@ -34,14 +34,14 @@ pub async fn read_unobserved(
     provider: &dyn Provider,
     schema: &TypedSchema,
     address: &ResourceInstance,
-    known: &Object,
+    prior: &Object,
 ) -> ReadResult {
-    let request = read_request(context, schema, address, known);
+    let request = read_request(context, schema, address, prior);
     let (answer, warnings) = accepted(provider.read_resource(request).await)?;
     not_deferred(answer.deferred)?;
     check_storable(provider, schema, address, &answer.state)?;
     let state = with_empty_blocks(&schema.block, &answer.state);
-    let marked = known.value.marked_paths();
+    let marked = prior.value.marked_paths();
     let kept = marked.iter().map(|(path, marks)| (path, marks.without(Marks::EPHEMERAL)));
     let after = state.mark_paths(kept);
     let after = mark_by_schema(schema, &after);
@@ -49,8 +49,8 @@ pub async fn read_unobserved(
         value: after,
         private: answer.private,
         identity: StoredIdentity::from_response(schema, answer.identity.as_ref())
-            .or_else(|| known.identity.clone()),
-        ..known.clone()
+            .or_else(|| prior.identity.clone()),
+        ..prior.clone()
     });
     Ok((now, warnings))
 }
@@ -60,14 +60,14 @@ pub fn read_request(
     context: &EvalContext,
     schema: &TypedSchema,
     address: &ResourceInstance,
-    known: &Object,
+    prior: &Object,
 ) -> ReadResourceRequest {
     ReadResourceRequest {
         ty: address.resource.ty.clone(),
-        current: known.value.unmark_deep(),
-        private: known.private.clone(),
+        current: prior.value.unmark_deep(),
+        private: prior.private.clone(),
         provider_meta: None,
-        identity: known.identity_value(schema),
+        identity: prior.identity_value(schema),
         deferral_allowed: context.deferrals.are_allowed(),
     }
 }

@@ -29,8 +29,8 @@ pub fn in_body(
                 }
                 _ => block,
             };
-            if let Some(place) = place {
-                diagnostic = diagnostic.at(place);
+            if let Some(span) = place {
+                diagnostic = diagnostic.at(span);
             }
             diagnostic.for_address(address)
         })
@@ -51,9 +51,9 @@ pub enum CallFailure {
 impl CallFailure {
     /// The failure for a response that breaks the protocol's rules. `what` continues a sentence
     /// that starts with the provider's name.
-    pub fn invalid(summary: &str, provider: &dyn Provider, what: &str) -> CallFailure {
+    pub fn invalid(summary: &str, provider: &dyn Provider, problem: &str) -> CallFailure {
         let detail = format!(
-            "Provider {:?} {what}.\n\nThis is a bug in the provider, which should be reported in the provider's own issue tracker.",
+            "Provider {:?} {problem}.\n\nThis is a bug in the provider, which should be reported in the provider's own issue tracker.",
             provider.address().to_string()
         );
         CallFailure::Refused(vec![ProviderDiagnostic::error(summary, detail)])
@@ -145,7 +145,7 @@ pub fn failed_call(error: &ProviderError, place: Option<Span>, address: &str) ->
     };
     let diagnostic = Diagnostic::error(summary, detail.trim_end()).for_address(address);
     match place {
-        Some(place) => diagnostic.at(place),
+        Some(span) => diagnostic.at(span),
         None => diagnostic,
     }
 }

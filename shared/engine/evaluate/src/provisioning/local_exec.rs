@@ -74,7 +74,7 @@ impl LocalExec {
     pub async fn run(
         &self,
         commands: &dyn Commands,
-        here: &Path,
+        working_directory: &Path,
         show: ShowLine<'_>,
         stop: StopSignal<'_>,
     ) -> Outcome {
@@ -95,7 +95,7 @@ impl LocalExec {
         let request = CommandRequest {
             program: words.next().unwrap_or_default(),
             args: words.collect(),
-            directory: here.join(&self.working_dir),
+            directory: working_directory.join(&self.working_dir),
             environment: self.environment.clone(),
         };
         let tail = Mutex::new(VecDeque::new());
@@ -138,19 +138,19 @@ impl LocalExec {
         self.concealment.lines(line, show);
     }
 
-    fn failed(&self, why: &dyn std::fmt::Display, tail: &str) -> Outcome {
-        Outcome::Failed { summary: LocalExec::FAILED, detail: self.error_detail(why, tail) }
+    fn failed(&self, reason: &dyn std::fmt::Display, tail: &str) -> Outcome {
+        Outcome::Failed { summary: LocalExec::FAILED, detail: self.error_detail(reason, tail) }
     }
 
     /// The error detail for a command that failed or was stopped. It omits the command and its
     /// output if they could reveal a sensitive or ephemeral value.
-    fn error_detail(&self, why: &dyn std::fmt::Display, tail: &str) -> String {
+    fn error_detail(&self, reason: &dyn std::fmt::Display, tail: &str) -> String {
         match self.concealment {
             Concealment::Shown => {
-                format!("Error running command '{}': {why}. Output: {tail}", self.command)
+                format!("Error running command '{}': {reason}. Output: {tail}", self.command)
             }
             Concealment::Sensitive | Concealment::Ephemeral | Concealment::Both => format!(
-                "Error running command: {why}. The command and its output are not shown, since a sensitive or ephemeral value is used in the provisioner's configuration."
+                "Error running command: {reason}. The command and its output are not shown, since a sensitive or ephemeral value is used in the provisioner's configuration."
             ),
         }
     }

@@ -40,12 +40,12 @@ impl Concealment {
         if let Some(text) = self.text() {
             return show(text);
         }
-        let mut any = false;
+        let mut has_lines = false;
         for line in written.split(['\r', '\n']).map(str::trim_end).filter(|l| !l.is_empty()) {
             show(line);
-            any = true;
+            has_lines = true;
         }
-        if !any {
+        if !has_lines {
             show("");
         }
     }

@@ -11,12 +11,12 @@ use values::address::ModuleInstance;
 
 /// Errors for resources' provisioners of an unknown kind.
 pub fn unavailable(configuration: &Configuration) -> Diagnostics {
-    let all = configuration
+    let provisioners = configuration
         .modules()
         .flat_map(|node| node.module.resources.values())
         .flat_map(|block| &block.provisioners);
     let missing: BTreeSet<&str> =
-        all.map(|p| &*p.kind).filter(|kind| schema(kind).is_none()).collect();
+        provisioners.map(|p| &*p.kind).filter(|kind| schema(kind).is_none()).collect();
     missing.into_iter().map(not_available).collect()
 }
 
@@ -106,8 +106,8 @@ fn contradiction(kind: &str, config: &Value) -> Option<Diagnostic> {
             _ => None,
         },
         REMOTE_EXEC => {
-            let given = ["inline", "script", "scripts"].into_iter().filter(|name| set(name));
-            (given.count() != 1).then(|| {
+            let sources = ["inline", "script", "scripts"].into_iter().filter(|name| set(name));
+            (sources.count() != 1).then(|| {
                 Diagnostic::error(
                     "Invalid remote-exec provisioner configuration",
                     "Only one of \"inline\", \"script\", or \"scripts\" must be set",

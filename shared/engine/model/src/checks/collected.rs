@@ -42,31 +42,31 @@ impl Collected {
         status: CheckStatus,
         problem: Option<String>,
     ) {
-        let mut all = self.lock();
-        let found = all.entry((module.clone(), object)).or_default();
-        found.rules.insert(rule, (status, problem));
+        let mut entries = self.lock();
+        let entry = entries.entry((module.clone(), object)).or_default();
+        entry.rules.insert(rule, (status, problem));
     }
 
     /// Moves in the results of `other` for objects that have none here.
     pub fn add_missing(&self, other: &Collected) {
-        let mut all = self.lock();
-        for (object, found) in std::mem::take(&mut *other.lock()) {
-            all.entry(object).or_insert(found);
+        let mut entries = self.lock();
+        for (object, entry) in std::mem::take(&mut *other.lock()) {
+            entries.entry(object).or_insert(entry);
         }
     }
 
     /// Adds why the data source of a check block could not be read.
     pub fn add_unread(&self, module: &ModuleInstance, check: Checkable, problem: String) {
-        let mut all = self.lock();
-        let found = all.entry((module.clone(), check)).or_default();
-        if !found.unread.contains(&problem) {
-            found.unread.push(problem);
+        let mut entries = self.lock();
+        let entry = entries.entry((module.clone(), check)).or_default();
+        if !entry.unread.contains(&problem) {
+            entry.unread.push(problem);
         }
     }
 
     /// Whether a check block's data source could not be read, so that there is nothing to assert.
     pub fn is_unread(&self, module: &ModuleInstance, check: Checkable) -> bool {
-        self.lock().get(&(module.clone(), check)).is_some_and(|found| !found.unread.is_empty())
+        self.lock().get(&(module.clone(), check)).is_some_and(|entry| !entry.unread.is_empty())
     }
 
     /// The combined result of an object that has `rules` conditions. `None` if none was evaluated.
@@ -76,17 +76,17 @@ impl Collected {
         object: Checkable,
         rules: usize,
     ) -> Option<CheckResult> {
-        let all = self.lock();
-        let found = all.get(&(module.clone(), object))?;
+        let entries = self.lock();
+        let entry = entries.get(&(module.clone(), object))?;
         let mut result = CheckResult::default();
-        if found.rules.len() < rules {
+        if entry.rules.len() < rules {
             result.status = CheckStatus::Unknown;
         }
-        if !found.unread.is_empty() {
+        if !entry.unread.is_empty() {
             result.status = CheckStatus::Fail;
-            result.problems.extend(found.unread.iter().cloned());
+            result.problems.extend(entry.unread.iter().cloned());
         }
-        for (status, problem) in found.rules.values() {
+        for (status, problem) in entry.rules.values() {
             result.status = result.status.max(*status);
             result.problems.extend(problem.clone());
         }

@@ -101,7 +101,7 @@ impl BlockResult {
     pub fn status(&self) -> CheckStatus {
         match &self.instances {
             None => CheckStatus::Unknown,
-            Some(all) => all.values().map(|result| result.status).max().unwrap_or_default(),
+            Some(results) => results.values().map(|result| result.status).max().unwrap_or_default(),
         }
     }
 }

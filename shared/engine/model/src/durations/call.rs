@@ -168,19 +168,19 @@ impl RemoteWork {
 }
 
 fn attributes(change: &ResourceInstanceChange, kind: CallKind) -> BTreeSet<Arc<str>> {
-    let whole = std::iter::once(WHOLE_OBJECT.into());
+    let whole_object = std::iter::once(WHOLE_OBJECT.into());
     let after = change.after.unmark_deep();
     let planned = after.as_map().into_iter().flatten();
     match kind {
         CallKind::Create => {
             let set = planned.filter(|(_, value)| is_set(value));
-            set.map(|(name, _)| name.clone()).chain(whole).collect()
+            set.map(|(name, _)| name.clone()).chain(whole_object).collect()
         }
         CallKind::Update => {
             let changed = planned.filter(|(name, _)| differs(change, name));
             changed.map(|(name, _)| name.clone()).collect()
         }
-        CallKind::Delete | CallKind::Invoke => whole.collect(),
+        CallKind::Delete | CallKind::Invoke => whole_object.collect(),
     }
 }
 

@@ -78,10 +78,11 @@ impl RecordedDurations {
         attributes: &BTreeSet<Arc<str>>,
     ) -> History {
         let samples = self.samples(subject, kind);
-        let found = || attributes.iter().map(|name| samples?.get(name));
+        let attribute_samples = || attributes.iter().map(|name| samples?.get(name));
         History {
-            longest: longest(found().flatten()),
-            is_complete: found().all(|sample| sample.is_some_and(|s| !s.is_interrupted())),
+            longest: longest(attribute_samples().flatten()),
+            is_complete: attribute_samples()
+                .all(|sample| sample.is_some_and(|s| !s.is_interrupted())),
         }
     }
 

@@ -54,7 +54,7 @@ fn may_be(value: Option<&Value>, expected: &Expected) -> bool {
     let text = value.and_then(Value::as_str).filter(|text| !text.is_empty());
     match expected {
         _ if value.is_some_and(|value| !value.is_known()) => true,
-        Expected::IsSet(wanted) => value.is_some_and(is_set) == *wanted,
+        Expected::IsSet(should_be_set) => value.is_some_and(is_set) == *should_be_set,
         Expected::OneOf(listed) => {
             text.is_some_and(|text| listed.iter().any(|allowed| allowed == text))
         }

@@ -35,7 +35,7 @@ pub async fn sleep_until(clock: &dyn Clock, moment: Timestamp) {
     loop {
         let left = moment.duration_since(clock.now());
         match Duration::try_from(left) {
-            Ok(left) if !left.is_zero() => clock.sleep(left.min(MAX_SLEEP)).await,
+            Ok(remaining) if !remaining.is_zero() => clock.sleep(remaining.min(MAX_SLEEP)).await,
             _ => return,
         }
     }

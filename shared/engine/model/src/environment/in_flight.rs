@@ -24,15 +24,17 @@ pub struct InFlightCalls {
 impl InFlightCalls {
     /// Calls that may take effect for `left` after `now`.
     pub fn new(addresses: Vec<ResourceInstance>, now: Timestamp, left: Duration) -> InFlightCalls {
-        let later = SignedDuration::try_from(left).ok().and_then(|left| now.checked_add(left).ok());
+        let later = SignedDuration::try_from(left)
+            .ok()
+            .and_then(|remaining| now.checked_add(remaining).ok());
         InFlightCalls { addresses, until: later.unwrap_or(Timestamp::MAX), left }
     }
 
     /// A call that may take effect until `quiet`, in seconds since the epoch.
     pub fn until(address: &ResourceInstance, now: Timestamp, quiet: i64) -> InFlightCalls {
         let until = Timestamp::from_second(quiet).unwrap_or(now);
-        let left = Duration::try_from(until.duration_since(now)).unwrap_or_default();
-        InFlightCalls { addresses: vec![address.clone()], until, left }
+        let remaining = Duration::try_from(until.duration_since(now)).unwrap_or_default();
+        InFlightCalls { addresses: vec![address.clone()], until, left: remaining }
     }
 
     /// Whether the calls can no longer take effect.

@@ -98,17 +98,17 @@ impl ActionInvocations {
         resource: &'i ResourceInstance,
         before: bool,
     ) -> impl Iterator<Item = &'i ActionInvocation> {
-        let place = move |invocation: &ActionInvocation| {
+        let position = move |invocation: &ActionInvocation| {
             let trigger = invocation.lifecycle()?;
             Some(trigger.resource.cmp(resource).then(before.cmp(&trigger.event.is_before())))
         };
         // Invocations from `-invoke` sort first.
-        let first = self.all.partition_point(|i| place(i).is_none_or(Ordering::is_lt));
+        let first = self.all.partition_point(|i| position(i).is_none_or(Ordering::is_lt));
         self.all
             .get(first..)
             .unwrap_or_default()
             .iter()
-            .take_while(move |i| place(i).is_some_and(Ordering::is_eq))
+            .take_while(move |i| position(i).is_some_and(Ordering::is_eq))
     }
 
     /// The schema of an invocation's action.

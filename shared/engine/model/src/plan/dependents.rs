@@ -71,12 +71,12 @@ pub fn recorded_behind(
             behind.entry(address.config()).or_default().extend(dependencies);
         }
     }
-    let mut found = BTreeSet::new();
+    let mut dependents = BTreeSet::new();
     while let Some(resource) = pending.pop() {
-        found.insert(resource);
+        dependents.insert(resource);
         pending.extend(behind.remove(resource).unwrap_or_default());
     }
-    found
+    dependents
 }
 
 /// Instances that are deleted or moved away, by resource.
@@ -95,16 +95,16 @@ impl<'a> Leaving<'a> {
         addresses: impl Iterator<Item = &'a ResourceInstance>,
         self_referring: &SelfReferringModules,
     ) -> Leaving<'a> {
-        let mut all = HashMap::<ConfigResource, VacatedModules<'a>>::default();
+        let mut by_resource = HashMap::<ConfigResource, VacatedModules<'a>>::default();
         for address in addresses {
             let places =
-                all.entry(address.config()).or_insert_with_key(|resource| VacatedModules {
+                by_resource.entry(address.config()).or_insert_with_key(|resource| VacatedModules {
                     isolated: self_referring.depth_of_first(&resource.module),
                     modules: HashSet::default(),
                 });
             places.modules.extend((0..=places.isolated).map(|depth| &address.module.0[..depth]));
         }
-        Leaving(all)
+        Leaving(by_resource)
     }
 
     pub fn deleted_by(

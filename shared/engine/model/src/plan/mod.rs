@@ -178,7 +178,7 @@ impl fmt::Display for ImportKey {
                 f.write_str("(sensitive value)")
             }
             ImportKey::Identity(identity) => {
-                let given: Vec<String> = identity
+                let attributes: Vec<String> = identity
                     .as_map()
                     .into_iter()
                     .flatten()
@@ -187,7 +187,7 @@ impl fmt::Display for ImportKey {
                         format!("{name} = {}", expression_text(value).replace('\n', " "))
                     })
                     .collect();
-                write!(f, "{{ {} }}", given.join(", "))
+                write!(f, "{{ {} }}", attributes.join(", "))
             }
         }
     }

@@ -71,9 +71,9 @@ impl PathPattern {
 pub fn argument_at(object: &Value, path: &str) -> Option<Value> {
     let mut names = path.split('.');
     let outermost = object.attribute(names.next()?)?;
-    let found = names.try_fold(outermost, |value, name| {
+    let innermost = names.try_fold(outermost, |value, name| {
         let block = if let Some([only]) = value.as_slice() { only } else { &value };
         if block.is_known() { block.attribute(name) } else { Some(block.clone()) }
     });
-    found.map(|value| value.unmark())
+    innermost.map(|value| value.unmark())
 }

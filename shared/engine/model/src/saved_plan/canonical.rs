@@ -201,7 +201,8 @@ impl<'a> Shape<'a> {
 
     fn member(self, name: &str) -> Shape<'a> {
         let Shape::Object(Members { attributes, blocks }) = self else { return self.element() };
-        if let Some(NestedBlock { block, nesting, .. }) = blocks.and_then(|all| all.get(name)) {
+        if let Some(NestedBlock { block, nesting, .. }) = blocks.and_then(|blocks| blocks.get(name))
+        {
             return Shape::nested(&block.attributes, Some(&block.blocks), *nesting);
         }
         match attributes.get(name) {
@@ -274,7 +275,7 @@ fn project_members(
         let prior = prior.and_then(Value::as_map).and_then(|prior| prior.get(name));
         let ignored = below(
             ignored,
-            |step| matches!(step, PathStep::Attribute(own) | PathStep::Key(own) if own == name),
+            |step| matches!(step, PathStep::Attribute(step_name) | PathStep::Key(step_name) if step_name == name),
         );
         if let Some(projected) = child(shape.member(name), member, prior, &ignored) {
             kept.push((name.clone(), projected));

@@ -168,15 +168,15 @@ pub(super) fn parse(bytes: &[u8]) -> Result<UnverifiedPlan, SavedPlanError> {
         rest.split_at_checked(length).ok_or_else(|| short(PREFIX + length))?;
     let header: Header =
         serde_json::from_slice(header).map_err(|_| damaged("its header cannot be read"))?;
-    let found = compressed.len() as u64;
-    if header.compressed_length != found {
+    let actual_length = compressed.len() as u64;
+    if header.compressed_length != actual_length {
         let before = (PREFIX + length) as u64;
         return Err(SavedPlanError::WrongLength {
             expected: header.compressed_length.saturating_add(before),
-            found: found + before,
+            found: actual_length + before,
         });
     }
-    let limit = limit(found);
+    let limit = limit(actual_length);
     if header.content_length > limit {
         return Err(SavedPlanError::TooLarge { declared: header.content_length, limit });
     }

@@ -114,12 +114,12 @@ impl SavedPlan {
     pub fn read_again(&self) -> BTreeSet<ResourceInstance> {
         let forgotten = self.forgotten();
         let read = self.read_set.iter().filter(|(_, member)| member.looked_at.is_compared());
-        let all = self
+        let addresses = self
             .write_set
             .keys()
             .chain(read.map(|(address, _)| address))
             .filter(|address| !forgotten.contains(*address));
-        all.filter(|address| self.plan.refreshed.contains_key(*address)).cloned().collect()
+        addresses.filter(|address| self.plan.refreshed.contains_key(*address)).cloned().collect()
     }
 
     /// The instances of the write set and read set whose records decide whether the plan is still

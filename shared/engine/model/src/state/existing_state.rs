@@ -107,11 +107,11 @@ pub fn check_existing_state(
         ConfiguredBackend::Local { .. } | ConfiguredBackend::None => {}
     }
     // In a workspace other than the default one, only that workspace's state counts.
-    let own = match backend {
+    let workspace_directory = match backend {
         ConfiguredBackend::Local { workspace_dir, .. } => format!("{workspace_dir}/{workspace}"),
         _ => format!("{WORKSPACES_BESIDE}/{workspace}"),
     };
-    let beside: &[&str] = if is_default { &LOCAL_STATE_PATHS } else { &[&own] };
+    let beside: &[&str] = if is_default { &LOCAL_STATE_PATHS } else { &[&workspace_directory] };
     for path in beside {
         if exists(path)? {
             return may_exist(format!("{path} exists in its configuration directory"));

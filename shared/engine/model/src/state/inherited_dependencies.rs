@@ -106,7 +106,7 @@ impl<'a> Losses<'a> {
         Losses { resources, affected, known: HashMap::default() }
     }
 
-    fn add_to(&mut self, object: &mut StoredObject, own: &ConfigResource) {
+    fn add_to(&mut self, object: &mut StoredObject, own_resource: &ConfigResource) {
         let resources = self.resources;
         let affected = &self.affected;
         let lost = self.known.entry(object.dependencies.clone()).or_insert_with(|| {
@@ -125,11 +125,11 @@ impl<'a> Losses<'a> {
             lost.retain(|name| resources.get(*name).is_some_and(|resource| resource.remains));
             lost
         });
-        let mut all: BTreeSet<&ConfigResource> = object.dependencies.iter().collect();
-        let listed = all.len();
-        all.extend(lost.iter().copied().filter(|name| *name != own));
-        if all.len() > listed {
-            object.dependencies = all.into_iter().cloned().collect();
+        let mut dependencies: BTreeSet<&ConfigResource> = object.dependencies.iter().collect();
+        let listed = dependencies.len();
+        dependencies.extend(lost.iter().copied().filter(|name| *name != own_resource));
+        if dependencies.len() > listed {
+            object.dependencies = dependencies.into_iter().cloned().collect();
         }
     }
 }

@@ -55,10 +55,12 @@ pub struct RecordedObjects<'a>(HashMap<String, Vec<(&'a ResourceInstance, Object
 impl<'a> RecordedObjects<'a> {
     /// The objects of this instance's type.
     pub fn like(instance: &ResourceInstance, state: &'a State) -> RecordedObjects<'a> {
-        let own = &instance.resource;
+        let own_resource = &instance.resource;
         let mut all = HashMap::<_, Vec<_>>::default();
         for (address, recorded) in &state.instances {
-            if (address.resource.mode, &address.resource.ty) != (own.mode, &own.ty) {
+            if (address.resource.mode, &address.resource.ty)
+                != (own_resource.mode, &own_resource.ty)
+            {
                 continue;
             }
             let objects = recorded.current.iter().chain(recorded.deposed.values());

@@ -125,11 +125,11 @@ fn read_resource(
     state: &mut State,
 ) -> Result<(), StateFileError> {
     let ResourceForm { module, mode, ty, name, provider, instances } = form;
-    let place = match module.as_str() {
+    let label = match module.as_str() {
         "" => format!("{ty}.{name}"),
         module => format!("{module}.{ty}.{name}"),
     };
-    let damaged = |problem| damaged(place.clone(), problem);
+    let damaged = |problem| damaged(label.clone(), problem);
     let mode = match mode.as_str() {
         "managed" => ResourceMode::Managed,
         "data" => ResourceMode::Data,

@@ -26,14 +26,14 @@ pub(super) fn waiters(configuration: &Configuration) -> Waiters {
     for source in sources {
         let start = graph.id(&Vertex::Resource(source.clone()));
         let mut pending = Vec::from_iter(start.map(|id| (id, false)));
-        let found = waiters.entry(source).or_default();
+        let blocks = waiters.entry(source).or_default();
         let mut seen = HashSet::default();
         while let Some((on, waits)) = pending.pop() {
             for &id in &dependents[on.index()] {
                 let edge = (graph.vertex(id).clone(), graph.vertex(on).clone());
                 let waits = waits || explicit.contains(&edge);
                 if let Vertex::Resource(block) = edge.0 {
-                    found.extend(waits.then_some(block));
+                    blocks.extend(waits.then_some(block));
                 } else if seen.insert((id, waits)) {
                     pending.push((id, waits));
                 }

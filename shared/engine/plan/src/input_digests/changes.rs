@@ -77,7 +77,7 @@ pub(super) fn provisioner_arguments(
     waiters: &Waiters,
 ) -> ProvisionerArguments {
     let tracer = Tracer::new(context, Secrets::Included);
-    let mut found = ProvisionerArguments::new();
+    let mut by_instance = ProvisionerArguments::new();
     let creates = plan.effective_changes().filter(|change| {
         change.action.creates() && change.dependencies.iter().any(|on| waiters.contains_key(on))
     });
@@ -93,13 +93,13 @@ pub(super) fn provisioner_arguments(
             }
             let reduced =
                 tracer.reduce(site, |reducer| reducer.body(&provisioner.config, &|_| true));
-            found
+            by_instance
                 .entry(address.config())
                 .or_default()
                 .extend(reduced.map(|residual| residual.value));
         }
     }
-    found
+    by_instance
 }
 
 fn of_block(tracer: &Tracer<'_>, plan: &Plan, change: &ResourceInstanceChange) -> Option<Parts> {
@@ -149,10 +149,10 @@ fn arguments(
 ) -> Option<Parts> {
     let is_wanted =
         |name: &str| unknown_attribute(planned, name).is_some() || is_write_only(schema, name);
-    let all =
+    let residuals =
         tracer.reduce(site, |reducer| reducer.body(&interpreted(body, schema), &is_wanted))?;
     let mut parts = Parts::new();
-    for (name, argument) in all.members()? {
+    for (name, argument) in residuals.members()? {
         let digest = match unknown_attribute(planned, &name) {
             Some(unknown) if !is_write_only(schema, &name) => {
                 // Only attributes that the provider computes are unknown.
@@ -194,9 +194,10 @@ fn provisioners<'p>(
     tracer: &Tracer<'_>,
     site: ExpressionSite<'_>,
     name: &str,
-    all: impl IntoIterator<Item = &'p Provisioner>,
+    provisioners: impl IntoIterator<Item = &'p Provisioner>,
 ) -> Parts {
-    all.into_iter()
+    provisioners
+        .into_iter()
         .enumerate()
         .filter_map(|(at, provisioner)| {
             let arguments =

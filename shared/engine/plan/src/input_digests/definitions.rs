@@ -116,15 +116,16 @@ fn instances(
     Some(match expansion {
         Expansion::Single => instance(InstanceKey::None),
         Expansion::Disabled => Residual::known(Value::dynamic_null()),
-        Expansion::ForEach(all) => {
+        Expansion::ForEach(elements) => {
             let member = |key: &Arc<str>| (key.clone(), instance(InstanceKey::String(key.clone())));
-            object(all.keys().map(member).collect())
+            object(elements.keys().map(member).collect())
         }
         Expansion::Count(count) => {
-            let all = Vec::from_iter((0..*count).map(|index| instance(InstanceKey::Int(index))));
+            let instances =
+                Vec::from_iter((0..*count).map(|index| instance(InstanceKey::Int(index))));
             let value =
-                Value::tuple(Vec::from_iter(all.iter().map(|element| element.value.clone())));
-            let pending = all
+                Value::tuple(Vec::from_iter(instances.iter().map(|element| element.value.clone())));
+            let pending = instances
                 .into_iter()
                 .enumerate()
                 .map(|(index, element)| (index.to_string().into(), element.pending));
@@ -167,20 +168,20 @@ impl Definitions<'_> {
     ) -> Option<Residual> {
         let data = callee.map(|callee| self.context.working.call_data(callee)).unwrap_or_default();
         let call = callee.and_then(|callee| callee.0.last());
-        let each = call.map(|step| Part::ForEach(step.name.clone()));
-        self.in_scope(module, each, &data, |reducer| reducer.expression(expression))
+        let for_each = call.map(|step| Part::ForEach(step.name.clone()));
+        self.in_scope(module, for_each, &data, |reducer| reducer.expression(expression))
     }
 
     fn in_scope(
         &self,
         module: &ModuleInstance,
-        each: Option<Part>,
+        for_each: Option<Part>,
         data: &RepetitionData,
         reduce: impl FnOnce(&mut Reducer<'_>) -> Residual,
     ) -> Option<Residual> {
         let inner =
             ModuleScope::new(self.context, self.context.node(&module.path())?, module, data, None);
-        let scope = DefinitionScope { definitions: self, module, each, data, inner };
+        let scope = DefinitionScope { definitions: self, module, each: for_each, data, inner };
         let cache = self.caches.borrow_mut().entry(module.clone()).or_default().clone();
         Some(reduce(&mut Reducer::new(&scope, &self.digester, &cache)))
     }
@@ -194,10 +195,10 @@ impl Definitions<'_> {
         let body = interpreted(&block.config, &schema.block);
         let expansion = self.context.working.expansion(&absolute)?;
         instances(&expansion, |key| {
-            let each = Some(Part::DataForEach(resource.clone()));
+            let for_each = Some(Part::DataForEach(resource.clone()));
             let data = expansion.data(&key);
             let arguments =
-                self.in_scope(module, each, &data, |reducer| reducer.body(&body, &|_| true));
+                self.in_scope(module, for_each, &data, |reducer| reducer.body(&body, &|_| true));
             unknown(
                 &format!("{provider} {absolute}"),
                 arguments.map(|arguments| self.digester.digest(&arguments)),
@@ -300,12 +301,12 @@ impl DefinitionScope<'_, '_> {
             Subject::Resource(resource) => {
                 Some(unknown(&resource.absolute(self.module).to_string(), []))
             }
-            Subject::EachValue => self.each.clone().and_then(|each| {
-                let all = define(each);
-                if all.value.is_wholly_known() {
+            Subject::EachValue => self.each.clone().and_then(|for_each| {
+                let collection = define(for_each);
+                if collection.value.is_wholly_known() {
                     evaluated()
                 } else {
-                    Some(all.member(self.data.each_key.as_ref()?.as_str()?))
+                    Some(collection.member(self.data.each_key.as_ref()?.as_str()?))
                 }
             }),
             _ => evaluated(),

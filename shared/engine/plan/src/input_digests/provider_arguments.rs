@@ -29,8 +29,11 @@ pub(crate) fn listed(context: &EvalContext, block: &ProviderConfigAddress) -> Op
 pub(crate) fn of_provider(context: &EvalContext, block: &ProviderConfigAddress) -> Providers {
     let secrets = listed(context, block).map_or(Secrets::Ignored, |_| Secrets::Included);
     let tracer = Tracer::new(context, secrets);
-    let all = instances(&tracer, block).unwrap_or_default();
-    all.into_iter().map(|(address, arguments)| (address.to_string(), arguments)).collect()
+    let provider_instances = instances(&tracer, block).unwrap_or_default();
+    provider_instances
+        .into_iter()
+        .map(|(address, arguments)| (address.to_string(), arguments))
+        .collect()
 }
 
 /// The arguments of the provider instances that a plan uses, with the configuration behind their

@@ -134,10 +134,10 @@ impl<'a> Tracer<'a> {
             _ if !self.is_source() => self.context.working.named(module, name.clone()),
             Named::Variable(name) if module.is_root() => {
                 let declared = self.context.configuration.root.module.variables.get(name);
-                let given = self.context.variables.get(name).map(|given| given.value.clone());
+                let input_value = self.context.variables.get(name).map(|input| input.value.clone());
                 declared
                     .filter(|variable| !variable.ephemeral)
-                    .and_then(|variable| given.or(variable.default.clone()))
+                    .and_then(|variable| input_value.or(variable.default.clone()))
             }
             _ => None,
         };
@@ -164,18 +164,18 @@ impl<'a> Tracer<'a> {
     fn follow_named(&self, module: &ModuleInstance, name: &Named) -> Option<Pending> {
         let declarations = &self.context.node(&module.path())?.module;
         let data = &RepetitionData::default();
-        let here = ExpressionSite::new(module, data, None);
+        let module_site = ExpressionSite::new(module, data, None);
         let (residual, conversion) = match name {
             Named::Local(name) => {
                 let expression = &declarations.locals.get(name)?.expression;
-                (self.reduce(here, |reducer| reducer.expression(expression))?, Vec::new())
+                (self.reduce(module_site, |reducer| reducer.expression(expression))?, Vec::new())
             }
             Named::Output(name) => {
                 let output = declarations.outputs.get(name)?;
                 let ty =
                     output.constraint.as_ref().and_then(|constraint| self.constraint(constraint));
                 (
-                    self.reduce(here, |reducer| reducer.expression(&output.expression))?,
+                    self.reduce(module_site, |reducer| reducer.expression(&output.expression))?,
                     Vec::from_iter(ty),
                 )
             }
@@ -185,9 +185,12 @@ impl<'a> Tracer<'a> {
                 let default = variable.default.as_ref();
                 let for_null = if variable.nullable { None } else { default };
                 let for_null = for_null.map(|value| self.digester.value(value));
-                let given =
+                let argument =
                     self.argument(module, name).or(default.cloned().map(Residual::known))?;
-                (given, self.constraint(&variable.constraint).into_iter().chain(for_null).collect())
+                (
+                    argument,
+                    self.constraint(&variable.constraint).into_iter().chain(for_null).collect(),
+                )
             }
         };
         let (is_ephemeral, is_sensitive) = match name {
@@ -233,14 +236,15 @@ impl<'a> Tracer<'a> {
             |name: &str, child| Digest::new(name, [with_stack(|| self.digest_defaults(child))]);
         match defaults {
             Defaults::Elements(inner) => below("", inner),
-            Defaults::Tuple(all) => {
-                Digest::new("tuple", all.iter().map(|(at, child)| below(&at.to_string(), child)))
-            }
+            Defaults::Tuple(children) => Digest::new(
+                "tuple",
+                children.iter().map(|(at, child)| below(&at.to_string(), child)),
+            ),
             Defaults::Object { values, children } => {
-                let own = self.digester.value(&Value::object(values.clone()));
+                let values_digest = self.digester.value(&Value::object(values.clone()));
                 Digest::new(
                     "object",
-                    children.iter().map(|(name, child)| below(name, child)).chain([own]),
+                    children.iter().map(|(name, child)| below(name, child)).chain([values_digest]),
                 )
             }
         }
@@ -335,20 +339,20 @@ impl TracingScope<'_, '_> {
         let site = self.site;
         let for_each = self.site.for_each?;
         let outside = ExpressionSite { for_each: None, ..site };
-        let all = tracer.reduce(outside, |reducer| reducer.expression(for_each))?;
+        let collection = tracer.reduce(outside, |reducer| reducer.expression(for_each))?;
         match site.data.each_key.as_ref().and_then(Value::as_str) {
-            Some(key) if !tracer.is_source() => Some(all.member(key).pending),
-            _ => Some(Pending::new("each", [tracer.digester.digest(&all)])),
+            Some(key) if !tracer.is_source() => Some(collection.member(key).pending),
+            _ => Some(Pending::new("each", [tracer.digester.digest(&collection)])),
         }
     }
 }
 
 impl Scope for TracingScope<'_, '_> {
     fn value(&self, reference: &Reference) -> Result<Value, Diagnostics> {
-        let named = |name: Named| self.tracer.named_value(self.site.module, &name);
+        let named_value = |name: Named| self.tracer.named_value(self.site.module, &name);
         Ok(match &reference.subject {
-            Subject::Variable(name) => named(Named::Variable(name.clone())),
-            Subject::Local(name) => named(Named::Local(name.clone())),
+            Subject::Variable(name) => named_value(Named::Variable(name.clone())),
+            Subject::Local(name) => named_value(Named::Local(name.clone())),
             Subject::Path(_) | Subject::Terraform(_) => {
                 without_ephemeral(&self.inner.value(reference)?)
             }

@@ -46,9 +46,9 @@ pub(super) fn add_vertices(
                 continue;
             }
             let resource = resource.in_module(&node.path);
-            let whole = edges.graph.add(Vertex::Resource(resource.clone()));
+            let resource_id = edges.graph.add(Vertex::Resource(resource.clone()));
             let id = edges.graph.add(Vertex::Triggers(resource));
-            edges.graph.connect(id, whole);
+            edges.graph.connect(id, resource_id);
             for trigger in triggers {
                 add_trigger(edges, id, &node, trigger);
             }
@@ -70,11 +70,11 @@ fn add_trigger(
     if let Some(condition) = &trigger.condition {
         edges.refer(id, node, condition);
     }
-    for named in &trigger.actions {
-        if let TriggeredKey::Computed(key) = &named.key {
+    for triggered_action in &trigger.actions {
+        if let TriggeredKey::Computed(key) = &triggered_action.key {
             edges.refer(id, node, key);
         }
-        let action = named.action.in_module(&node.path);
+        let action = triggered_action.action.in_module(&node.path);
         if edges.configuration.action(&action).is_some() {
             let action = edges.add_action(&action);
             edges.graph.connect(id, action);
@@ -90,8 +90,8 @@ pub(super) async fn visit(walk: Arc<PlanWalk>, action: ConfigAction) -> Walked {
         for (address, data) in instances(&walk, &action) {
             ok &= validate(&walk, &declared, &address, &data).await.is_some();
         }
-    } else if let Some(wanted) = walk.options.invoke.clone().filter(|i| i.config() == action) {
-        ok = invoke(&walk, &declared, &wanted).await;
+    } else if let Some(requested) = walk.options.invoke.clone().filter(|i| i.config() == action) {
+        ok = invoke(&walk, &declared, &requested).await;
     }
     if ok { Walked::Done } else { Walked::Failed }
 }
@@ -113,21 +113,21 @@ fn instances(walk: &PlanWalk, action: &ConfigAction) -> Vec<(ActionInstance, Rep
 async fn invoke(
     walk: &Arc<PlanWalk>,
     declared: &Arc<DeclaredAction>,
-    wanted: &ActionInstance,
+    requested: &ActionInstance,
 ) -> bool {
-    let chosen: Vec<_> = instances(walk, &wanted.config())
+    let chosen: Vec<_> = instances(walk, &requested.config())
         .into_iter()
         .filter(|(address, _)| {
-            address.module == wanted.module
-                && (wanted.key == InstanceKey::None || address.key == wanted.key)
+            address.module == requested.module
+                && (requested.key == InstanceKey::None || address.key == requested.key)
         })
         .collect();
     if chosen.is_empty() {
-        let detail = format!("The action {wanted} has no such instance.");
+        let detail = format!("The action {requested} has no such instance.");
         let place = declared.block().map(|block| block.span);
         let error = Diagnostic::error("Invalid action", detail);
         walk.context.report([match place {
-            Some(place) => error.at(place),
+            Some(span) => error.at(span),
             None => error,
         }]);
         return false;
@@ -135,8 +135,8 @@ async fn invoke(
     let mut ok = true;
     for (address, data) in chosen {
         let Some(_permit) = walk.context.permit().await else { return false };
-        let place = declared.block().map(|block| block.span);
-        ok &= plan(walk, declared, address, &data, InvocationTrigger::Command, place).await;
+        let span = declared.block().map(|block| block.span);
+        ok &= plan(walk, declared, address, &data, InvocationTrigger::Command, span).await;
     }
     ok
 }
@@ -181,10 +181,10 @@ async fn triggered_by(
             Some(true) => {}
         }
         for event in happening {
-            for (position, named) in trigger.actions.iter().enumerate() {
+            for (position, triggered_action) in trigger.actions.iter().enumerate() {
                 let resource = change.address.clone();
                 let trigger = LifecycleTrigger { resource, event, block: at, position };
-                if !plan_triggered(walk, data, named, trigger).await {
+                if !plan_triggered(walk, data, triggered_action, trigger).await {
                     return false;
                 }
             }
@@ -232,19 +232,19 @@ async fn holds(
 async fn plan_triggered(
     walk: &Arc<PlanWalk>,
     data: &RepetitionData,
-    named: &TriggeredAction,
+    triggered_action: &TriggeredAction,
     trigger: LifecycleTrigger,
 ) -> bool {
     let resource = &trigger.resource;
-    let config = named.action.in_module(&resource.module.path());
-    let Some(key) = key_of(walk, resource, data, named).await else { return false };
-    let action = named.action.absolute(&resource.module);
+    let config = triggered_action.action.in_module(&resource.module.path());
+    let Some(key) = key_of(walk, resource, data, triggered_action).await else { return false };
+    let action = triggered_action.action.absolute(&resource.module);
     let expansion = walk.context.working.action_expansion(&action);
     let Some(expansion) = expansion.filter(|expansion| expansion.contains(&key)) else {
         let address = action.instance(key);
         let detail = format!("The action {address} has no such instance.");
         let error = Diagnostic::error("Reference to non-existent action instance", detail);
-        walk.fail(resource, error.at(named.span));
+        walk.fail(resource, error.at(triggered_action.span));
         return false;
     };
     let Some(declared) = DeclaredAction::look_up(&walk.context, &config).map(Arc::new) else {
@@ -252,16 +252,16 @@ async fn plan_triggered(
     };
     let data = expansion.data(&key);
     let trigger = InvocationTrigger::Lifecycle(trigger);
-    plan(walk, &declared, action.instance(key), &data, trigger, Some(named.span)).await
+    plan(walk, &declared, action.instance(key), &data, trigger, Some(triggered_action.span)).await
 }
 
 async fn key_of(
     walk: &Arc<PlanWalk>,
     resource: &ResourceInstance,
     data: &RepetitionData,
-    named: &TriggeredAction,
+    triggered_action: &TriggeredAction,
 ) -> Option<InstanceKey> {
-    let key = match &named.key {
+    let key = match &triggered_action.key {
         TriggeredKey::Static(key) => return Some(key.clone()),
         TriggeredKey::Computed(key) => key.clone(),
     };
@@ -275,13 +275,13 @@ async fn key_of(
             .evaluate_for(&reader, &resource.module, &data, None, |e| e.expression(&key))?;
         let value = value.unmark();
         let number = value.as_number().and_then(|n| n.to_u64()).map(InstanceKey::Int);
-        let found = number.or_else(|| value.as_str().map(|key| InstanceKey::String(key.into())));
-        if found.is_none() {
+        let instance_key = number.or_else(|| value.as_str().map(|key| InstanceKey::String(key.into())));
+        if instance_key.is_none() {
             let detail = "An action's instance key must be a whole number or a string that is known during planning.";
             let error = Diagnostic::error("Invalid index key", detail);
             walk.fail(&resource, error.at(key.span));
         }
-        found
+        instance_key
     })
     .await
 }
@@ -317,7 +317,7 @@ async fn validate(
 
 fn placed(error: Diagnostic, place: Option<Span>, address: &ActionInstance) -> Diagnostic {
     let error = match place {
-        Some(place) => error.at(place),
+        Some(span) => error.at(span),
         None => error,
     };
     error.for_address(address.to_string())
@@ -329,7 +329,7 @@ async fn plan(
     address: ActionInstance,
     data: &RepetitionData,
     trigger: InvocationTrigger,
-    place: Option<Span>,
+    span: Option<Span>,
 ) -> bool {
     let Some(config) = validate(walk, declared, &address, data).await else { return false };
     let context = &walk.context;
@@ -338,7 +338,7 @@ async fn plan(
             "The action {address} is configured with values that are known only after other changes are applied. Run \"{PLUMB} apply\" without -invoke first."
         );
         let error = Diagnostic::error("Partially applied configuration", detail);
-        context.report([placed(error, place, &address)]);
+        context.report([placed(error, span, &address)]);
         return false;
     }
     let request = PlanActionRequest {
@@ -362,7 +362,7 @@ async fn plan(
         } else {
             format!("{}\n\n{}", reported.summary, reported.detail)
         };
-        placed(Diagnostic::error("Failed to plan action", text), place, &address)
+        placed(Diagnostic::error("Failed to plan action", text), span, &address)
     });
     if context.report(errors.collect::<Vec<_>>()) {
         return false;
@@ -376,7 +376,7 @@ async fn plan(
         if !matches!(&trigger, InvocationTrigger::Lifecycle(trigger) if put_off(trigger)) {
             context.report(CallFailure::Deferred(reason).into_diagnostics(
                 None,
-                place,
+                span,
                 &address.to_string(),
             ));
         }

@@ -52,13 +52,13 @@ fn stores_nothing_ephemeral(
         if !reported.insert(name.clone()) {
             continue;
         }
-        let place = engine_evaluate::provider::diagnostics::locate(&block.config, &path);
+        let span = engine_evaluate::provider::diagnostics::locate(&block.config, &path);
         let detail = format!(
             "Ephemeral values are not valid for {:?}, because it is not a write-only attribute and must be persisted to state.",
             &**name
         );
         let error = Diagnostic::error("Invalid use of ephemeral value", detail);
-        walk.fail(address, error.at(place.unwrap_or(block.span)));
+        walk.fail(address, error.at(span.unwrap_or(block.span)));
     }
     reported.is_empty()
 }

@@ -36,11 +36,11 @@ pub(crate) async fn plan(
     }
     let pending = dependency_pending(walk, declared, address)
         || walk.context.inputs.forbids_reading(address, &config, ReadFor::Changes);
-    let known = config.is_wholly_known();
-    if known && !pending {
+    let is_known = config.is_wholly_known();
+    if is_known && !pending {
         return read_now(walk, declared, address, data, &config).await;
     }
-    let reason = if known {
+    let reason = if is_known {
         ActionReason::ReadBecauseDependencyPending
     } else {
         ActionReason::ReadBecauseConfigUnknown
@@ -137,7 +137,7 @@ async fn read_now(
 ) -> bool {
     let hooks = &walk.context.environment;
     hooks.hook(|h| h.pre_read(address));
-    let place = declared.block().map(|b| b.span);
+    let span = declared.block().map(|b| b.span);
     let body = declared.block().map(|b| &*b.config);
     let provider = declared.provider_of(&walk.context, address);
     let deferrals = &walk.context.deferrals;
@@ -162,7 +162,7 @@ async fn read_now(
             if walk.context.deferrals.grant(address, &failure) {
                 return false;
             }
-            let diagnostics = failure.into_diagnostics(body, place, &address.to_string());
+            let diagnostics = failure.into_diagnostics(body, span, &address.to_string());
             let Some(check) = declared.block().and_then(|b| b.check.as_ref()) else {
                 if upstream::defers_failed_read(walk, address) {
                     walk.context.report(diagnostics.into_iter().map(Diagnostic::as_warning));
@@ -270,8 +270,8 @@ async fn read_unchecked(
     let (answer, warnings) = accepted(provider.read_data_source(request).await)?;
     not_deferred(answer.deferred)?;
     if answer.state.is_null() {
-        let what = format!("produced a null object for {address}");
-        return Err(CallFailure::invalid("Provider produced null object", provider, &what));
+        let problem = format!("produced a null object for {address}");
+        return Err(CallFailure::invalid("Provider produced null object", provider, &problem));
     }
     // A provider's response has no marks, even if the arguments had some.
     let value = mark_by_configuration(schema, config, &answer.state.unmark_deep());

@@ -144,8 +144,9 @@ impl DeferredWork {
                 _ => None,
             })
             .collect();
-        deferred
-            .extend(held_back.into_iter().map(|what| (what, DeferralReason::DeferredPrerequisite)));
+        deferred.extend(
+            held_back.into_iter().map(|subject| (subject, DeferralReason::DeferredPrerequisite)),
+        );
 
         let stays = |address: &ResourceInstance| reason_of(&deferred, address).is_none();
         let changes = &mut plan.changes;

@@ -72,13 +72,13 @@ pub(crate) async fn plan(
         else {
             return false;
         };
-        let Some(found) = target.find(walk, address, None, object).await else {
+        let Some(refreshed) = target.find(walk, address, None, object).await else {
             return false;
         };
-        note_drift(walk, &target.address, &target.schema, address, &found);
-        now = found.now;
+        note_drift(walk, &target.address, &target.schema, address, &refreshed);
+        now = refreshed.now;
         if now.is_none() && is_destroyed_as_recorded(walk, address) {
-            now = Some(found.recorded);
+            now = Some(refreshed.recorded);
             seen = Seen::Recorded;
         }
         if walk.options.mode == PlanMode::RefreshOnly {
@@ -158,7 +158,7 @@ pub(crate) async fn plan_deposed(
     stored: &InstanceState,
     selected: Option<&ProviderConfigAddress>,
 ) -> Option<DeposedObjects> {
-    let mut found = DeposedObjects::new();
+    let mut deposed_objects = DeposedObjects::new();
     for (key, object) in &stored.deposed {
         let target = Target::resolve(walk, provider_of(walk, address, object, selected), address)?;
         let refreshed = target.find(walk, address, Some(key), object).await?;
@@ -169,9 +169,9 @@ pub(crate) async fn plan_deposed(
         {
             return None;
         }
-        found.insert(key.clone(), now);
+        deposed_objects.insert(key.clone(), now);
     }
-    Some(found)
+    Some(deposed_objects)
 }
 
 /// Plans the deletion of an instance's deposed objects, and leaves its current object as recorded.
@@ -315,11 +315,11 @@ impl Target {
                 |(answer, warnings)| {
                     not_deferred(answer.deferred)?;
                     if !answer.planned_state.is_null() {
-                        let what = format!("planned a non-null destroy value for {address}");
+                        let problem = format!("planned a non-null destroy value for {address}");
                         return Err(CallFailure::invalid(
                             "Provider produced invalid plan",
                             &*self.provider,
-                            &what,
+                            &problem,
                         ));
                     }
                     Ok((answer.planned_private, warnings))
@@ -339,10 +339,10 @@ impl Target {
 pub(crate) fn refuse_prevented(
     walk: &PlanWalk,
     change: ResourceInstanceChange,
-    place: Option<Span>,
+    span: Option<Span>,
 ) {
     let address = &change.address;
-    let detail = match place {
+    let detail = match span {
         Some(_) => format!(
             "Resource {address} has lifecycle.prevent_destroy set, but the plan calls for this resource to be destroyed. To avoid this error and continue with the plan, either disable lifecycle.prevent_destroy or reduce the scope of the plan using the -target option."
         ),
@@ -353,7 +353,7 @@ pub(crate) fn refuse_prevented(
         ),
     };
     let mut diagnostic = Diagnostic::error("Instance cannot be destroyed", detail);
-    diagnostic.subject = place;
+    diagnostic.subject = span;
     walk.fail(address, diagnostic);
     walk.outcome.change(change);
 }

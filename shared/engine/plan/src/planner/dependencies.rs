@@ -12,22 +12,22 @@ use values::address::ConfigResource;
 /// its dependencies are listed too.
 pub(super) fn to_record(walk: &PlanWalk, resource: &ConfigResource) -> Arc<[ConfigResource]> {
     let graph = &walk.plan_graph;
-    let direct = |of| graph.dependencies.get(of).into_iter().flat_map(|all| all.iter());
+    let direct = |of| graph.dependencies.get(of).into_iter().flat_map(|resources| resources.iter());
     if direct(resource).next().is_none() {
         return Arc::default();
     }
-    let mut known = write(&graph.dependencies_to_record);
-    let all = known.entry(resource.clone()).or_insert_with(|| {
+    let mut cache = write(&graph.dependencies_to_record);
+    let dependencies = cache.entry(resource.clone()).or_insert_with(|| {
         let mut pending = Vec::from_iter(direct(resource));
-        let mut found = BTreeSet::new();
+        let mut reached = BTreeSet::new();
         while let Some(dependency) = pending.pop() {
-            if found.insert(dependency) && is_empty_somewhere(walk, dependency) {
+            if reached.insert(dependency) && is_empty_somewhere(walk, dependency) {
                 pending.extend(direct(dependency));
             }
         }
-        found.into_iter().cloned().collect()
+        reached.into_iter().cloned().collect()
     });
-    all.clone()
+    dependencies.clone()
 }
 
 fn is_empty_somewhere(walk: &PlanWalk, resource: &ConfigResource) -> bool {
@@ -37,7 +37,7 @@ fn is_empty_somewhere(walk: &PlanWalk, resource: &ConfigResource) -> bool {
         || modules.iter().any(|module| {
             match working.expansion(&resource.resource.absolute(module)).as_deref() {
                 Some(Expansion::Count(count)) => *count == 0,
-                Some(Expansion::ForEach(each)) => each.is_empty(),
+                Some(Expansion::ForEach(elements)) => elements.is_empty(),
                 _ => false,
             }
         })

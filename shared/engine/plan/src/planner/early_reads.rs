@@ -308,9 +308,9 @@ impl Refresh {
                 responses.upgraded.insert(upgraded).as_ref().ok().map(|(object, _)| object)
             }
         };
-        let Some(known) = known else { return Some(responses) };
+        let Some(prior) = known else { return Some(responses) };
         let object = HookObject { address, deposed: None };
-        let read = read_object(context, &*provider, schema, &object, known).await;
+        let read = read_object(context, &*provider, schema, &object, prior).await;
         if matches!(read, Ok((Some(_), _))) {
             permit.found();
         }

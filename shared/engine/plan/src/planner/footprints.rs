@@ -16,7 +16,7 @@ pub(super) fn of_changes(
     plan: &Plan,
     mentions: &Mentions<'_>,
 ) -> BTreeMap<String, Footprint> {
-    let mut all = BTreeMap::<&ResourceInstance, Footprint>::new();
+    let mut footprints = BTreeMap::<&ResourceInstance, Footprint>::new();
     let mut arriving = Vec::new();
     let mut leaving = Vec::from_iter(plan.moves.values());
     let current = plan.effective_changes().filter(|change| change.deposed.is_none());
@@ -33,20 +33,20 @@ pub(super) fn of_changes(
         used.retain(|other| {
             *other != address && change.dependencies.binary_search(&other.config()).is_err()
         });
-        all.entry(address).or_default().uses =
+        footprints.entry(address).or_default().uses =
             used.into_iter().map(AddressPrefix::instance).collect();
     }
     for address in leaving {
-        all.entry(address).or_default().vacates = undeclared(context, address);
+        footprints.entry(address).or_default().vacates = undeclared(context, address);
     }
     for (address, former) in
         arriving.iter().zip(former_addresses(&context.configuration, &arriving))
     {
         let prefixes = former.iter().filter_map(|former| undeclared(context, former));
-        all.entry(address).or_default().renamed_from = prefixes.collect();
+        footprints.entry(address).or_default().renamed_from = prefixes.collect();
     }
-    all.retain(|_, footprint| *footprint != Footprint::default());
-    all.into_iter().map(|(address, footprint)| (address.to_string(), footprint)).collect()
+    footprints.retain(|_, footprint| *footprint != Footprint::default());
+    footprints.into_iter().map(|(address, footprint)| (address.to_string(), footprint)).collect()
 }
 
 /// The outermost block or module instance around an address that the configuration lacks.

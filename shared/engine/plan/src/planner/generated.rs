@@ -46,7 +46,7 @@ pub(super) fn provider_of(
     let config = import
         .provider
         .as_ref()
-        .map(|given| given.config.clone())
+        .map(|provider| provider.config.clone())
         .unwrap_or_else(|| implied_provider(import));
     configuration.resolve_provider(&ModulePath::root(), &config)
 }
@@ -78,13 +78,13 @@ pub async fn generate(
 }
 
 async fn read(walk: &Arc<PlanWalk>, import: Import) -> Option<GeneratedResource> {
-    let own = walk.clone();
+    let shared_walk = walk.clone();
     let import = Arc::new(import);
     let block = import.clone();
     let evaluated = evaluating(move || {
         let root = ModuleInstance::root();
         let data = RepetitionData::default();
-        own.context.evaluate(&root, &data, None, |e| target(e, &block)).flatten()
+        shared_walk.context.evaluate(&root, &data, None, |e| target(e, &block)).flatten()
     });
     let (address, key) = evaluated.await?;
     if walk.prior.instances.contains_key(&address) {
@@ -105,12 +105,12 @@ async fn read(walk: &Arc<PlanWalk>, import: Import) -> Option<GeneratedResource>
     let provider = provider_of(&walk.context.configuration, &import)?;
     let resource = address.config();
     let declared = Declared::with_provider(&walk.context, &resource, provider, import.to.span)?;
-    let found = import::read(walk, &declared, &address, &key).await?;
-    let object = found.now?;
+    let imported = import::read(walk, &declared, &address, &key).await?;
+    let object = imported.now?;
     let provider = import
         .provider
         .as_ref()
-        .map(|given| &given.config)
+        .map(|provider| &provider.config)
         .filter(|config| **config != implied_provider(&import));
     let schema = &declared.schema.block;
     let text = resource_block(&address.resource, provider, schema, &object.value);

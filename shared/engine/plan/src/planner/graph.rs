@@ -245,7 +245,7 @@ fn create_before_destroy(
     graph: &Graph<Vertex>,
     declared: &[ConfigResource],
 ) -> HashSet<ConfigResource> {
-    let asked: Vec<VertexId> = declared
+    let explicit_ids: Vec<VertexId> = declared
         .iter()
         .filter(|resource| {
             let block = context.configuration.resource(resource);
@@ -254,7 +254,7 @@ fn create_before_destroy(
         .filter_map(|r| graph.id(&Vertex::Resource(r.clone())))
         .collect();
     graph
-        .reached(asked)
+        .reached(explicit_ids)
         .filter_map(|vertex| match vertex {
             Vertex::Resource(r) if r.resource.mode == ResourceMode::Managed => Some(r.clone()),
             _ => None,
@@ -268,19 +268,19 @@ fn data_depends_on(
     declared: &[ConfigResource],
 ) -> HashMap<ConfigResource, BTreeSet<ConfigResource>> {
     let configuration = &*context.configuration;
-    let mut found = HashMap::default();
+    let mut by_data_source = HashMap::default();
     for resource in declared.iter().filter(|r| r.resource.mode == ResourceMode::Data) {
         let Some(node) = configuration.get(&resource.module) else { continue };
         let Some(block) = node.module.resources.get(&resource.resource) else { continue };
         let edges = ConfigurationEdges { configuration, graph };
         let mut direct = BTreeSet::new();
         let mut through = Vec::new();
-        for named in block.depends_on.iter() {
-            match Reference::parse(named).map(|reference| reference.subject) {
+        for traversal in block.depends_on.iter() {
+            match Reference::parse(traversal).map(|reference| reference.subject) {
                 Ok(Subject::Resource(on)) => {
                     direct.insert(on.in_module(&node.path));
                 }
-                _ => through.extend(edges.depended(node, std::slice::from_ref(named))),
+                _ => through.extend(edges.depended(node, std::slice::from_ref(traversal))),
             }
         }
         // Unlike the data source's own `depends_on`, an enclosing module's includes transitive
@@ -293,8 +293,8 @@ fn data_depends_on(
                 _ => None,
             })
             .chain([&resource.module]);
-        for (caller, named) in modules.flat_map(|path| edges.module_depends_on(path)) {
-            through.extend(edges.depended(&caller, &named));
+        for (caller, depends_on) in modules.flat_map(|path| edges.module_depends_on(path)) {
+            through.extend(edges.depended(&caller, &depends_on));
         }
         // A referenced attribute, such as a name, may be known before the object exists.
         direct.extend(references_of_block(block).iter().filter_map(|reference| {
@@ -316,8 +316,8 @@ fn data_depends_on(
         direct.extend(reached);
         direct.retain(|r| r.resource.mode == ResourceMode::Managed);
         if !direct.is_empty() {
-            found.insert(resource.clone(), direct);
+            by_data_source.insert(resource.clone(), direct);
         }
     }
-    found
+    by_data_source
 }

@@ -34,7 +34,7 @@ pub(super) async fn targets(
     walk: &Arc<PlanWalk>,
     resource: &ConfigResource,
 ) -> Option<ImportedObjects> {
-    let asked: ImportedObjects = walk
+    let requested: ImportedObjects = walk
         .options
         .imports
         .iter()
@@ -46,17 +46,17 @@ pub(super) async fn targets(
         .collect();
     // Import blocks apply only in normal mode. Imports that a command requests apply in every mode.
     if walk.options.mode != PlanMode::Normal {
-        return Some(asked);
+        return Some(requested);
     }
     if walk.plan_graph.imports(&walk.context.configuration, resource).next().is_none() {
-        return Some(asked);
+        return Some(requested);
     }
     let walk = walk.clone();
     let resource = resource.clone();
     evaluating(move || {
-        let mut found = asked.clone();
+        let mut imports = requested.clone();
         let is_taken = |address: &ResourceInstance| {
-            walk.prior.instances.contains_key(address) || asked.contains_key(address)
+            walk.prior.instances.contains_key(address) || requested.contains_key(address)
         };
         for import in walk.plan_graph.imports(&walk.context.configuration, &resource) {
             let (repetitions, all) = repetitions(&walk, import)?;
@@ -74,7 +74,7 @@ pub(super) async fn targets(
                 if is_taken(&address) {
                     continue;
                 }
-                if found.insert(address.clone(), key).is_some() {
+                if imports.insert(address.clone(), key).is_some() {
                     let detail = format!(
                         "An import block for the resource {address:?} was already declared. A resource can have only one import block."
                     );
@@ -84,7 +84,7 @@ pub(super) async fn targets(
                 }
             }
         }
-        Some(found)
+        Some(imports)
     })
     .await
 }
@@ -381,8 +381,8 @@ pub(super) async fn read(
     }
     let object = codec::imported(&declared.schema, imported);
     let schema = &declared.schema;
-    let found = refresh::read_object(walk, &*provider, schema, address, None, object).await?;
-    let Some(now) = found.now else {
+    let refreshed = refresh::read_object(walk, &*provider, schema, address, None, object).await?;
+    let Some(now) = refreshed.now else {
         return fail(
             "Cannot import non-existent remote object",
             format!(

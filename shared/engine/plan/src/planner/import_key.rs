@@ -93,28 +93,28 @@ fn identity(value: Value) -> Result<ImportKey, Unsuitable> {
 }
 
 /// Converts an identity to the type of the provider's identity schema, or explains why it cannot.
-pub(super) fn conforming(given: &Value, schema: &TypedSchema) -> Result<Value, String> {
+pub(super) fn conforming(identity: &Value, schema: &TypedSchema) -> Result<Value, String> {
     let Some(schema) = schema.identity() else {
         return Err(
             "This resource type does not support import by identity. Use \"id\" instead.".into()
         );
     };
     // Ignoring a misspelt attribute could import the wrong object.
-    let mut names = given.as_map().into_iter().flat_map(|given| given.keys());
+    let mut names = identity.as_map().into_iter().flat_map(|members| members.keys());
     if let Some(name) = names.find(|name| !schema.attributes.contains_key(*name)) {
-        let known: Vec<&str> = schema.attributes.keys().map(|name| &**name).collect();
+        let schema_names: Vec<&str> = schema.attributes.keys().map(|name| &**name).collect();
         return Err(format!(
             "The identity has no attribute {name:?}; it has: {}.",
-            known.join(", ")
+            schema_names.join(", ")
         ));
     }
     let attributes = schema.attributes.iter().map(|(name, attribute)| {
-        let value = given.attribute(name).unwrap_or_else(Value::dynamic_null);
+        let value = identity.attribute(name).unwrap_or_else(Value::dynamic_null);
         if value.is_null() && attribute.required_for_import {
             return Err(format!("The identity requires the attribute {name:?}."));
         }
         let unsuitable =
-            |why| format!("The attribute {name:?} of the identity is unsuitable: {why}.");
+            |reason| format!("The attribute {name:?} of the identity is unsuitable: {reason}.");
         Ok((name.clone(), convert(&value, &attribute.ty).map_err(|e| unsuitable(e.message))?))
     });
     Ok(Value::object(attributes.collect::<Result<Vec<_>, _>>()?))

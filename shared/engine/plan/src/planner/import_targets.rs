@@ -97,10 +97,13 @@ pub(super) fn validate_keys(
 }
 
 fn self_reference(import: &Import) -> Option<Diagnostic> {
-    let own = Subject::Resource(import.target.resource.clone());
+    let own_subject = Subject::Resource(import.target.resource.clone());
     let names_it = |expression: &Expression| {
         import.target.module.is_root()
-            && references_in(expression).into_iter().flatten().any(|named| named.subject == own)
+            && references_in(expression)
+                .into_iter()
+                .flatten()
+                .any(|reference| reference.subject == own_subject)
     };
     if let Some(for_each) = import.for_each.as_ref().filter(|for_each| names_it(for_each)) {
         let detail = "The for_each expression cannot reference the resource being imported.";

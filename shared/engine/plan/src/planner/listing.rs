@@ -67,18 +67,19 @@ pub(super) async fn visit(walk: Arc<PlanWalk>, resource: ConfigResource) -> Walk
         .keys()
         .into_iter()
         .enumerate()
-        .map(|(place, key)| Instance {
+        .map(|(index, key)| Instance {
             list: list.clone(),
             data: expansion.data(&key),
             address: absolute.instance(key),
-            place,
+            place: index,
         })
         .collect();
     walk.context.working.set_expansion(absolute.clone(), expansion);
     let limit = walk.context.environment.parallelism.max(1);
     let visited = stream::iter(instances).map(|instance| Arc::new(instance).visit());
-    let all = visited.buffer_unordered(limit).fold(true, |all, one| async move { all && one });
-    if !all.await {
+    let all_ok =
+        visited.buffer_unordered(limit).fold(true, |all_ok, is_ok| async move { all_ok && is_ok });
+    if !all_ok.await {
         return Walked::Failed;
     }
     walk.context.working.finish_resource(&absolute);
@@ -113,7 +114,7 @@ impl List {
             );
             let place = declared.block().map(|block| block.type_span);
             let error = Diagnostic::error("Invalid list resource", detail);
-            walk.context.report([place.map_or(error.clone(), |place| error.at(place))]);
+            walk.context.report([place.map_or(error.clone(), |span| error.at(span))]);
             return None;
         };
         Some(List {
@@ -151,13 +152,13 @@ impl Instance {
             return false;
         }
         let instance = self.clone();
-        let Some(asked) = evaluating(move || instance.asked()).await else { return false };
-        if !self.validate(&asked).await {
+        let Some(query) = evaluating(move || instance.asked()).await else { return false };
+        if !self.validate(&query).await {
             return false;
         }
-        match (asked.include_resource, asked.limit) {
+        match (query.include_resource, query.limit) {
             (Some(include_resource), Some(limit)) if !walk.validating() => {
-                self.list(asked.config, include_resource, limit).await
+                self.list(query.config, include_resource, limit).await
             }
             _ => {
                 walk.context.working.set_instance(&self.address, Value::dynamic());
@@ -172,19 +173,19 @@ impl Instance {
         let block = declared.block()?;
         let arguments = block.list.as_ref()?;
         let validating = walk.validating();
-        let asked = walk.context.evaluate(&self.address.module, &self.data, None, |e| {
+        let query = walk.context.evaluate(&self.address.module, &self.data, None, |e| {
             let config = e.body(&block.config, &declared.schema.block);
             let include_resource = match &arguments.include_resource {
                 None => Some(false),
-                Some(given) => include_resource(e, given, validating)?,
+                Some(argument) => include_resource(e, argument, validating)?,
             };
             let limit = match &arguments.limit {
                 None => Some(USUAL_LIMIT),
-                Some(given) => limit(e, given, validating)?,
+                Some(argument) => limit(e, argument, validating)?,
             };
             Some(ListQuery { config, include_resource, limit })
         })??;
-        if !validating && !asked.config.is_wholly_known() {
+        if !validating && !query.config.is_wholly_known() {
             let detail = format!(
                 "The arguments of {} depend on values that are known only after apply, so the query cannot run.",
                 self.address
@@ -192,7 +193,7 @@ impl Instance {
             self.fail(Diagnostic::error("config is not known", detail).at(block.span));
             return None;
         }
-        Some(asked)
+        Some(query)
     }
 
     fn fail(&self, diagnostic: Diagnostic) {
@@ -201,25 +202,25 @@ impl Instance {
 
     /// Reports the provider's diagnostics. Returns `false` if one is an error.
     fn report(&self, reported: Vec<ProviderDiagnostic>) -> bool {
-        let (body, place) = self.list.declared.place();
-        let placed = in_body(reported, body, place, &self.address.to_string());
+        let (body, span) = self.list.declared.place();
+        let placed = in_body(reported, body, span, &self.address.to_string());
         !self.list.walk.context.report(placed)
     }
 
     fn report_failure(&self, error: &ProviderError) {
-        let (_, place) = self.list.declared.place();
-        let failed = failed_call(error, place, &self.address.to_string());
+        let (_, span) = self.list.declared.place();
+        let failed = failed_call(error, span, &self.address.to_string());
         self.list.walk.context.report([failed]);
     }
 
-    async fn validate(&self, asked: &ListQuery) -> bool {
+    async fn validate(&self, query: &ListQuery) -> bool {
         let request = ValidateListRequest {
             ty: self.address.resource.ty.clone(),
-            config: asked.config.unmark_deep(),
-            include_resource: asked
+            config: query.config.unmark_deep(),
+            include_resource: query
                 .include_resource
                 .map_or_else(|| Value::unknown(Type::Bool), Value::bool),
-            limit: asked.limit.map_or_else(|| Value::unknown(Type::Number), Value::number),
+            limit: query.limit.map_or_else(|| Value::unknown(Type::Number), Value::number),
         };
         match self.list.declared.provider.validate_list_config(request).await {
             Ok(response) => self.report(response.diagnostics),
@@ -236,14 +237,16 @@ impl Instance {
         let config = mark_by_configuration(&declared.schema, &config, &config.unmark_deep());
         hooks.hook(|h| h.pre_list(&ListRequested { address: &self.address, config: &config }));
         let generate = walk.options.query.is_some_and(|query| query.generate);
-        let wanted = include_resource || generate;
-        let Some(found) = self.found(&config, wanted, limit).await else { return false };
-        let mut results = Vec::with_capacity(found.len());
-        for (place, (identity, listed)) in found.into_iter().enumerate() {
-            let object = listed.object.filter(|object| wanted && !object.is_null());
+        let needs_objects = include_resource || generate;
+        let Some(listed_objects) = self.found(&config, needs_objects, limit).await else {
+            return false;
+        };
+        let mut results = Vec::with_capacity(listed_objects.len());
+        for (index, (identity, listed)) in listed_objects.into_iter().enumerate() {
+            let object = listed.object.filter(|object| needs_objects && !object.is_null());
             let object = object.map(|object| mark_by_schema(&self.list.object, &object));
             let generated = match (&object, generate) {
-                (Some(object), true) => match self.generated(place, &identity, object).await {
+                (Some(object), true) => match self.generated(index, &identity, object).await {
                     Some(generated) => Some(generated),
                     None => return false,
                 },
@@ -252,10 +255,10 @@ impl Instance {
             let display_name = listed.display_name.into();
             results.push(ListResult { display_name, identity, object, generated });
         }
-        let without = results.iter().filter(|result| result.object.is_none()).count();
-        if generate && without > 0 {
+        let without_object = results.iter().filter(|result| result.object.is_none()).count();
+        if generate && without_object > 0 {
             let detail = format!(
-                "The provider returned no attributes for {without} of the objects that {} found, \
+                "The provider returned no attributes for {without_object} of the objects that {} found, \
                  so no configuration can be generated for them.",
                 self.address
             );
@@ -278,11 +281,11 @@ impl Instance {
         include_resource: bool,
         limit: i64,
     ) -> Option<Vec<(Value, ListedObject)>> {
-        let enough = usize::try_from(limit).unwrap_or(usize::MAX);
-        let mut found = Vec::new();
+        let max_results = usize::try_from(limit).unwrap_or(usize::MAX);
+        let mut listed_objects = Vec::new();
         // Some providers treat a limit of zero as no limit.
-        if enough == 0 {
-            return Some(found);
+        if max_results == 0 {
+            return Some(listed_objects);
         }
         let ty = self.address.resource.ty.clone();
         let mut reported = Vec::new();
@@ -298,7 +301,7 @@ impl Instance {
                 return ControlFlow::Break(());
             }
             match listed.identity.take().filter(|identity| !identity.is_null()) {
-                Some(identity) => found.push((identity, listed)),
+                Some(identity) => listed_objects.push((identity, listed)),
                 // An event may carry only diagnostics and no object.
                 None if has_diagnostics => {}
                 None => {
@@ -306,7 +309,11 @@ impl Instance {
                     return ControlFlow::Break(());
                 }
             }
-            if found.len() < enough { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
+            if listed_objects.len() < max_results {
+                ControlFlow::Continue(())
+            } else {
+                ControlFlow::Break(())
+            }
         };
         let answered = self.list.declared.provider.list(request, &mut take).await;
         let mut ok = self.report(reported);
@@ -324,25 +331,25 @@ impl Instance {
             );
             let error = Diagnostic::error("Provider produced invalid object", detail);
             self.fail(match self.list.declared.place().1 {
-                Some(place) => error.at(place),
+                Some(span) => error.at(span),
                 None => error,
             });
             ok = false;
         }
-        ok.then_some(found)
+        ok.then_some(listed_objects)
     }
 
     /// Configuration for one of the objects; `None` after an error.
     async fn generated(
         &self,
-        place: usize,
+        index: usize,
         identity: &Value,
         object: &Value,
     ) -> Option<GeneratedImport> {
         let Resource { ty, name, .. } = &self.address.resource;
         let name = match self.address.key {
-            InstanceKey::None => format!("{name}_{place}"),
-            _ => format!("{name}_{}_{place}", self.place),
+            InstanceKey::None => format!("{name}_{index}"),
+            _ => format!("{name}_{}_{index}", self.place),
         };
         let resource = Resource::managed(ty.clone(), name);
         let mut configured = object.clone();

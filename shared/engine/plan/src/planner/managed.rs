@@ -70,18 +70,18 @@ pub(crate) async fn plan(
             stored,
         )
         .await;
-        let Some(found) = found else { return false };
-        note_drift(walk, &declared.provider_address, &declared.schema, address, &found);
-        current = Some(found);
+        let Some(refreshed) = found else { return false };
+        note_drift(walk, &declared.provider_address, &declared.schema, address, &refreshed);
+        current = Some(refreshed);
     } else if !walk.rehearsed.is_under_way
         && let Some(key) = imports.get(address)
     {
-        let Some(found) = import::read(walk, declared, address, key).await else {
+        let Some(imported) = import::read(walk, declared, address, key).await else {
             super::upstream::defer_failed_import(walk, address);
             return false;
         };
         walk.outcome.imported(address.clone(), key.clone());
-        current = Some(found);
+        current = Some(imported);
     }
     let Some(deposed) =
         deletion::plan_deposed(walk, address, &stored, Some(&declared.provider_address)).await
@@ -164,7 +164,7 @@ pub(super) async fn plan_from(
         None => evaluate(walk, declared, address, data).await,
     };
     let Some(config) = config else { return false };
-    let now = current.and_then(|found| found.now);
+    let now = current.and_then(|refreshed| refreshed.now);
     let change = plan_change(walk, declared, address, data, now.as_ref(), &config).await;
     let Some(change) = change else { return false };
     if let Some((tracker, read)) = walk.clean.as_ref().zip(now.as_ref()) {
@@ -301,9 +301,9 @@ async fn plan_change(
     let hooks = &walk.context.environment;
     hooks.hooks.iter().for_each(|h| h.configured(address, &schema.block, config, &ignored));
     hooks.hook(|h| h.pre_diff(&HookObject { address, deposed: None }));
-    let whole = now.filter(|object| object.status != ObjectStatus::Tainted);
-    let private = whole.map(|object| object.private.clone()).unwrap_or_default();
-    let identity = whole.and_then(|object| object.identity_value(schema));
+    let untainted = now.filter(|object| object.status != ObjectStatus::Tainted);
+    let private = untainted.map(|object| object.private.clone()).unwrap_or_default();
+    let identity = untainted.and_then(|object| object.identity_value(schema));
     let (mut answer, mut planned) =
         request.ask(&prior, config, private, identity, &ignored).await?;
     let requires_replace = request.requires_replace(&prior, &planned, &answer)?;
@@ -438,7 +438,7 @@ impl Request<'_> {
         let prior = prior.unmark_deep();
         let planned = planned.unmark_deep();
         let write_only = self.declared.schema.block.write_only_paths(&planned);
-        let mut found = Vec::new();
+        let mut diagnostics = Vec::new();
         for path in &answer.requires_replace {
             if path.get(&prior).is_none() && path.get(&planned).is_none() {
                 let detail = format!(
@@ -455,9 +455,9 @@ impl Request<'_> {
             if changes_at(path, &prior, &planned)
                 || write_only.iter().any(|attribute| path.starts_with(attribute))
             {
-                found.push(path.clone());
+                diagnostics.push(path.clone());
             }
         }
-        Some(found)
+        Some(diagnostics)
     }
 }

@@ -223,12 +223,12 @@ pub struct PlanWalk {
 /// Errors for `removed` and `import` blocks that contradict the declared resources, if a plan with
 /// these options would act on them.
 pub fn contradicting_blocks(configuration: &Configuration, options: &PlanOptions) -> Diagnostics {
-    let mut found = Diagnostics::new();
+    let mut diagnostics = Diagnostics::new();
     if options.mode == PlanMode::Normal {
-        found.extend(removal::still_declared(configuration));
-        found.extend(import::without_configuration(configuration, &options.targets));
+        diagnostics.extend(removal::still_declared(configuration));
+        diagnostics.extend(import::without_configuration(configuration, &options.targets));
     }
-    found
+    diagnostics
 }
 
 /// Makes a plan. After errors the plan is incomplete, and shows only the part that could be
@@ -388,11 +388,11 @@ async fn walked(
 /// Adds the diagnostics of `moved` blocks. Their errors replace all others, which they may have
 /// caused.
 fn with_moves(walk: &PlanWalk, mut diagnostics: Diagnostics) -> Diagnostics {
-    let found = walk.moves.validate(&walk.context, walk.options.mode);
-    if found.has_errors() {
-        return found;
+    let move_diagnostics = walk.moves.validate(&walk.context, walk.options.mode);
+    if move_diagnostics.has_errors() {
+        return move_diagnostics;
     }
-    diagnostics.extend(found);
+    diagnostics.extend(move_diagnostics);
     if !diagnostics.has_errors() {
         diagnostics.extend(walk.moves.blocked());
     }
@@ -494,9 +494,9 @@ fn output_change(before: Option<Value>, after: Value, sensitive: bool) -> Output
         None => Action::Create,
         Some(before) if after.is_null() && before.is_null() => Action::NoOp,
         Some(before) => {
-            let same = before.unmark_deep() == after.unmark_deep();
+            let is_same = before.unmark_deep() == after.unmark_deep();
             let marks = before.deep_marks().is_sensitive() == after.deep_marks().is_sensitive();
-            if same && marks { Action::NoOp } else { Action::Update }
+            if is_same && marks { Action::NoOp } else { Action::Update }
         }
     };
     let after =

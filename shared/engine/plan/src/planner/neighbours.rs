@@ -140,7 +140,7 @@ impl Neighbours {
         let none = Records::default();
         let records: Vec<&Records<'_>> =
             graph.ids().map(|id| records.get(graph.vertex(id)).unwrap_or(&none)).collect();
-        let own: Vec<Writes> = records.iter().map(|records| records.writes).collect();
+        let own_writes: Vec<Writes> = records.iter().map(|records| records.writes).collect();
         let component = components(&graph);
         let edges = graph
             .ids()
@@ -150,9 +150,9 @@ impl Neighbours {
         let downwards = upwards.iter().map(|&(from, to)| (to, from)).collect();
         let mut writes = of_siblings(&graph, &records);
         for edges in [upwards, downwards] {
-            let reached = spread(&own, &component, &edges);
+            let reached = spread(&own_writes, &component, &edges);
             for (at, writes) in writes.iter_mut().enumerate() {
-                *writes += reached[component[at]].without(own[at]);
+                *writes += reached[component[at]].without(own_writes[at]);
             }
         }
         Neighbours { graph, writes }
@@ -213,14 +213,18 @@ fn connect(records: &HashMap<Group, Records<'_>>, plan_graph: &PlanGraph) -> Gra
     while let Some(id) = pending.pop() {
         let group = graph.vertex(id).clone();
         let recorded = records.get(&group).into_iter();
-        let named: Vec<ConfigResource> = recorded
+        let named_dependencies: Vec<ConfigResource> = recorded
             .clone()
             .flat_map(|records| &records.named_dependencies)
             .filter_map(|name| name.parse().ok())
             .collect();
         let recorded = recorded.flat_map(|records| records.dependencies.iter().copied());
         let configured = plan_graph.dependencies.get(&group.resource).into_iter();
-        for on in configured.flat_map(|all| all.iter()).chain(recorded).chain(&named) {
+        for on in configured
+            .flat_map(|resources| resources.iter())
+            .chain(recorded)
+            .chain(&named_dependencies)
+        {
             let on = graph.add(group.dependency(on, plan_graph));
             graph.connect(id, on);
             pending.extend(seen.insert(on).then_some(on));
@@ -240,12 +244,16 @@ fn components(graph: &Graph<Group>) -> Vec<usize> {
 }
 
 /// For each component, its own writes and all that reach it along `edges`.
-fn spread(own: &[Writes], component: &[usize], edges: &BTreeSet<(usize, usize)>) -> Vec<Writes> {
-    let mut reached = vec![Writes::default(); own.len()];
-    own.iter().zip(component).for_each(|(writes, at)| reached[*at] += *writes);
-    let mut waiting = vec![0_usize; own.len()];
+fn spread(
+    own_writes: &[Writes],
+    component: &[usize],
+    edges: &BTreeSet<(usize, usize)>,
+) -> Vec<Writes> {
+    let mut reached = vec![Writes::default(); own_writes.len()];
+    own_writes.iter().zip(component).for_each(|(writes, at)| reached[*at] += *writes);
+    let mut waiting = vec![0_usize; own_writes.len()];
     edges.iter().for_each(|(_, to)| waiting[*to] += 1);
-    let mut ready = Vec::from_iter((0..own.len()).filter(|at| waiting[*at] == 0));
+    let mut ready = Vec::from_iter((0..own_writes.len()).filter(|at| waiting[*at] == 0));
     while let Some(from) = ready.pop() {
         let passed = reached[from].sealed();
         for &(_, to) in edges.range((from, 0)..(from + 1, 0)) {
@@ -266,10 +274,11 @@ fn of_siblings(graph: &Graph<Group>, records: &[&Records<'_>]) -> Vec<Writes> {
         if is_shared {
             siblings.retain(|id| graph.vertex(*id).is_part_of(graph.vertex(parent)));
         }
-        let mut all = Writes::default();
-        siblings.iter().for_each(|id| all += records[id.index()].writes);
+        let mut total = Writes::default();
+        siblings.iter().for_each(|id| total += records[id.index()].writes);
         for at in siblings.into_iter().map(VertexId::index) {
-            writes[at] += if is_shared { all.without(records[at].writes) } else { all }.sealed();
+            writes[at] +=
+                if is_shared { total.without(records[at].writes) } else { total }.sealed();
         }
     }
     writes

@@ -38,16 +38,16 @@ pub(crate) fn report(
     warnings: Vec<ProviderDiagnostic>,
 ) {
     if !warnings.is_empty() {
-        let (body, place) = place_of(walk, address);
-        walk.context.report(in_body(warnings, body, place, &address.to_string()));
+        let (body, span) = place_of(walk, address);
+        walk.context.report(in_body(warnings, body, span, &address.to_string()));
     }
 }
 
 /// Reports a failed provider call, unless the failure is an allowed deferral.
 pub(crate) fn report_failure(walk: &PlanWalk, address: &ResourceInstance, failure: CallFailure) {
     if !walk.context.deferrals.grant(address, &failure) {
-        let (body, place) = place_of(walk, address);
-        walk.context.report(failure.into_diagnostics(body, place, &address.to_string()));
+        let (body, span) = place_of(walk, address);
+        walk.context.report(failure.into_diagnostics(body, span, &address.to_string()));
     }
 }
 
@@ -84,10 +84,10 @@ pub(crate) async fn refresh(
     if !walk.options.refresh || recorded.status == ObjectStatus::Incomplete {
         return Some(Refreshed { now: Some(recorded.clone()), recorded });
     }
-    if let Some(found) = walk.rehearsed.refreshed.get(address) {
+    if let Some(rehearsed) = walk.rehearsed.refreshed.get(address) {
         let now = match deposed {
-            None => found.current.clone(),
-            Some(key) => found.deposed.get(key).cloned(),
+            None => rehearsed.current.clone(),
+            Some(key) => rehearsed.deposed.get(key).cloned(),
         };
         let hooks = &walk.context.environment;
         let object = HookObject { address, deposed };
@@ -96,13 +96,13 @@ pub(crate) async fn refresh(
         hooks.hook(|h| h.post_refresh(&object, &recorded.value, &after));
         return Some(Refreshed { recorded, now });
     }
-    let mut found = read_object(walk, provider, schema, address, deposed, recorded).await?;
+    let mut refreshed = read_object(walk, provider, schema, address, deposed, recorded).await?;
     if !stored.sensitive_paths.is_empty()
-        && let Some(now) = &mut found.now
+        && let Some(now) = &mut refreshed.now
     {
         now.value = stored.marked(&now.value, &schema.block);
     }
-    Some(found)
+    Some(refreshed)
 }
 
 /// Decodes a recorded object; `None` after an error.

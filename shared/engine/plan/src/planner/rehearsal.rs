@@ -63,11 +63,11 @@ impl Rehearsed {
         if self.configured.get(address).is_none_or(|configured| configured == recorded) {
             return recorded.clone();
         }
-        let mut all = self.dependencies(address, recorded);
+        let mut dependencies = self.dependencies(address, recorded);
         if self.behind_changed.contains(&address.config()) {
-            all.extend(recorded.iter());
+            dependencies.extend(recorded.iter());
         }
-        all.into_iter().cloned().collect()
+        dependencies.into_iter().cloned().collect()
     }
 
     /// Adds the refreshed dependencies of a destroy's targets, so that the apply records them.
@@ -186,19 +186,19 @@ impl Gaps {
 
     /// These dependencies, and those of the gaps that they lead to.
     fn bridge(&mut self, direct: Arc<[ConfigResource]>) -> Arc<[ConfigResource]> {
-        let all = self.bridged.entry(direct).or_insert_with_key(|direct| {
+        let bridged = self.bridged.entry(direct).or_insert_with_key(|direct| {
             let mut pending = Vec::from_iter(direct.iter());
-            let mut found = BTreeSet::new();
+            let mut reached = BTreeSet::new();
             while let Some(resource) = pending.pop() {
-                if found.insert(resource)
+                if reached.insert(resource)
                     && let Some(behind) = self.configured.get(resource)
                 {
                     pending.extend(behind.iter());
                 }
             }
-            found.into_iter().cloned().collect()
+            reached.into_iter().cloned().collect()
         });
-        all.clone()
+        bridged.clone()
     }
 }
 

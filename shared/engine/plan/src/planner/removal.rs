@@ -50,11 +50,11 @@ pub(crate) fn action(walk: &PlanWalk, address: &ResourceInstance) -> Action {
 
 /// Errors for `removed` blocks whose subject is still declared.
 pub(crate) fn still_declared(configuration: &Configuration) -> Diagnostics {
-    let mut found = Diagnostics::new();
+    let mut diagnostics = Diagnostics::new();
     for node in configuration.modules() {
         for removed in &node.module.removed {
             let subject = subject(&node.path, &removed.from);
-            let (what, name, place) = match &subject {
+            let (noun, name, place) = match &subject {
                 RemovedSubject::Resource(resource) => {
                     let block = configuration.resource(resource);
                     ("resource", resource.to_string(), block.map(|block| block.span))
@@ -64,19 +64,19 @@ pub(crate) fn still_declared(configuration: &Configuration) -> Diagnostics {
                     ("module", module.to_string(), node.and_then(|node| node.call_span))
                 }
             };
-            if let Some(place) = place {
+            if let Some(declaration) = place {
                 let detail = format!(
                     "This statement declares that {name} was removed, but it is still declared in configuration."
                 );
                 let summary = match configuration.dialect() {
-                    Dialect::Terraform => format!("Removed {what} still exists"),
-                    Dialect::OpenTofu => format!("Removed {what} block still exists"),
+                    Dialect::Terraform => format!("Removed {noun} still exists"),
+                    Dialect::OpenTofu => format!("Removed {noun} block still exists"),
                 };
-                found.push(Diagnostic::error(summary, detail).at(place));
+                diagnostics.push(Diagnostic::error(summary, detail).at(declaration));
             }
         }
     }
-    found
+    diagnostics
 }
 
 /// The warning that lists the objects that will be forgotten.

@@ -152,11 +152,13 @@ fn triggered_by(
         [PathStep::Key(key), within @ ..] => (InstanceKey::String(key.clone()), within),
         within => (InstanceKey::None, within),
     };
-    let named = resource.absolute(&address.module);
+    let referenced = resource.absolute(&address.module);
     let triggered = if path.is_empty() {
-        walk.outcome.is_altered(&named)
+        walk.outcome.is_altered(&referenced)
     } else {
-        walk.outcome.planned(&named.instance(key.clone())).map(|change| alters(&change, within))
+        walk.outcome
+            .planned(&referenced.instance(key.clone()))
+            .map(|change| alters(&change, within))
     };
     // A deferred resource has no planned changes yet.
     if triggered.is_some() || walk.context.deferrals.are_allowed() {

@@ -76,26 +76,27 @@ pub async fn read_world(
         .collect();
     let reading = with_providers(context, plan, providers).await;
     let parallelism = reading.walk.context.environment.parallelism.max(1);
-    let left: Vec<_> =
+    let unread: Vec<_> =
         addresses.iter().filter(|address| !reading.found().contains_key(*address)).collect();
-    left.iter()
+    unread
+        .iter()
         .filter_map(|address| refresh_of(plan, address))
         .for_each(|refresh| reading.walk.early.start(refresh));
-    let read = stream::iter(left).map(|address| {
+    let read = stream::iter(unread).map(|address| {
         let reading = &reading;
         async move { (address.clone(), reading.read(plan, address).await) }
     });
     let found: RefreshedInstances = read.buffer_unordered(parallelism).collect().await;
     ephemeral::close_all(&reading.walk.context).await;
     let before = std::mem::take(&mut *reading.found());
-    let found = before
+    let refreshed = before
         .into_iter()
         .chain(found)
         .filter(|(address, _)| addresses.contains(address))
         .filter_map(|(address, instance)| Some((address, instance?)))
         .collect();
     let diagnostics = reading.walk.context.take_diagnostics();
-    (found, diagnostics)
+    (refreshed, diagnostics)
 }
 
 /// Starts providers and configures them with the plan's values of resources. The caller must close
@@ -107,9 +108,9 @@ pub async fn with_providers(
 ) -> Arc<Reading> {
     let options = PlanOptions { mode: PlanMode::RefreshOnly, ..PlanOptions::default() };
     let (plan_graph, graph) = graph::build(&context, &options, &plan.prior, &Rehearsed::default());
-    let wanted: Vec<_> =
+    let roots: Vec<_> =
         providers.iter().filter_map(|p| graph.id(&Vertex::Provider(p.without_key()))).collect();
-    let keep = graph.reachable(wanted);
+    let keep = graph.reachable(roots);
     let graph = graph.retain(&keep);
     let context = Arc::new(context);
     let walk_state = PlanWalk {

@@ -85,7 +85,7 @@ async fn plan_block(
     let declared = Arc::new(declared);
     let mut ok = ignored::check(&walk.context, &declared);
     ok &= replace_triggers::check(&walk.context, &declared);
-    let mut wanted = Vec::new();
+    let mut declared_instances = Vec::new();
     for module in walk.modules(&resource.module).iter() {
         let Some(expansion) = declared.expand(&walk.context, module).await else {
             ok = false;
@@ -94,21 +94,25 @@ async fn plan_block(
         let absolute = resource.resource.absolute(module);
         ok &= !walk.context.report(self_references::refusals(block, &absolute, &expansion));
         for key in expansion.keys() {
-            wanted.push((absolute.instance(key.clone()), expansion.data(&key)));
+            declared_instances.push((absolute.instance(key.clone()), expansion.data(&key)));
         }
         walk.context.working.set_expansion(absolute, expansion);
     }
     for module in walk.modules(&resource.module).iter() {
-        warn_of_incomplete_requests(&walk, &resource.resource.absolute(module), &wanted);
+        warn_of_incomplete_requests(
+            &walk,
+            &resource.resource.absolute(module),
+            &declared_instances,
+        );
     }
     let Some(imports) = import::targets(&walk, &resource).await else { return Walked::Failed };
     let undeclared: Vec<ResourceInstance> =
         imports.keys().filter(|address| ok && !is_wanted(&walk, address)).cloned().collect();
     import::report_undeclared(&walk, &undeclared);
     ok &= undeclared.is_empty();
-    wanted.retain(|(address, _)| walk.plan_graph.targeting.includes(address));
+    declared_instances.retain(|(address, _)| walk.plan_graph.targeting.includes(address));
     if ok {
-        ok = plan_instances(&walk, &declared, wanted, imports).await;
+        ok = plan_instances(&walk, &declared, declared_instances, imports).await;
         let gone = recorded.into_iter().filter(|a| !is_wanted(&walk, a)).collect();
         ok &= delete_all(&walk, gone).await == Walked::Done;
         ok &= keep_recorded(&walk, &declared, untargeted).await;
@@ -137,7 +141,9 @@ async fn keep_recorded(
         let provider = match object.map(|object| &object.provider) {
             // No provider key was evaluated for this instance, so it keeps its recorded provider
             // instance.
-            Some(own) if has_instances || own.has_key() => configuration.recorded_provider(own),
+            Some(recorded_provider) if has_instances || recorded_provider.has_key() => {
+                configuration.recorded_provider(recorded_provider)
+            }
             _ => declared.provider_address.clone(),
         };
         let mut kept = RefreshedInstance {
@@ -180,12 +186,15 @@ async fn keep_recorded(
 fn warn_of_incomplete_requests(
     walk: &PlanWalk,
     resource: &AbsoluteResource,
-    wanted: &[(ResourceInstance, RepetitionData)],
+    declared_instances: &[(ResourceInstance, RepetitionData)],
 ) {
     let requests = walk.options.replace.iter();
     for request in requests.filter(|r| r.key == InstanceKey::None && r.containing() == *resource) {
-        let instances: Vec<&ResourceInstance> =
-            wanted.iter().map(|(a, _)| a).filter(|a| a.containing() == *resource).collect();
+        let instances: Vec<&ResourceInstance> = declared_instances
+            .iter()
+            .map(|(a, _)| a)
+            .filter(|a| a.containing() == *resource)
+            .collect();
         if matches!(*instances, [only] if only.key == InstanceKey::None) {
             continue;
         }
@@ -193,7 +202,7 @@ fn warn_of_incomplete_requests(
             .iter()
             .map(|address| format!("\n  -replace={:?}", address.to_string()))
             .collect();
-        let why = match *instances {
+        let reason = match *instances {
             [] => "this resource doesn't have any instances.".to_owned(),
             [_] => format!(
                 "it lacks an instance key.\n\nTo force replacement of the single declared instance, use the following option instead:{options}"
@@ -205,7 +214,7 @@ fn warn_of_incomplete_requests(
         walk.context.report([Diagnostic::warning(
             "Incompletely-matched force-replace resource instance",
             format!(
-                "Your force-replace request for {request} doesn't match any resource instances because {why}"
+                "Your force-replace request for {request} doesn't match any resource instances because {reason}"
             ),
         )]);
     }
@@ -232,15 +241,15 @@ fn declared_resource(walk: &PlanWalk, resource: &ConfigResource) -> Option<Decla
 async fn plan_instances(
     walk: &Arc<PlanWalk>,
     declared: &Arc<Declared>,
-    wanted: Vec<(ResourceInstance, RepetitionData)>,
+    declared_instances: Vec<(ResourceInstance, RepetitionData)>,
     imports: ImportedObjects,
 ) -> bool {
     // Most resources have a single instance.
-    if let [(address, data)] = &*wanted {
+    if let [(address, data)] = &*declared_instances {
         return Box::pin(plan_instance(walk, declared, &imports, address, data)).await;
     }
-    all_succeed(walk, wanted.len(), |at| {
-        let (address, data) = &wanted[at];
+    all_succeed(walk, declared_instances.len(), |at| {
+        let (address, data) = &declared_instances[at];
         plan_instance(walk, declared, &imports, address, data)
     })
     .await
@@ -255,7 +264,7 @@ pub(super) async fn all_succeed<F: Future<Output = bool>>(
 ) -> bool {
     let limit = walk.context.environment.parallelism.max(1);
     let planned = stream::iter(0..count).map(plan).buffer_unordered(limit);
-    planned.fold(true, |all, one| async move { all && one }).await
+    planned.fold(true, |all_ok, is_ok| async move { all_ok && is_ok }).await
 }
 
 async fn plan_instance(

@@ -66,9 +66,15 @@ struct AnyInstance {
 impl AnyInstance {
     /// Validates the arguments and `ignore_changes` against the schema, and with the provider.
     async fn arguments(self: &Arc<Self>) -> bool {
-        let own = self.clone();
-        let config =
-            evaluating(move || configuration(&own.walk, &own.declared, &own.address, &own.data));
+        let validation = self.clone();
+        let config = evaluating(move || {
+            configuration(
+                &validation.walk,
+                &validation.declared,
+                &validation.address,
+                &validation.data,
+            )
+        });
         let Some(config) = config.await else { return false };
         ignored::check(&self.walk.context, &self.declared)
             & validate_configuration(&self.walk, &self.declared, &self.address, &config).await

@@ -19,9 +19,9 @@ pub(super) fn refusals(
     expansion: &Expansion,
 ) -> Vec<Diagnostic> {
     let arguments = own(block, references_in_body(&block.config));
-    let all = [arguments.clone(), ordering(block)].concat();
-    let Some(first) = all.first() else { return Vec::new() };
-    let named: BTreeSet<InstanceKey> = all
+    let references = [arguments.clone(), ordering(block)].concat();
+    let Some(first) = references.first() else { return Vec::new() };
+    let referenced_keys: BTreeSet<InstanceKey> = references
         .iter()
         .flat_map(|reference| match key(reference) {
             Some(key) if expansion.contains(&key) => vec![key],
@@ -29,7 +29,7 @@ pub(super) fn refusals(
         })
         .collect();
     let detail = format!("Configuration for {} may not refer to itself.", block.address);
-    match named.len() {
+    match referenced_keys.len() {
         0 => Vec::new(),
         1 => arguments
             .iter()
@@ -39,7 +39,7 @@ pub(super) fn refusals(
             .collect(),
         _ => {
             let names: Vec<String> =
-                named.into_iter().map(|key| resource.instance(key).to_string()).collect();
+                referenced_keys.into_iter().map(|key| resource.instance(key).to_string()).collect();
             let detail = format!(
                 "{detail} Its instances would wait for each other. In a provisioner, \"self\" is the object that it runs on."
             );
@@ -54,13 +54,13 @@ pub fn leading_instance(block: &ResourceBlock) -> Option<InstanceKey> {
 }
 
 fn ordering(block: &ResourceBlock) -> Vec<Reference> {
-    let depended = block.depends_on.iter().filter_map(|named| Reference::parse(named).ok());
+    let depended = block.depends_on.iter().filter_map(|traversal| Reference::parse(traversal).ok());
     own(block, depended.chain(references_in_provisioners(block)))
 }
 
 fn own(block: &ResourceBlock, references: impl IntoIterator<Item = Reference>) -> Vec<Reference> {
-    let own = Subject::Resource(block.address.clone());
-    references.into_iter().filter(|named| named.subject == own).collect()
+    let own_subject = Subject::Resource(block.address.clone());
+    references.into_iter().filter(|reference| reference.subject == own_subject).collect()
 }
 
 fn key(reference: &Reference) -> Option<InstanceKey> {

@@ -55,11 +55,11 @@ fn altered(saved: &CanonicalChange, now: &CanonicalChange) -> Option<ChangeDiffe
     let names: BTreeSet<_> = saved.inputs.keys().chain(now.inputs.keys()).collect();
     let inputs = names.into_iter().filter(|name| saved.inputs.get(*name) != now.inputs.get(*name));
     after.extend(inputs.map(|name| Path(vec![PathStep::Attribute(name.as_str().into())])));
-    let same = action.is_none()
+    let is_same = action.is_none()
         && before.is_empty()
         && after.is_empty()
         && saved.header.unmark_deep() == now.header.unmark_deep();
-    (!same).then_some(ChangeDifference::Altered { action, before, after })
+    (!is_same).then_some(ChangeDifference::Altered { action, before, after })
 }
 
 /// Whether one path is a prefix of the other.

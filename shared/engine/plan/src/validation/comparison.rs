@@ -64,11 +64,12 @@ pub(super) fn adjust(
         let value = subject
             .differences(planned, actual)
             .into_iter()
-            .filter(|found| {
-                subject.is_only_filled(found) || subject.waiver(Some(&found.path)).is_some()
+            .filter(|difference| {
+                subject.is_only_filled(difference)
+                    || subject.waiver(Some(&difference.path)).is_some()
             })
-            .fold(actual.value.clone(), |value, found| {
-                restore_path(&value, &planned.value, &found.path)
+            .fold(actual.value.clone(), |value, difference| {
+                restore_path(&value, &planned.value, &difference.path)
             });
         Object { value, ..actual.clone() }
     };
@@ -185,8 +186,8 @@ impl<'a> Subject<'a> {
             // fresh ones.
             (Some(_), Some(_)) if !values => Vec::new(),
             (Some(planned), Some(actual)) => {
-                let found = self.differences(planned, actual).into_iter();
-                found.map(|found| self.changed(&thing, found)).collect()
+                let differences = self.differences(planned, actual).into_iter();
+                differences.map(|difference| self.changed(&thing, difference)).collect()
             }
         }
     }
@@ -204,9 +205,11 @@ impl<'a> Subject<'a> {
         };
         let ignored: Vec<Path> =
             self.ignored.iter().filter(|path| !is_read(path)).cloned().collect();
-        let mut found = differences(self.block, planned, actual, &ignored);
-        found.retain(|found| self.is_changed || self.matters(&found.path, planned, actual));
-        found
+        let mut relevant = differences(self.block, planned, actual, &ignored);
+        relevant.retain(|difference| {
+            self.is_changed || self.matters(&difference.path, planned, actual)
+        });
+        relevant
     }
 
     /// Both values, marked wherever the plan treats them as secrets.
@@ -242,18 +245,18 @@ impl<'a> Subject<'a> {
     }
 
     /// Whether the provider has only filled in an absent attribute that no change reads.
-    fn is_only_filled(&self, found: &Difference) -> bool {
-        found.newly_filled && !self.looked_at.covers(&found.path)
+    fn is_only_filled(&self, difference: &Difference) -> bool {
+        difference.newly_filled && !self.looked_at.covers(&difference.path)
     }
 
     fn waiver(&self, path: Option<&Path>) -> Option<&Waiver> {
         self.waivers.iter().find(|waiver| waiver.accepts(self.address, path))
     }
 
-    fn changed(&self, thing: &str, found: Difference) -> Verdict {
-        let path = &found.path;
+    fn changed(&self, thing: &str, difference: Difference) -> Verdict {
+        let path = &difference.path;
         let changed = format!("{thing} has changed since the plan was made");
-        let verdict = if self.is_only_filled(&found) {
+        let verdict = if self.is_only_filled(&difference) {
             let message = format!(
                 "{thing} has a previously absent attribute that its provider has filled in"
             );
@@ -278,7 +281,7 @@ impl<'a> Subject<'a> {
         if self.looked_at.is_sensitive(path) {
             verdict.compared(HIDDEN, HIDDEN)
         } else {
-            verdict.compared(&found.planned, &found.actual)
+            verdict.compared(&difference.planned, &difference.actual)
         }
     }
 

@@ -94,7 +94,7 @@ pub async fn validate_saved_plan(
             verdicts.extend(check_serial(&contents, reading));
             verdicts.extend(check_records(&contents, reading, others));
         }
-        Err(why) => verdicts.extend(unreadable(why)),
+        Err(reason) => verdicts.extend(unreadable(reason)),
     }
     verdicts.extend(check_resources(&contents, facts.world, facts.waivers));
     verdicts.extend(check_upstream(&contents, facts.world, facts.waivers));
@@ -102,10 +102,10 @@ pub async fn validate_saved_plan(
 }
 
 /// The verdicts of the stages that need the records, if those cannot be read.
-fn unreadable(why: &str) -> [Verdict; 3] {
+fn unreadable(reason: &str) -> [Verdict; 3] {
     let message = "the records could not be read";
     let not_checked = |stage| Verdict::new(stage, Outcome::NotChecked, message);
-    let records = Verdict::new(Stage::Records, Outcome::Reject, format!("{message}: {why}"));
+    let records = Verdict::new(Stage::Records, Outcome::Reject, format!("{message}: {reason}"));
     let remedy = format!("check access to the store, then run `{}` again", Remedy::Validate);
     [not_checked(Stage::Lineage), not_checked(Stage::Serial), records.remedy(remedy)]
 }

@@ -345,9 +345,9 @@ impl Validation<'_> {
         let moved = fresh.pass.readings.iter().filter_map(|(address, reading)| {
             let subject = Subject::prepare(&self.saved, address, &[], Some(&effects))?;
             let planned = self.saved.plan.refreshed.get(address)?.current.as_ref()?;
-            let found = subject.differences(planned, reading.current.as_ref()?).into_iter();
-            let paths: Vec<Path> = found
-                .map(|found| found.path)
+            let differences = subject.differences(planned, reading.current.as_ref()?).into_iter();
+            let paths: Vec<Path> = differences
+                .map(|difference| difference.path)
                 .filter(|path| subject.looked_at.covers(path))
                 .collect();
             (!paths.is_empty()).then(|| (address.clone(), paths))
@@ -366,8 +366,8 @@ impl Validation<'_> {
         }
         let context = fresh.pass.context();
         context.environment.clock.sleep(VOLATILITY_PAUSE).await;
-        let all = first.keys().map(|(address, path)| Waiver::at(address, path));
-        self.inputs.restart(context, self.waivers.iter().cloned().chain(all).collect()).await;
+        let waivers = first.keys().map(|(address, path)| Waiver::at(address, path));
+        self.inputs.restart(context, self.waivers.iter().cloned().chain(waivers).collect()).await;
         let explains = self.baseline(fresh).await.holds();
         let second = self.inputs.take_changed();
         let mut causes = ProviderCauses::default();
@@ -410,7 +410,7 @@ impl Validation<'_> {
             let mut reuse = fresh.pass.readings.clone();
             reuse.retain(|address, _| !suspects.contains_key(address));
             let again = self.fresh(reuse).await;
-            let known = self.volatile.len();
+            let count_before = self.volatile.len();
             for (address, paths) in suspects {
                 let readings = [&fresh, &again].map(|read| read.pass.readings.get(&address));
                 // If the data source's arguments changed between the two reads, it is tested again
@@ -427,14 +427,14 @@ impl Validation<'_> {
                 self.volatile.extend(volatile.map(|path| Waiver::at(&address, path)));
                 probed.insert(address);
             }
-            if self.volatile.len() == known {
+            if self.volatile.len() == count_before {
                 break;
             }
             let kept = self.fresh(fresh.pass.readings.clone()).await;
             // A volatile value, such as a response body with a timestamp in it, may also hold
             // something that changed once.
             if kept.holds() && has_lasting_difference(&fresh, &again) {
-                self.volatile.truncate(known);
+                self.volatile.truncate(count_before);
                 break;
             }
             fresh = kept;
@@ -446,10 +446,10 @@ impl Validation<'_> {
     fn effects(&self, fresh: &Compared, baseline: Option<&Compared>) -> Effects {
         let mut effects = Effects::new(&self.saved.plan, &self.volatile, &fresh.pass.skipped);
 
-        for (key, how) in &fresh.differences {
+        for (key, difference) in &fresh.differences {
             if let ChangeKey::Object(address, _) = key {
-                for path in how.before() {
-                    effects.add(address, path, how.describe(key, fresh.failed()));
+                for path in difference.before() {
+                    effects.add(address, path, difference.describe(key, fresh.failed()));
                 }
             }
         }
@@ -459,8 +459,8 @@ impl Validation<'_> {
             };
             for (address, reads) in baseline.pass.readers(&self.saved, &fresh.pass, is_drifted) {
                 for (path, key) in reads {
-                    if let Some(how) = fresh.differences.get(&key) {
-                        effects.add(&address, &path, how.describe(&key, fresh.failed()));
+                    if let Some(difference) = fresh.differences.get(&key) {
+                        effects.add(&address, &path, difference.describe(&key, fresh.failed()));
                     }
                 }
             }

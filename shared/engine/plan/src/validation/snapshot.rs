@@ -12,7 +12,7 @@ fn remedy() -> String {
 /// Checks whether the records changed during planning. It costs one request, and reads the records
 /// again only if the estate's header shows that another run may have written.
 pub async fn check_snapshot(estate: &Estate, before: &EstateReading) -> Vec<Verdict> {
-    let Some(known) = &before.header else {
+    let Some(header_before) = &before.header else {
         let message = "the estate has no records yet; there is nothing to compare";
         return vec![Verdict::new(Stage::Snapshot, Outcome::NotChecked, message)];
     };
@@ -25,9 +25,9 @@ pub async fn check_snapshot(estate: &Estate, before: &EstateReading) -> Vec<Verd
         Err(error) => return not_checked(error.to_string()),
     };
     if let Some(now) = &now
-        && !needs_second_reading(known, now)
+        && !needs_second_reading(header_before, now)
     {
-        return vec![still(known.serial)];
+        return vec![still(header_before.serial)];
     }
     if now.is_none() {
         return compare_snapshot(before, &EstateReading::default());
@@ -82,14 +82,14 @@ pub fn compare_snapshot(before: &EstateReading, after: &EstateReading) -> Vec<Ve
             || "by an unknown run".to_owned(),
             |f| format!("by run {} ({})", f.written_by.run, f.written_by.principal),
         );
-        let what = if planned.0.is_empty() {
+        let event = if planned.0.is_empty() {
             "the record was created during planning"
         } else if actual.0.is_empty() {
             "the record was removed during planning"
         } else {
             "the record was changed during planning"
         };
-        verdicts.push(warn(format!("{what}, {by}")).on(address));
+        verdicts.push(warn(format!("{event}, {by}")).on(address));
     }
     if verdicts.is_empty() {
         if t0.serial == t1.serial && !versions_moved(before, after) {

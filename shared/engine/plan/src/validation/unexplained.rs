@@ -39,37 +39,38 @@ pub(super) fn changes(
     configuration: &Configuration,
     planned: &CanonicalChanges,
     baseline: &Replanned,
-    found: &ChangeDifferences,
+    change_differences: &ChangeDifferences,
 ) -> Vec<Verdict> {
     // The errors say more than a list of the changes that they kept from being planned.
     if !baseline.errors.is_empty() {
-        return fallback(baseline, found);
+        return fallback(baseline, change_differences);
     }
     let secrets = UpstreamSecrets::of(&saved.plan);
-    let verdict = |(key, how): (&ChangeKey, &ChangeDifference)| {
+    let verdict = |(key, difference): (&ChangeKey, &ChangeDifference)| {
         let values = planned.get(key).zip(baseline.changes.get(key)).and_then(|(planned, now)| {
             let planned = secrets.mark(&planned.after);
             let now = secrets.mark(&now.after);
-            let mut found = differences(None, &planned, &now, &[]).into_iter();
-            found.find(|found| how.after().first() == Some(&found.path))
+            let mut value_differences = differences(None, &planned, &now, &[]).into_iter();
+            value_differences
+                .find(|value_difference| difference.after().first() == Some(&value_difference.path))
         });
-        let place = how.after().first().and_then(|path| location(configuration, key, path));
+        let place = difference.after().first().and_then(|path| location(configuration, key, path));
         let message = format!(
             "{}: a file, a path or a provider setting that it uses{} has changed since the plan was made",
-            how.describe(key, false),
-            place.map_or_else(String::new, |place| format!(" ({place})"))
+            difference.describe(key, false),
+            place.map_or_else(String::new, |source_location| format!(" ({source_location})"))
         );
         let remedy = format!("restore it, or {PLAN_AGAIN}");
         let verdict = on_change(refusal(message), key).remedy(remedy);
         match values {
-            Some(found) => Verdict {
-                path: Some(found.path.to_string()),
-                ..verdict.compared(found.planned, found.actual)
+            Some(value_difference) => Verdict {
+                path: Some(value_difference.path.to_string()),
+                ..verdict.compared(value_difference.planned, value_difference.actual)
             },
             None => verdict,
         }
     };
-    found.iter().map(verdict).collect()
+    change_differences.iter().map(verdict).collect()
 }
 
 /// The file and line of the argument at a path.
@@ -85,12 +86,12 @@ fn location(configuration: &Configuration, key: &ChangeKey, path: &Path) -> Opti
 pub(super) fn changed_inputs(
     inputs: &[Waiver],
     baseline: &Replanned,
-    found: &ChangeDifferences,
+    change_differences: &ChangeDifferences,
 ) -> Vec<Verdict> {
-    let consequence = found
+    let consequence = change_differences
         .iter()
         .next()
-        .map(|(key, how)| how.describe(key, !baseline.errors.is_empty()))
+        .map(|(key, difference)| difference.describe(key, !baseline.errors.is_empty()))
         .unwrap_or_else(|| "the changes cannot be planned again".into());
     let verdict = |input: &Waiver| {
         let message = format!(
@@ -108,12 +109,14 @@ pub(super) fn volatile_input(input: &Waiver) -> Verdict {
 }
 
 /// Refusals that say only which changes differ.
-pub(super) fn fallback(pass: &Replanned, found: &ChangeDifferences) -> Vec<Verdict> {
+pub(super) fn fallback(pass: &Replanned, change_differences: &ChangeDifferences) -> Vec<Verdict> {
     if !pass.errors.is_empty() {
-        return vec![found.keys().next().map_or_else(failure, |key| on_change(failure(), key))];
+        return vec![
+            change_differences.keys().next().map_or_else(failure, |key| on_change(failure(), key)),
+        ];
     }
-    let verdict = |(key, how): (&ChangeKey, &ChangeDifference)| {
-        on_change(refusal(how.describe(key, false)), key).remedy(PLAN_AGAIN)
+    let verdict = |(key, difference): (&ChangeKey, &ChangeDifference)| {
+        on_change(refusal(difference.describe(key, false)), key).remedy(PLAN_AGAIN)
     };
-    found.iter().map(verdict).collect()
+    change_differences.iter().map(verdict).collect()
 }

@@ -32,11 +32,11 @@ impl Renames {
 
     /// The same renames, with each resource keeping its old name in addition to the new ones.
     pub(super) fn with_former_names(&self) -> Renames {
-        let mut both = self.0.clone();
-        for (former, names) in &mut both {
+        let mut merged = self.0.clone();
+        for (former, names) in &mut merged {
             names.insert(former.clone());
         }
-        Renames(both)
+        Renames(merged)
     }
 
     /// The instance with its dependencies renamed, or `None` if none changes.

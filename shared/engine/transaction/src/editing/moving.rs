@@ -79,7 +79,7 @@ impl Records<'_> {
             .instances
             .keys()
             .map(|address| &address.module)
-            .filter(|found| found.0.starts_with(&module.0))
+            .filter(|candidate| candidate.0.starts_with(&module.0))
             .collect()
     }
 
@@ -101,14 +101,14 @@ impl Records<'_> {
         for module in modules {
             let below = module.0.get(from.0.len()..).unwrap_or_default();
             let now = ModuleInstance(to.0.iter().chain(below).cloned().collect());
-            let there = |address: &ResourceInstance, module: &ModuleInstance| {
+            let in_module = |address: &ResourceInstance, module: &ModuleInstance| {
                 address.resource.absolute(module).instance(address.key.clone())
             };
-            if self.instances_in(&now).any(|a| !self.came_from(a, &there(a, module))) {
+            if self.instances_in(&now).any(|a| !self.came_from(a, &in_module(a, module))) {
                 return Err(EditError::ModuleExists(now));
             }
             for address in self.instances_in(module) {
-                let target = there(address, &now);
+                let target = in_module(address, &now);
                 edits.whole.extend([address.containing(), target.containing()]);
                 edits.add(address.clone(), Edit::Move(target));
             }

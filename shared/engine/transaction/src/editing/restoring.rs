@@ -70,11 +70,11 @@ pub fn restore(
     };
     for address in selected {
         let subject = Subject::Instance(address.clone());
-        let wanted = past.instances.get(&address);
+        let past_instance = past.instances.get(&address);
         let from = moves.get(&address);
         let present = now.instances.get(from.unwrap_or(&address));
-        let names = present.zip(wanted).map(|(now, past)| instance_differences(now, past));
-        match (from, wanted, names) {
+        let names = present.zip(past_instance).map(|(now, past)| instance_differences(now, past));
+        match (from, past_instance, names) {
             (Some(from), _, names) => {
                 if now.instances.contains_key(&address) && !sources.contains(&address) {
                     describe(subject.clone(), ChangeKind::Removed, Vec::new());
@@ -87,7 +87,9 @@ pub fn restore(
             (None, Some(_), None) => describe(subject, ChangeKind::Added, Vec::new()),
             (None, Some(_), Some(names)) => describe(subject, ChangeKind::Changed, names),
         }
-        restoration.instances.insert(address, wanted.map(|w| (**w).clone()).unwrap_or_default());
+        restoration
+            .instances
+            .insert(address, past_instance.map(|w| (**w).clone()).unwrap_or_default());
     }
     let names: BTreeSet<&Arc<str>> = now.outputs.keys().chain(past.outputs.keys()).collect();
     for name in names {
@@ -95,7 +97,7 @@ pub fn restore(
         let [present, wanted] = [now, past].map(|state| state.outputs.get(name).map(|o| &o.value));
         let kind = match (present, wanted) {
             _ if !selection.includes(&subject) => continue,
-            (Some(present), Some(wanted)) if same_output(present, wanted) => continue,
+            (Some(present), Some(past_value)) if same_output(present, past_value) => continue,
             (Some(_), Some(_)) => ChangeKind::Changed,
             (None, _) => ChangeKind::Added,
             (_, None) => ChangeKind::Removed,
@@ -166,9 +168,9 @@ fn moves(reading: &EstateReading, now: &State, past: &State, differing: &Address
             moves.insert(to.clone(), from.clone());
         }
     }
-    let found: Addresses = moves.values().cloned().collect();
+    let move_targets: Addresses = moves.values().cloned().collect();
 
-    for from in differing.difference(&found).filter(|from| is_only_in(now, past, from)) {
+    for from in differing.difference(&move_targets).filter(|from| is_only_in(now, past, from)) {
         let origin = reading.records.get(from).and_then(|facts| facts.moved_from.as_ref());
         let origin = origin.and_then(|origin| origin.address.parse::<ResourceInstance>().ok());
         if let Some(to) = origin.filter(|to| is_only_in(past, now, to)) {

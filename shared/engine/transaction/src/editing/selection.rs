@@ -11,15 +11,15 @@ use values::address::ResourceInstance;
 /// # Errors
 /// If it matches none.
 pub fn select(state: &State, target: &Target) -> Result<Vec<ResourceInstance>, EditError> {
-    let found = matching(state, target);
-    if found.is_empty() {
+    let addresses = matching(state, target);
+    if addresses.is_empty() {
         return Err(match target.clone() {
             Target::Module(module) => EditError::UnknownModule(module),
             Target::Resource(resource) => EditError::UnknownResource(Box::new(resource)),
             Target::Instance(instance) => EditError::UnknownInstance(Box::new(instance)),
         });
     }
-    Ok(found)
+    Ok(addresses)
 }
 
 /// Like [`select`], but the result may be empty.

@@ -15,9 +15,9 @@ impl Estate {
         change: impl Fn(&mut InstanceBody) -> bool + Send,
     ) -> Result<bool, EstateError> {
         let key = self.keys.instance(address)?;
-        let mut found = self.store.get(&key).await?;
+        let mut stored = self.store.get(&key).await?;
         for _ in 0..ATTEMPTS {
-            let Some(record) = found else { return Ok(false) };
+            let Some(record) = stored else { return Ok(false) };
             let mut body = decode::<InstanceBody>(&key, &record.body)?;
             if !change(&mut body) {
                 return Ok(false);
@@ -25,7 +25,7 @@ impl Estate {
             body.write_id = WriteId::new(&*self.random);
             match swap_instance(&*self.store, &key, encode(&key, &body)?, &record.version).await? {
                 Swapped::Written(_) => return Ok(true),
-                Swapped::Lost(now) => found = now,
+                Swapped::Lost(now) => stored = now,
             }
         }
         Err(EstateError::Contended { key, attempts: ATTEMPTS })

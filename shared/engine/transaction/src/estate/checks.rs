@@ -16,17 +16,17 @@ impl Estate {
     pub(crate) async fn write_checks(
         &self,
         results: &CheckResults,
-        known: &Version,
+        known_version: &Version,
         by: &WrittenBy,
     ) -> Result<(), EstateError> {
         let (key, body) = self.checks_body(results, by)?;
         match body {
-            None => match self.store.delete(&key, known).await {
+            None => match self.store.delete(&key, known_version).await {
                 Err(error) if !error.is_conflict() => Err(error.into()),
                 _ => Ok(()),
             },
             Some(body) => {
-                swap_instance(&*self.store, &key, body, known).await?;
+                swap_instance(&*self.store, &key, body, known_version).await?;
                 Ok(())
             }
         }

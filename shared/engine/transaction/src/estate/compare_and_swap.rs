@@ -58,11 +58,11 @@ async fn swap_by(
         let Ok(found) = store.get(key).await else { return Err(error) };
         match found {
             Some(record) if record.body == body => return Ok(Swapped::Written(record.version)),
-            found if error.is_conflict() => return Ok(Swapped::Lost(found)),
-            found => {
-                let present = found.as_ref().map_or_else(Version::absent, |r| r.version.clone());
+            stored if error.is_conflict() => return Ok(Swapped::Lost(stored)),
+            stored => {
+                let present = stored.as_ref().map_or_else(Version::absent, |r| r.version.clone());
                 if present != *expected {
-                    return Ok(Swapped::Lost(found));
+                    return Ok(Swapped::Lost(stored));
                 }
             }
         }

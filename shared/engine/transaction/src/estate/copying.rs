@@ -143,8 +143,8 @@ impl Estate {
         let header = self.keys.estate()?;
         let snapshots = self.keys.snapshot()?;
         let listed = self.keys.workspaces();
-        let all = self.store.get_all(&self.keys.all()).await?.into_iter();
-        Ok(all
+        let records = self.store.get_all(&self.keys.all()).await?.into_iter();
+        Ok(records
             .filter(|(key, _)| *key != header && !key.as_str().starts_with(&listed))
             .filter(|(key, _)| !key.as_str().starts_with(snapshots.as_str()))
             .collect())
@@ -155,12 +155,12 @@ impl Estate {
     async fn remove_other_plan_key(
         &self,
         sealed: &EstateHeader,
-        of_source: Option<&Record>,
+        source_record: Option<&Record>,
     ) -> Result<(), CopyError> {
         let key = self.keys.plan_key()?;
-        let found = self.store.get(&key).await?;
+        let stored = self.store.get(&key).await?;
         let Some(other) =
-            found.filter(|record| of_source.is_none_or(|own| own.body != record.body))
+            stored.filter(|record| source_record.is_none_or(|source| source.body != record.body))
         else {
             return Ok(());
         };
@@ -214,11 +214,11 @@ impl Estate {
             match &copy.sealed {
                 Some(Seal::ArrivingFrom(_)) => target.remove_copy(copy).await?,
                 // The estate came from the target, and copying it back had not begun.
-                Some(Seal::MovedTo(place)) if *place == self.place() => {}
+                Some(Seal::MovedTo(location)) if *location == self.place() => {}
                 _ => {
-                    let place = target.place();
+                    let location = target.place();
                     let source_place = self.place();
-                    return Err(CopyError::Finished { place, source_place });
+                    return Err(CopyError::Finished { place: location, source_place });
                 }
             }
         }
@@ -269,11 +269,11 @@ impl Estate {
             return Err(CopyError::UnderWay { plan: plan.clone(), place: self.place() });
         }
         // Check the target first, so that an impossible copy does not seal this estate.
-        let there = self.check_target(target, &header).await?;
-        if matches!(there, Target::Same(there) if there.sealed.is_none()) {
-            let place = target.place();
+        let target_kind = self.check_target(target, &header).await?;
+        if matches!(target_kind, Target::Same(target_header) if target_header.sealed.is_none()) {
+            let location = target.place();
             let source_place = self.place();
-            return Err(CopyError::BothOpen { place, source_place });
+            return Err(CopyError::BothOpen { place: location, source_place });
         }
         Ok(self.set_seal(header, Some(moved_to(target))).await?)
     }
@@ -289,7 +289,7 @@ impl Estate {
             Some(header) if header.lineage == source.lineage => match &header.sealed {
                 Some(Seal::ArrivingFrom(_)) => Ok(Target::Same(header.into())),
                 // The estate came from the target, and is moving back.
-                Some(Seal::MovedTo(place)) if *place == self.place() => {
+                Some(Seal::MovedTo(location)) if *location == self.place() => {
                     Ok(Target::Same(header.into()))
                 }
                 // Fails if the target has any other seal. If its records moved elsewhere, this copy
@@ -299,11 +299,11 @@ impl Estate {
             Some(header) if header.has_history() || header.sealed.is_some() => Err(occupied()),
             header => {
                 let entries = target.store.list(&target.keys.all()).await?;
-                let of_init =
+                let init_keys =
                     [target.keys.estate()?, target.keys.plan_key()?, target.keys.snapshot()?];
                 let listed = target.keys.workspaces();
                 let is_of_init =
-                    |key: &Key| of_init.contains(key) || key.as_str().starts_with(&listed);
+                    |key: &Key| init_keys.contains(key) || key.as_str().starts_with(&listed);
                 if entries.iter().all(|entry| is_of_init(&entry.key)) {
                     Ok(Target::Empty(header.map_or_else(Version::absent, |header| header.version)))
                 } else {
@@ -344,12 +344,12 @@ impl Estate {
     ) -> Result<(), CopyError> {
         let key = target.keys.estate()?;
         let listed = target.keys.workspaces();
-        let here: BTreeMap<Key, Record> =
+        let source_records: BTreeMap<Key, Record> =
             self.store.get_all(&self.keys.all()).await?.into_iter().collect();
-        let there = target.store.get_all(&target.keys.all()).await?;
+        let target_records = target.store.get_all(&target.keys.all()).await?;
         target.require_header(sealed).await?;
-        for (old, record) in there {
-            let now = here.get(&self.keys.relocate(&target.keys, &old)?);
+        for (old, record) in target_records {
+            let now = source_records.get(&self.keys.relocate(&target.keys, &old)?);
             if old != key
                 && !old.as_str().starts_with(&listed)
                 && now.is_none_or(|now| now.body != record.body)
@@ -402,7 +402,7 @@ impl Estate {
         for (key, record) in bodies {
             let key = target.keys.relocate(&self.keys, key)?;
             match copied.remove(&key) {
-                Some(found) if found.body == record.body => {}
+                Some(stored) if stored.body == record.body => {}
                 Some(_) => return Err(self.different(target, key, "its content differs")),
                 None => return Err(self.different(target, key, "it is missing")),
             }

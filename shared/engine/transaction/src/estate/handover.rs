@@ -117,10 +117,10 @@ impl Estate {
         let Some(header) = header.filter(|header| header.sealed == Some(Seal::Removing)) else {
             return Ok(false);
         };
-        let own = self.keys.estate()?;
+        let header_key = self.keys.estate()?;
         let listed = self.keys.workspaces();
         let mut entries = self.store.list(&self.keys.all()).await?;
-        entries.retain(|entry| entry.key != own && !entry.key.as_str().starts_with(&listed));
+        entries.retain(|entry| entry.key != header_key && !entry.key.as_str().starts_with(&listed));
         stream::iter(entries)
             .map(|entry| async move { self.store.delete(&entry.key, &entry.version).await })
             .buffer_unordered(PARALLELISM)
@@ -130,7 +130,7 @@ impl Estate {
         if let Some(artifacts) = &self.artifacts {
             artifacts.delete(&self.keys.clean_index()?).await?;
         }
-        self.store.delete(&own, &header.version).await?;
+        self.store.delete(&header_key, &header.version).await?;
         Ok(true)
     }
 }

@@ -75,8 +75,12 @@ impl EstateHeader {
         OUTPUT_DEFINITIONS.read(&self.unknown).unwrap_or_default()
     }
 
-    pub(crate) fn set_output_definitions(&mut self, all: &BTreeMap<String, RecordedDefinition>) {
-        OUTPUT_DEFINITIONS.write(&mut self.unknown, (!all.is_empty()).then_some(all));
+    pub(crate) fn set_output_definitions(
+        &mut self,
+        definitions: &BTreeMap<String, RecordedDefinition>,
+    ) {
+        OUTPUT_DEFINITIONS
+            .write(&mut self.unknown, (!definitions.is_empty()).then_some(definitions));
     }
 
     fn from_body(body: EstateBody, version: Version) -> EstateHeader {
@@ -148,9 +152,10 @@ impl Estate {
     /// # Errors
     /// If the store fails, or the estate is sealed.
     pub async fn follow_backend(&self) -> Result<(), EstateError> {
-        let any = Estate { backend: None, ..self.clone() };
-        if let Some(header) = any.read_header().await? {
-            any.change_header(Some(header), |header| header.backend.clone_from(&self.backend))
+        let without_backend = Estate { backend: None, ..self.clone() };
+        if let Some(header) = without_backend.read_header().await? {
+            without_backend
+                .change_header(Some(header), |header| header.backend.clone_from(&self.backend))
                 .await?;
         }
         Ok(())
@@ -235,11 +240,11 @@ impl Estate {
     /// Creates it if there is none.
     pub(crate) async fn change_header(
         &self,
-        known: Option<EstateHeader>,
+        known_header: Option<EstateHeader>,
         change: impl Fn(&mut EstateHeader) + Send,
     ) -> Result<EstateHeader, EstateError> {
         let key = self.keys.estate()?;
-        let mut current = known;
+        let mut current = known_header;
         for _ in 0..ATTEMPTS {
             let mut header = current.unwrap_or_else(|| self.fresh_header());
             let before = header.clone();

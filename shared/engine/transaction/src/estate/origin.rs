@@ -138,10 +138,10 @@ impl Estate {
         fingerprints: &[String],
     ) -> Result<(), EstateError> {
         let note = |header: &mut EstateHeader| {
-            let mut known = kind.field().read(&header.unknown).unwrap_or_default();
-            known.retain(|fingerprint| !fingerprints.contains(fingerprint));
-            known.extend_from_slice(fingerprints);
-            let newest = known.split_off(known.len().saturating_sub(FINGERPRINTS));
+            let mut recorded = kind.field().read(&header.unknown).unwrap_or_default();
+            recorded.retain(|fingerprint| !fingerprints.contains(fingerprint));
+            recorded.extend_from_slice(fingerprints);
+            let newest = recorded.split_off(recorded.len().saturating_sub(FINGERPRINTS));
             kind.field().write(&mut header.unknown, Some(&newest));
         };
         self.change_header(Some(header), note).await.map(drop)

@@ -24,18 +24,21 @@ impl Estate {
 
     /// The current outputs: one LIST, and one request for each output that `known` lacks at its
     /// current version.
-    pub(crate) async fn read_outputs(&self, known: &Outputs) -> Result<Outputs, EstateError> {
-        let keys = known
+    pub(crate) async fn read_outputs(
+        &self,
+        known_outputs: &Outputs,
+    ) -> Result<Outputs, EstateError> {
+        let keys = known_outputs
             .keys()
             .map(|name| Ok((self.keys.output(name)?, name)))
             .collect::<Result<HashMap<Key, &Arc<str>>, EstateError>>()?;
         let mut outputs = Outputs::new();
         for entry in self.store.list(&self.keys.outputs()).await? {
-            let same = keys
+            let unchanged = keys
                 .get(&entry.key)
-                .and_then(|name| known.get_key_value(*name))
+                .and_then(|name| known_outputs.get_key_value(*name))
                 .filter(|(_, output)| output.version.as_ref() == Some(&entry.version));
-            if let Some((name, output)) = same {
+            if let Some((name, output)) = unchanged {
                 outputs.insert(name.clone(), output.clone());
                 continue;
             }
@@ -54,11 +57,11 @@ impl Estate {
         &self,
         name: &Arc<str>,
         value: &Value,
-        known: &Version,
+        known_version: &Version,
         written_by: &WrittenBy,
     ) -> Result<Result<OutputState, Option<OutputState>>, EstateError> {
         let (key, body) = self.output_body(name, value, written_by)?;
-        Ok(match swap(&*self.store, &key, body, known).await? {
+        Ok(match swap(&*self.store, &key, body, known_version).await? {
             Swapped::Written(version) => {
                 Ok(OutputState { value: value.clone(), version: Some(version) })
             }
@@ -72,16 +75,16 @@ impl Estate {
     pub(crate) async fn delete_output(
         &self,
         name: &str,
-        known: &Version,
+        known_version: &Version,
     ) -> Result<Result<(), OutputState>, EstateError> {
         let key = self.keys.output(name)?;
         for _ in 0..ATTEMPTS {
-            match self.store.delete(&key, known).await {
+            match self.store.delete(&key, known_version).await {
                 Ok(()) => return Ok(Ok(())),
                 Err(error) if error.is_conflict() || error.leaves_doubt() => {
                     match self.store.get(&key).await? {
                         None => return Ok(Ok(())),
-                        Some(record) if record.version == *known => {}
+                        Some(record) if record.version == *known_version => {}
                         Some(record) => return Ok(Err(read_output(&key, record)?.1)),
                     }
                 }

@@ -169,9 +169,9 @@ impl Estate {
             .try_collect::<()>()
             .await?;
         let now = self.recorded(&header, OnDamage::Fail).await?;
-        if let Some(left) = self.writes(state, &now, &written_by)?.into_iter().next() {
-            let place = self.location();
-            return Err(TakeOverError::Different { key: left.key, place }.into());
+        if let Some(unwritten) = self.writes(state, &now, &written_by)?.into_iter().next() {
+            let location = self.location();
+            return Err(TakeOverError::Different { key: unwritten.key, place: location }.into());
         }
         let mut header = EstateHeader { lineage, serial, ..header };
         // A state file does not say how its outputs were computed.
@@ -214,19 +214,19 @@ impl Estate {
             .keys()
             .filter(|address| !state.instances.contains_key(*address));
         // This also clears records that still hold an object that was moved away.
-        let known = known.map(|address| (address, &gone));
+        let dropped = known.map(|address| (address, &gone));
         let wanted = state.instances.iter().map(|(address, instance)| (address, &**instance));
-        for (address, wanted) in wanted.chain(known) {
-            writes.extend(self.instance_write(address, wanted, recorded, by)?);
+        for (address, pushed) in wanted.chain(dropped) {
+            writes.extend(self.instance_write(address, pushed, recorded, by)?);
         }
         for (name, output) in &state.outputs {
             let before = recorded.reading.state.outputs.get(name);
-            let same = before.is_some_and(|before| {
+            let is_same = before.is_some_and(|before| {
                 before.value.unmark_deep() == output.value.unmark_deep()
                     && before.value.deep_marks().is_sensitive()
                         == output.value.deep_marks().is_sensitive()
             });
-            if same {
+            if is_same {
                 continue;
             }
             let (key, body) = self.output_body(name, &output.value, by)?;
@@ -257,11 +257,11 @@ impl Estate {
     ) -> Result<Option<Write>, PushError> {
         let key = self.keys.instance(address)?;
         let before = recorded.reading.state.instances.get(address);
-        let wanted = protected(wanted, before);
+        let pushed = protected(wanted, before);
         let facts = recorded.reading.records.get(address);
         let is_void = facts.is_some_and(|facts| facts.is_void());
         let absent = Arc::new(InstanceState::default());
-        if !is_void && same_objects(before.unwrap_or(&absent), &wanted) {
+        if !is_void && same_objects(before.unwrap_or(&absent), &pushed) {
             return Ok(None);
         }
         let mut body = self.shell(address, by.clone());
@@ -271,7 +271,7 @@ impl Estate {
             let InstanceBody { kind, moved_from, doubt, unknown, .. } = decode(&key, &record.body)?;
             body = InstanceBody { kind, moved_from, doubt, unknown, ..body };
         }
-        self.put_objects(&key, &mut body, &wanted)?;
+        self.put_objects(&key, &mut body, &pushed)?;
         let bytes = encode(&key, &body)?;
         self.store.check_claim_size(&key, &bytes)?;
         Ok(Some(Write { expected: recorded.version(&key), key, body: Some(bytes) }))
@@ -331,10 +331,10 @@ impl Recorded {
 /// The same objects with the recorded facts that a state file cannot hold: `prevent_destroy` and
 /// concealed paths.
 fn protected(wanted: &InstanceState, before: Option<&Arc<InstanceState>>) -> InstanceState {
-    let mut wanted = wanted.clone();
-    let Some(before) = before else { return wanted };
-    let current = wanted.current.as_mut().zip(before.current.as_ref());
-    let deposed = wanted
+    let mut pushed = wanted.clone();
+    let Some(before) = before else { return pushed };
+    let current = pushed.current.as_mut().zip(before.current.as_ref());
+    let deposed = pushed
         .deposed
         .iter_mut()
         .filter_map(|(key, object)| Some((object, before.deposed.get(key)?)));
@@ -344,7 +344,7 @@ fn protected(wanted: &InstanceState, before: Option<&Arc<InstanceState>>) -> Ins
         object.sensitive_paths.retain(is_sensitive_path);
         object.sensitive_paths.extend(concealed.cloned());
     }
-    wanted
+    pushed
 }
 
 /// Whether both have the same objects, ignoring the formatting of their JSON.
@@ -386,8 +386,10 @@ fn check_rules(state: &State, header: &EstateHeader, recorded: &State) -> Result
     if recorded.is_empty() {
         return Ok(());
     }
-    if let Some(given) = state.lineage.as_ref().filter(|given| **given != header.lineage) {
-        let given = given.0.to_string();
+    if let Some(pushed_lineage) =
+        state.lineage.as_ref().filter(|lineage| **lineage != header.lineage)
+    {
+        let given = pushed_lineage.0.to_string();
         let recorded = header.lineage.0.to_string();
         return Err(PushError::OtherLineage { given, recorded });
     }

@@ -97,8 +97,8 @@ impl RecordFacts {
 impl EstateReading {
     /// A warning for each optional field that is unreadable.
     pub fn field_warnings(&self) -> Vec<Diagnostic> {
-        let own = self.header.iter().flat_map(|header| unreadable_in_estate(&header.unknown));
-        let mut warnings = Vec::from_iter(own.map(|field| field.warning("the estate")));
+        let in_header = self.header.iter().flat_map(|header| unreadable_in_estate(&header.unknown));
+        let mut warnings = Vec::from_iter(in_header.map(|field| field.warning("the estate")));
         for (address, facts) in &self.records {
             let unreadable = unreadable_in_instance(&facts.unknown);
             warnings.extend(unreadable.iter().map(|field| field.warning(address)));
@@ -108,8 +108,8 @@ impl EstateReading {
 
     /// The unrecorded objects that an instance's create in doubt may have made.
     pub fn candidates(&self, address: &ResourceInstance) -> Vec<Candidate> {
-        let found = self.records.get(address).map(RecordFacts::found_candidates);
-        Candidate::unrecorded(found.unwrap_or_default(), address, &self.state)
+        let candidates = self.records.get(address).map(RecordFacts::found_candidates);
+        Candidate::unrecorded(candidates.unwrap_or_default(), address, &self.state)
     }
 
     /// Whether an instance exists, and has appeared or changed since an earlier state.

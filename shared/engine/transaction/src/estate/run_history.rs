@@ -28,12 +28,12 @@ impl RunHistory {
 
     /// A warning for each optional field that is unreadable.
     pub fn field_warnings(&self) -> Vec<Diagnostic> {
-        let all = self
+        let fields = self
             .transaction
             .iter()
             .flat_map(Body::unreadable_fields)
             .chain(self.attempts.iter().flat_map(Body::unreadable_fields));
-        all.map(|field| field.warning(format_args!("run {}", self.run))).collect()
+        fields.map(|field| field.warning(format_args!("run {}", self.run))).collect()
     }
 
     /// The start time in seconds since the epoch, or `None` if no attempt has ended yet.

@@ -25,13 +25,14 @@ impl Estate {
         written: usize,
         history: Option<&Head>,
     ) {
-        let known = reading.records.len() + reading.state.outputs.len() + reading.strays.len();
+        let record_count =
+            reading.records.len() + reading.state.outputs.len() + reading.strays.len();
         let was_pruned = history.is_some_and(Head::was_pruned);
         let number = history.map_or(0, Head::number);
         let is_long = number >= INTERVAL;
         let is_turn = number.is_multiple_of(INTERVAL);
         let mut due = Vec::new();
-        if (reading.fetched + written) * 10 > known || was_pruned {
+        if (reading.fetched + written) * 10 > record_count || was_pruned {
             due.push(self.write_snapshot(Part::Records));
         }
         if is_long && (is_turn || was_pruned || written > FEW_RECORDS) {

@@ -162,9 +162,9 @@ impl Estate {
     }
 
     async fn verify_taken_over(&self, bodies: &BTreeMap<Key, Bytes>) -> Result<(), TakeOverError> {
-        let found = self.store.get_all(&self.keys.records()).await?;
+        let records = self.store.get_all(&self.keys.records()).await?;
         let mut found: BTreeMap<Key, Bytes> =
-            found.into_iter().map(|(key, record)| (key, record.body)).collect();
+            records.into_iter().map(|(key, record)| (key, record.body)).collect();
         for (key, body) in bodies {
             if found.remove(key).as_ref() != Some(body) {
                 return Err(self.not_as_written(key));

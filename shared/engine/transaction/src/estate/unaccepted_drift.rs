@@ -45,7 +45,7 @@ impl Estate {
     /// If the estate's record cannot be written.
     pub async fn change_unaccepted_drift(
         &self,
-        known: &EstateHeader,
+        known_header: &EstateHeader,
         change: impl Fn(&mut UnacceptedDrift, &EstateHeader) + Send + Sync,
     ) -> Result<EstateHeader, EstateError> {
         let change = |header: &mut EstateHeader| {
@@ -53,6 +53,6 @@ impl Estate {
             change(&mut drift, header);
             header.set_unaccepted_drift(drift);
         };
-        self.change_header(Some(known.clone()), change).await
+        self.change_header(Some(known_header.clone()), change).await
     }
 }

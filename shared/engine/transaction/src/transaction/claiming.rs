@@ -100,7 +100,7 @@ impl Transaction {
             let mut dead = Vec::new();
             let mut needs_records = false;
             for outcome in outcomes {
-                let (one, outcome) = outcome?;
+                let (address, outcome) = outcome?;
                 match outcome {
                     Outcome::Claimed => continue,
                     Outcome::Refused(verdict) => {
@@ -108,7 +108,7 @@ impl Transaction {
                         continue;
                     }
                     Outcome::InDoubt(doubt) => {
-                        doubts.push((one.0, doubt));
+                        doubts.push((address.0, doubt));
                         continue;
                     }
                     Outcome::NeedsRecords => needs_records = true,
@@ -116,7 +116,7 @@ impl Transaction {
                     Outcome::Dead(plan) if dead.contains(&plan) => {}
                     Outcome::Dead(plan) => dead.push(plan),
                 }
-                pending.push(one);
+                pending.push(address);
             }
             // A takeover may leave a doubt and record other creates. Those are not listed as stale,
             // because planning again would not help.
@@ -155,9 +155,9 @@ impl Transaction {
     ) -> Result<Outcome, TransactionError> {
         let estate = &self.estate;
         let key = estate.keys.instance(address)?;
-        let mut found = estate.store.get(&key).await?;
+        let mut stored = estate.store.get(&key).await?;
         loop {
-            let (mut body, version) = self.found_or_shell(&key, address, found, ours)?;
+            let (mut body, version) = self.found_or_shell(&key, address, stored, ours)?;
             if let Some(claim) = &body.claim
                 && claim.transaction != ours.plan
             {
@@ -199,8 +199,8 @@ impl Transaction {
                     _ => {}
                 }
             }
-            if let Some(own) = body.claim.as_ref().filter(|c| c.transaction == ours.plan)
-                && own.attempt == ours.attempt
+            if let Some(own_claim) = body.claim.as_ref().filter(|c| c.transaction == ours.plan)
+                && own_claim.attempt == ours.attempt
             {
                 return Ok(Outcome::Claimed);
             }
@@ -216,7 +216,7 @@ impl Transaction {
             }
             match swap_instance(&*estate.store, &key, bytes, &version).await? {
                 Swapped::Written(_) => return Ok(Outcome::Claimed),
-                Swapped::Lost(now) => found = now,
+                Swapped::Lost(now) => stored = now,
             }
         }
     }
@@ -225,10 +225,10 @@ impl Transaction {
         &self,
         key: &Key,
         address: &ResourceInstance,
-        found: Option<Record>,
+        stored: Option<Record>,
         ours: &TransactionBody,
     ) -> Result<(InstanceBody, Version), TransactionError> {
-        Ok(match found {
+        Ok(match stored {
             Some(record) => (decode::<InstanceBody>(key, &record.body)?, record.version),
             None => (self.estate.shell(address, self.written_by_of(ours)), Version::absent()),
         })

@@ -316,23 +316,25 @@ fn new_dependents(
         .filter(|(address, _)| !plan.write_set.contains_key(*address));
     let verdicts = others.filter_map(|(address, instance)| {
         // A record can gain a dependency without a new revision, so compare the dependencies too.
-        let known = plan
+        let planned_instance = plan
             .plan
             .previous
             .instances
             .get(address)
-            .filter(|known| known.revision == instance.revision);
+            .filter(|previous| previous.revision == instance.revision);
         // The claim of a finished change also has the resources behind its data sources.
         let claim = reading.records.get(address).and_then(|facts| facts.claim.as_ref());
-        let claim = claim.filter(|claim| known.is_none() && claim.state == ClaimState::Done);
+        let claim =
+            claim.filter(|claim| planned_instance.is_none() && claim.state == ClaimState::Done);
         let claimed = claim.and_then(|claim| deleted.first_referring(address, &claim.dependencies));
         let mut going = dependencies(instance)
             .chain(&claimed)
             .filter(|on| deleted.may_refer_to(address, on) || renamed.may_refer_to(address, on))
             .peekable();
         going.peek()?;
-        let known: BTreeSet<_> = known.into_iter().flat_map(|known| dependencies(known)).collect();
-        let on = going.find(|on| !known.contains(on))?;
+        let known_dependencies: BTreeSet<_> =
+            planned_instance.into_iter().flat_map(|previous| dependencies(previous)).collect();
+        let on = going.find(|on| !known_dependencies.contains(on))?;
         let and = if deleted.may_refer_to(address, on) {
             depends_on_deleted(on)
         } else {

@@ -19,7 +19,7 @@ pub(super) fn closing_dependency<'a>(
     reading: &'a EstateReading,
     others: &Others,
 ) -> Option<Dependency<'a>> {
-    let mut known = Vec::<Dependency<'a>>::new();
+    let mut known_dependencies = Vec::<Dependency<'a>>::new();
     let mut gained = Vec::<Dependency<'a>>::new();
     for (address, facts) in &reading.records {
         if plan.write_set.contains_key(address) {
@@ -36,7 +36,7 @@ pub(super) fn closing_dependency<'a>(
         let before: HashSet<&ConfigResource> =
             recorded(&plan.plan.previous, address).iter().collect();
         for on in now {
-            let list = if before.contains(&on) { &mut known } else { &mut gained };
+            let list = if before.contains(&on) { &mut known_dependencies } else { &mut gained };
             list.push((address, on));
         }
     }
@@ -44,14 +44,15 @@ pub(super) fn closing_dependency<'a>(
         return None;
     }
     for change in plan.plan.effective_changes().filter(|change| !change.after.is_null()) {
-        known.extend(change.dependencies.iter().map(|on| (&change.address, on.clone())));
+        known_dependencies
+            .extend(change.dependencies.iter().map(|on| (&change.address, on.clone())));
     }
     // The instances of a module that refers to itself look like a cycle anyway.
-    if !unordered(&known).is_empty() {
+    if !unordered(&known_dependencies).is_empty() {
         return None;
     }
-    known.extend(gained.iter().cloned());
-    let unordered = unordered(&known);
+    known_dependencies.extend(gained.iter().cloned());
+    let unordered = unordered(&known_dependencies);
     gained.into_iter().find(|(_, on)| unordered.contains(on))
 }
 

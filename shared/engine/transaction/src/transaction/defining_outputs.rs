@@ -70,10 +70,11 @@ impl Transaction {
         if assumptions.output_uses.values().all(BTreeMap::is_empty) {
             return Ok(Vec::new());
         }
-        let of_outputs = Assumptions { footprints: BTreeMap::new(), ..assumptions };
+        let output_assumptions = Assumptions { footprints: BTreeMap::new(), ..assumptions };
         let (reading, others) = Others::with_reading(&self.estate, plan, &self.config).await?;
-        let verdicts =
-            deleted_by_others(plan, &of_outputs, &reading).into_iter().filter_map(|overlap| {
+        let verdicts = deleted_by_others(plan, &output_assumptions, &reading)
+            .into_iter()
+            .filter_map(|overlap| {
                 if overlap.is_recorded {
                     return Some(written_since(&reading, overlap.address, &overlap.reason));
                 }
@@ -90,11 +91,11 @@ impl Transaction {
 
     /// Puts back the definitions that this transaction has replaced or removed.
     fn restore(&self, header: &mut EstateHeader, earlier: &BTreeMap<String, RecordedDefinition>) {
-        let mut all = earlier.clone();
-        all.extend(
+        let mut definitions = earlier.clone();
+        definitions.extend(
             header.output_definitions().into_iter().filter(|(_, now)| now.transaction != self.plan),
         );
-        header.set_output_definitions(&all);
+        header.set_output_definitions(&definitions);
     }
 }
 

@@ -58,14 +58,14 @@ pub(super) fn overlaps<'r>(
     assumptions: Option<&Assumptions>,
     reading: &'r EstateReading,
 ) -> Vec<Overlap<'r>> {
-    let mut all =
+    let mut overlaps =
         prefixes::appearing(plan, assumptions.unwrap_or(&Assumptions::default()), reading);
-    all.extend(uses::users_of_deleted(plan, reading));
+    overlaps.extend(uses::users_of_deleted(plan, reading));
     if let Some(assumptions) = assumptions {
-        all.extend(prefixes::vacating(plan, assumptions, reading));
-        all.extend(uses::deleted_by_others(plan, assumptions, reading));
+        overlaps.extend(prefixes::vacating(plan, assumptions, reading));
+        overlaps.extend(uses::deleted_by_others(plan, assumptions, reading));
     }
-    all
+    overlaps
 }
 
 pub(super) fn deleted<'a>(plan: &'a SavedPlan, reading: &'a EstateReading) -> Leaving<'a> {

@@ -25,17 +25,17 @@ pub struct CutOffInvocations(Arc<Mutex<Vec<CutOffInvocation>>>);
 
 impl CutOffInvocations {
     pub(super) fn note(&self, body: &TransactionBody) {
-        let found = in_doubt(body, None);
-        for invocation in &found {
+        let doubtful = in_doubt(body, None);
+        for invocation in &doubtful {
             tracing::warn!(
                 run = %invocation.run,
                 "a run crashed while invoking an action, and the action's result is unknown: {}",
                 invocation.shown
             );
         }
-        let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        let new: Vec<_> = found.into_iter().filter(|i| !all.contains(i)).collect();
-        all.extend(new);
+        let mut invocations = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let new: Vec<_> = doubtful.into_iter().filter(|i| !invocations.contains(i)).collect();
+        invocations.extend(new);
     }
 
     /// The actions found so far.
@@ -72,7 +72,7 @@ impl Estate {
         header: &EstateHeader,
         config: &TransactionConfig,
     ) -> Result<Vec<CutOffInvocation>, EstateError> {
-        let mut found = Vec::new();
+        let mut invocations = Vec::new();
         for plan in &header.under_way {
             let Some(body) = self.transaction(plan).await? else { continue };
             let is_open = matches!(body.phase, Phase::Executing | Phase::Fenced);
@@ -84,8 +84,8 @@ impl Estate {
             }
             let now = self.clock.seconds();
             let goes_on = body.phase == Phase::Executing && body.can_go_on(now);
-            found.extend(in_doubt(&body, goes_on.then(|| plan.clone())));
+            invocations.extend(in_doubt(&body, goes_on.then(|| plan.clone())));
         }
-        Ok(found)
+        Ok(invocations)
     }
 }

@@ -101,22 +101,22 @@ impl Lease {
                 Swapped::Written(version) => break version,
                 Swapped::Lost(None) => expected = Version::absent(),
                 Swapped::Lost(Some(record)) => {
-                    let found = decode::<TransactionBody>(&key, &record.body)?;
+                    let stored = decode::<TransactionBody>(&key, &record.body)?;
                     // The previous process is gone, but a request that it sent may still be in
                     // flight.
-                    let ended = if found.released {
+                    let ended = if stored.released {
                         // The time may come from another machine's clock. Allow for skew, and round
                         // up.
-                        found.lease_until.min(began.0) + request.terms.skew + 1
+                        stored.lease_until.min(began.0) + request.terms.skew + 1
                     } else if hold.is_some() {
                         began.0
                     } else {
-                        found.lease_until + request.terms.skew + 1
+                        stored.lease_until + request.terms.skew + 1
                     };
-                    let mut quiet_from = found.quiet_from.clone();
+                    let mut quiet_from = stored.quiet_from.clone();
                     quiet_from.retain(|_, quiet| *quiet > began.0);
-                    quiet_from.insert(found.attempt, ended + request.terms.margin);
-                    body = next_attempt(estate, request, body, found, hold.is_some())?;
+                    quiet_from.insert(stored.attempt, ended + request.terms.margin);
+                    body = next_attempt(estate, request, body, stored, hold.is_some())?;
                     body.quiet_from = quiet_from;
                     expected = record.version;
                 }
@@ -225,8 +225,8 @@ impl Lease {
             let current = shared.current.lock().await;
             (current.0.attempt, current.0.phase)
         };
-        let found = shared.estate.store.get(&shared.key).await.ok().flatten();
-        let ours = found
+        let stored = shared.estate.store.get(&shared.key).await.ok().flatten();
+        let ours = stored
             .and_then(|r| decode::<TransactionBody>(&shared.key, &r.body).ok())
             .is_some_and(|body| (body.attempt, body.phase) == (attempt, phase));
         if !ours {
@@ -336,10 +336,10 @@ async fn hold(
         None => None,
         Some(record) => Some(decode::<TransactionBody>(key, &record.body)?),
     };
-    if let Some(found) = &found
-        && found.phase.is_ended()
+    if let Some(stored) = &found
+        && stored.phase.is_ended()
     {
-        return Err(used(found));
+        return Err(used(stored));
     }
     Err(TransactionError::Busy {
         plan: request.plan.clone(),
@@ -348,12 +348,12 @@ async fn hold(
     })
 }
 
-fn used(found: &TransactionBody) -> TransactionError {
+fn used(body: &TransactionBody) -> TransactionError {
     TransactionError::Used {
-        plan: found.plan.clone(),
-        phase: found.phase,
-        run: found.run.clone(),
-        principal: found.principal.clone(),
+        plan: body.plan.clone(),
+        phase: body.phase,
+        run: body.run.clone(),
+        principal: body.principal.clone(),
     }
 }
 
@@ -363,29 +363,29 @@ fn next_attempt(
     estate: &Estate,
     request: &TransactionRequest,
     ours: TransactionBody,
-    found: TransactionBody,
+    stored: TransactionBody,
     held: bool,
 ) -> Result<TransactionBody, TransactionError> {
-    if found.phase.is_ended() || found.plan_digest != ours.plan_digest {
-        return Err(used(&found));
+    if stored.phase.is_ended() || stored.plan_digest != ours.plan_digest {
+        return Err(used(&stored));
     }
-    let live = found.lease_until + request.terms.skew > estate.clock.seconds();
-    if live && !held && !found.released {
+    let live = stored.lease_until + request.terms.skew > estate.clock.seconds();
+    if live && !held && !stored.released {
         return Err(TransactionError::Busy {
-            plan: found.plan.clone(),
-            holder: Holder::from_transaction(&found),
-            until: found.lease_until,
+            plan: stored.plan.clone(),
+            holder: Holder::from_transaction(&stored),
+            until: stored.lease_until,
         });
     }
-    let attempt = found.attempt + 1;
+    let attempt = stored.attempt + 1;
     let write_id = WriteId::new(&*estate.random);
-    Ok(match found.phase {
+    Ok(match stored.phase {
         // Nothing was changed yet, so the transaction passes to this run.
         Phase::Claiming | Phase::Waiting => TransactionBody {
             write_id,
             attempt,
-            progressless_attempts: found.progressless_attempts,
-            unknown: found.unknown,
+            progressless_attempts: stored.progressless_attempts,
+            unknown: stored.unknown,
             ..ours
         },
         // A resumed transaction keeps the run that began it.
@@ -394,7 +394,7 @@ fn next_attempt(
             attempt,
             lease_until: ours.lease_until,
             released: false,
-            ..found
+            ..stored
         },
     })
 }
@@ -489,6 +489,6 @@ fn clocks(estate: &Estate) -> (i64, Duration) {
 }
 
 fn ends((wall, elapsed): (i64, Duration), until: i64) -> Ends {
-    let left = Duration::from_secs(u64::try_from(until - wall).unwrap_or(0));
-    Ends { wall: until, elapsed: elapsed + left }
+    let remaining = Duration::from_secs(u64::try_from(until - wall).unwrap_or(0));
+    Ends { wall: until, elapsed: elapsed + remaining }
 }

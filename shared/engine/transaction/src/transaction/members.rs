@@ -96,18 +96,18 @@ impl<'p> Dependencies<'p> {
     }
 
     fn through_data(&mut self, direct: &'p [ConfigResource]) -> Vec<String> {
-        let all = self.known.entry(direct).or_insert_with(|| {
+        let dependencies = self.known.entry(direct).or_insert_with(|| {
             let mut pending = Vec::from_iter(direct);
-            let mut found = BTreeSet::new();
+            let mut reached = BTreeSet::new();
             while let Some(on) = pending.pop() {
-                if found.insert(on) {
+                if reached.insert(on) {
                     pending.extend(self.of_data.get(on).copied().unwrap_or_default());
                 }
             }
-            found.retain(|on| on.resource.mode == ResourceMode::Managed);
-            found.extend(direct);
-            found.into_iter().map(ToString::to_string).collect()
+            reached.retain(|on| on.resource.mode == ResourceMode::Managed);
+            reached.extend(direct);
+            reached.into_iter().map(ToString::to_string).collect()
         });
-        all.clone()
+        dependencies.clone()
     }
 }

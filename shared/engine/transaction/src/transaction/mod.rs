@@ -457,8 +457,8 @@ impl Executing {
         let clock = &self.transaction.estate.clock;
         let margin = Duration::from_secs(self.transaction.config.margin.max(0).unsigned_abs());
         let quiet = *self.quiet.get_or_init(|| clock.elapsed() + margin);
-        let left = quiet.saturating_sub(clock.elapsed());
-        Some(InFlightCalls::new(addresses, clock.now(), left))
+        let remaining = quiet.saturating_sub(clock.elapsed());
+        Some(InFlightCalls::new(addresses, clock.now(), remaining))
     }
 
     /// The unanswered creates that another apply could look up. A commit would turn them into

@@ -26,11 +26,12 @@ pub(super) fn namesakes<'p, 'r>(
     assumptions: Option<&Assumptions>,
     reading: &'r EstateReading,
 ) -> Vec<Namesake<'p, 'r>> {
-    let mut all = by_name(plan, assumptions, reading);
-    all.extend(assumptions.into_iter().flat_map(|assumptions| by_key(plan, assumptions, reading)));
-    all.sort_by_key(|namesake| namesake.address);
-    all.dedup_by_key(|namesake| namesake.address);
-    all
+    let mut namesakes = by_name(plan, assumptions, reading);
+    namesakes
+        .extend(assumptions.into_iter().flat_map(|assumptions| by_key(plan, assumptions, reading)));
+    namesakes.sort_by_key(|namesake| namesake.address);
+    namesakes.dedup_by_key(|namesake| namesake.address);
+    namesakes
 }
 
 /// A footprint shows the key from the claim on, and under any provider configuration. State edits
@@ -81,11 +82,11 @@ fn by_name<'p, 'r>(
     if new.is_empty() {
         return Vec::new();
     }
-    let known = &plan.plan.previous.instances;
+    let previous_instances = &plan.plan.previous.instances;
     let namesakes = reading
         .records
         .iter()
-        .filter(|(address, _)| !known.contains_key(*address))
+        .filter(|(address, _)| !previous_instances.contains_key(*address))
         .filter_map(|(address, facts)| {
             let aliases = ALIASES.read(&facts.unknown).unwrap_or_default();
             let mut names = [object_name(address)].into_iter().chain(aliases);

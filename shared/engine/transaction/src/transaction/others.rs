@@ -53,7 +53,7 @@ impl Others {
             .collect();
         let under_way: Vec<PlanId> =
             header.under_way.iter().filter(|plan| claiming.contains(plan)).cloned().collect();
-        let found: Vec<Option<(PlanId, (TransactionBody, bool))>> = stream::iter(under_way)
+        let transactions: Vec<Option<(PlanId, (TransactionBody, bool))>> = stream::iter(under_way)
             .map(|plan| async move {
                 let Some(body) = estate.transaction(&plan).await? else { return Ok(None) };
                 let dead = lease::is_dead(estate, &body, config).await?;
@@ -63,7 +63,7 @@ impl Others {
             .try_collect()
             .await?;
         let held_still = header.serial == before.serial;
-        Ok(Others { found: found.into_iter().flatten().collect(), held_still })
+        Ok(Others { found: transactions.into_iter().flatten().collect(), held_still })
     }
 
     /// Reads the records to check a plan against. If a claim turns out to have ended, its record
@@ -77,7 +77,7 @@ impl Others {
         plan: &SavedPlan,
         config: &TransactionConfig,
     ) -> Result<(EstateReading, Others), EstateError> {
-        let mut known = BTreeSet::<PlanId>::new();
+        let mut known_plans = BTreeSet::<PlanId>::new();
         loop {
             let reading = estate.read().await?;
             let others = Others::of(estate, &reading, config).await?;
@@ -88,7 +88,8 @@ impl Others {
                 // so it ended before the records were read.
                 let ended_before_read =
                     others.held_still && !others.found.contains_key(&claim.transaction);
-                again |= ended && !ended_before_read && known.insert(claim.transaction.clone());
+                again |=
+                    ended && !ended_before_read && known_plans.insert(claim.transaction.clone());
             }
             if !again {
                 return Ok((reading, others));

@@ -66,12 +66,12 @@ impl<'a> Redefinitions<'a> {
         now: Option<&RecordedDefinition>,
     ) -> Decision {
         let plan = &self.plan.plan;
-        let [shown, found] = [&*plan.previous, self.now]
+        let [shown, current] = [&*plan.previous, self.now]
             .map(|state| state.outputs.get(name).map(|output| output.value.unmark_deep()));
         let changes =
             plan.changes.outputs.get(name).is_some_and(|change| change.action != Action::NoOp);
         // An output without any definition may have been written by anything.
-        let is_unexplained = now.is_none() && definition.recorded.is_none() && found.is_some();
+        let is_unexplained = now.is_none() && definition.recorded.is_none() && current.is_some();
         if definition.is_planned(now) && !is_unexplained {
             let adds_data = definition.planned_with_data.is_some()
                 && now.is_some_and(|now| now.with_data.is_none());
@@ -84,10 +84,10 @@ impl<'a> Redefinitions<'a> {
         let is_as_planned = if is_incomparable {
             // The first apply after a migration or an upgrade adds the definitions, and need not
             // have changed any.
-            shown == found && (now.is_none() || changes && found.is_some())
+            shown == current && (now.is_none() || changes && current.is_some())
         } else {
             now.is_some_and(|now| definition.is_recorded(now))
-                && (!definition.is_pending || changes && shown == found)
+                && (!definition.is_pending || changes && shown == current)
         };
         let may_redefine = is_incomparable || definition.is_changed();
         if is_as_planned {
@@ -132,9 +132,9 @@ impl<'a> Redefinitions<'a> {
             .filter_map(|(name, now)| {
                 let uses = now.uses.as_ref().filter(|uses| uses.serial >= self.plan.serial)?;
                 let used = uses.instances.iter().find_map(|prefix| deleted.get(prefix))?;
-                let stays_foreign = self.planned.get(name).is_none_or(|own| {
-                    !own.is_planned(Some(now))
-                        && matches!(self.decide(name, own, Some(now)), Decision::Keep)
+                let stays_foreign = self.planned.get(name).is_none_or(|definition| {
+                    !definition.is_planned(Some(now))
+                        && matches!(self.decide(name, definition, Some(now)), Decision::Keep)
                 });
                 let change = format!("{} has changed the output since the plan was made", now.by);
                 let message = format!("{change}, and it depends on {used}, which the plan deletes");

@@ -31,7 +31,7 @@ pub(super) fn appearing<'r>(
             return Some(format!("belongs to {prefix}, which the plan renames or removes"));
         }
         let read = prefixes.iter().find(|prefix| match assumptions.module_sets.get(*prefix) {
-            Some(known) => !prefixes.iter().any(|prefix| known.contains(prefix)),
+            Some(known_prefixes) => !prefixes.iter().any(|prefix| known_prefixes.contains(prefix)),
             None => resources.contains(*prefix),
         });
         Some(format!("the plan depends on which instances of {} exist", read?))

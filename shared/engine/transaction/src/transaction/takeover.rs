@@ -288,8 +288,10 @@ impl Transaction {
                 Phase::Done | Phase::Rejected | Phase::Waiting => false,
             };
             if is_given_up
-                && let Err(error) =
-                    self.fence(plan, Some(settler)).await.and_then(|left| left.check(|_| true))
+                && let Err(error) = self
+                    .fence(plan, Some(settler))
+                    .await
+                    .and_then(|unsettled| unsettled.check(|_| true))
             {
                 tracing::warn!("could not resolve the unfinished changes of plan {plan}: {error}");
             }
@@ -529,20 +531,20 @@ fn waves(reading: &EstateReading, open: Vec<ResourceInstance>) -> Vec<Vec<Resour
     let (moved, first): (Vec<_>, Vec<_>) =
         open.into_iter().partition(|address| move_target(reading, address).is_some());
     let mut waves = vec![first];
-    let mut left: BTreeSet<ResourceInstance> = moved.into_iter().collect();
-    while !left.is_empty() {
-        let mut wave: BTreeSet<_> = left
+    let mut remaining: BTreeSet<ResourceInstance> = moved.into_iter().collect();
+    while !remaining.is_empty() {
+        let mut wave: BTreeSet<_> = remaining
             .iter()
             .filter(|address| {
-                move_target(reading, address).is_none_or(|target| !left.contains(&target))
+                move_target(reading, address).is_none_or(|target| !remaining.contains(&target))
             })
             .cloned()
             .collect();
         if wave.is_empty() {
             // The remaining moves form a cycle, so no order is better than another.
-            wave.clone_from(&left);
+            wave.clone_from(&remaining);
         }
-        left.retain(|address| !wave.contains(address));
+        remaining.retain(|address| !wave.contains(address));
         waves.push(wave.into_iter().collect());
     }
     waves

@@ -85,13 +85,13 @@ pub(super) fn deleted_by_others<'r>(
     assumptions: &Assumptions,
     reading: &'r EstateReading,
 ) -> Vec<Overlap<'r>> {
-    let of_changes = assumptions.footprints.iter().flat_map(|(user, footprint)| {
+    let change_uses = assumptions.footprints.iter().flat_map(|(user, footprint)| {
         footprint.uses.iter().map(move |used| (used, (Reliance::Object, user.clone())))
     });
-    let of_outputs = assumptions.output_uses.iter().flat_map(|(name, uses)| {
+    let output_uses = assumptions.output_uses.iter().flat_map(|(name, uses)| {
         uses.iter().map(move |(used, reliance)| (used, (*reliance, format!("output.{name}"))))
     });
-    let mut users = Vec::from_iter(of_changes.chain(of_outputs));
+    let mut users = Vec::from_iter(change_uses.chain(output_uses));
     // The map keeps the last user of each prefix, which relies on it most.
     users.sort_by_key(|(_, (reliance, _))| *reliance);
     let users: HashMap<_, _> = users.into_iter().collect();

@@ -64,12 +64,12 @@ impl Rule {
     async fn wait_for_rate(&self, clock: &dyn Clock) {
         let mut next_start = self.next_start.subscribe();
         loop {
-            let left = next_start.borrow_and_update().saturating_sub(clock.elapsed());
-            if left.is_zero() {
+            let remaining = next_start.borrow_and_update().saturating_sub(clock.elapsed());
+            if remaining.is_zero() {
                 return;
             }
             tokio::select! {
-                () = clock.sleep(left) => return,
+                () = clock.sleep(remaining) => return,
                 _ = next_start.changed() => {}
             }
         }

@@ -229,7 +229,7 @@ impl Windows {
     /// Gives each service the window that it uses now. One that is throttled makes it likely that
     /// others are close to their limits.
     fn separate_services_of(&mut self, provider: &ProviderConfigAddress) {
-        for (_, service) in self.services.iter_mut().filter(|((own, _), _)| own == provider) {
+        for (_, service) in self.services.iter_mut().filter(|((owner, _), _)| owner == provider) {
             service.window = OwnWindow::with_size(match service.running {
                 0 => self.parallelism,
                 running => running.max(MIN_WINDOW),

@@ -36,33 +36,40 @@ pub(super) struct Composition<'a> {
 
 impl<'a> Composition<'a> {
     pub(super) fn new(
-        given: Option<&'a DoubleValues>,
+        overrides: Option<&'a DoubleValues>,
         missing: Missing,
         known: bool,
         origin: String,
     ) -> Composition<'a> {
-        Composition { given, missing, known, origin, problems: Vec::new(), path: Vec::new() }
+        Composition {
+            given: overrides,
+            missing,
+            known,
+            origin,
+            problems: Vec::new(),
+            path: Vec::new(),
+        }
     }
 
     /// The object with its missing attributes filled in.
     pub(super) fn object(&mut self, schema: &Block, object: &Value) -> Value {
-        let given = self.given.map(|given| given.values.clone());
-        self.block(schema, object, given.as_ref())
+        let overrides = self.given.map(|double| double.values.clone());
+        self.block(schema, object, overrides.as_ref())
     }
 
-    fn block(&mut self, schema: &Block, object: &Value, given: Option<&Value>) -> Value {
+    fn block(&mut self, schema: &Block, object: &Value, overrides: Option<&Value>) -> Value {
         if object.is_null() || !object.is_known() {
             return object.clone();
         }
-        let mut all = self.attributes(&schema.attributes, object, given);
+        let mut members = self.attributes(&schema.attributes, object, overrides);
         for (name, nested) in &schema.blocks {
             let Some(value) = object.attribute(name) else { continue };
             let value = self.within(name, |this| {
-                this.nested_block(nested, &value, member(given, name).as_ref())
+                this.nested_block(nested, &value, member(overrides, name).as_ref())
             });
-            all.insert(name.clone(), value);
+            members.insert(name.clone(), value);
         }
-        Value::object(all)
+        Value::object(members)
     }
 
     fn attributes(
@@ -75,8 +82,8 @@ impl<'a> Composition<'a> {
         for (name, schema) in schemas {
             let value = object.attribute(name);
             let value = value.unwrap_or_else(|| Value::null(schema.implied_type()));
-            let given = member(given, name);
-            let value = self.within(name, |this| this.attribute(schema, value, given.as_ref()));
+            let overrides = member(given, name);
+            let value = self.within(name, |this| this.attribute(schema, value, overrides.as_ref()));
             attributes.insert(name.clone(), value);
         }
         attributes
@@ -93,7 +100,7 @@ impl<'a> Composition<'a> {
         if schema.computed && missing {
             return match (self.known, given) {
                 (false, _) => Value::unknown(schema.implied_type()),
-                (true, Some(given)) => self.filled(given, &schema.implied_type()),
+                (true, Some(overrides)) => self.filled(overrides, &schema.implied_type()),
                 (true, None) => self.generate_value(&schema.implied_type()),
             };
         }
@@ -107,7 +114,7 @@ impl<'a> Composition<'a> {
         &mut self,
         schema: &NestedAttributes,
         value: &Value,
-        given: Option<&Value>,
+        overrides: Option<&Value>,
     ) -> Value {
         if value.is_null() || !value.is_known() {
             return value.clone();
@@ -116,7 +123,7 @@ impl<'a> Composition<'a> {
             if element.is_null() || !element.is_known() {
                 return element.clone();
             }
-            Value::object(this.attributes(&schema.attributes, element, given))
+            Value::object(this.attributes(&schema.attributes, element, overrides))
         })
     }
 
@@ -124,13 +131,13 @@ impl<'a> Composition<'a> {
         &mut self,
         schema: &NestedBlock,
         value: &Value,
-        given: Option<&Value>,
+        overrides: Option<&Value>,
     ) -> Value {
         if value.is_null() || !value.is_known() {
             return value.clone();
         }
         self.elements(schema.nesting, value, |this, element| {
-            this.block(&schema.block, element, given)
+            this.block(&schema.block, element, overrides)
         })
     }
 
@@ -153,15 +160,15 @@ impl<'a> Composition<'a> {
                 .map(|(at, element)| self.within(&at.to_string(), |this| compose(this, element)))
                 .collect(),
             (None, Some(map)) => {
-                let named: Vec<(Arc<str>, Value)> = map
+                let entries: Vec<(Arc<str>, Value)> = map
                     .iter()
                     .map(|(name, element)| {
                         (name.clone(), self.within(name, |this| compose(this, element)))
                     })
                     .collect();
                 return match &ty {
-                    Type::Map(element) => Value::map((**element).clone(), named),
-                    _ => Value::object(named),
+                    Type::Map(element) => Value::map((**element).clone(), entries),
+                    _ => Value::object(entries),
                 };
             }
             (None, None) => return value.clone(),
@@ -178,7 +185,7 @@ impl<'a> Composition<'a> {
         if let (Type::Object(object), Some(map)) = (ty, given.as_map()) {
             let attributes = object.attributes.iter().map(|(name, ty)| {
                 let value = self.within(name, |this| match map.get(name) {
-                    Some(given) => this.filled(given, ty),
+                    Some(overrides) => this.filled(overrides, ty),
                     None => this.generate_value(ty),
                 });
                 (name.clone(), value)
@@ -212,7 +219,7 @@ impl<'a> Composition<'a> {
         match convert(given, ty) {
             Ok(value) => value,
             Err(error) => {
-                let place = self.given.map(|given| given.place.clone()).unwrap_or_default();
+                let place = self.given.map(|double| double.place.clone()).unwrap_or_default();
                 self.problems.push(ProviderDiagnostic::error(
                     "Failed to compute attribute",
                     format!(
@@ -269,6 +276,6 @@ impl<'a> Composition<'a> {
     }
 }
 
-fn member(given: Option<&Value>, name: &str) -> Option<Value> {
-    given?.attribute(name).filter(|value| !value.is_null())
+fn member(overrides: Option<&Value>, name: &str) -> Option<Value> {
+    overrides?.attribute(name).filter(|value| !value.is_null())
 }

@@ -114,10 +114,11 @@ impl Doubles {
             return running.clone();
         }
         let mock = self.providers.get(address);
-        let given = find(&self.instances, instance).or_else(|| find(&mock?.instances, instance));
+        let overrides =
+            find(&self.instances, instance).or_else(|| find(&mock?.instances, instance));
         let resource = &instance.resource;
-        let own = given.or_else(|| mock?.types.get(&(resource.mode, resource.ty.clone())));
-        if own.is_none() && mock.is_none() {
+        let values = overrides.or_else(|| mock?.types.get(&(resource.mode, resource.ty.clone())));
+        if values.is_none() && mock.is_none() {
             return running.clone();
         }
         Arc::new(Double {
@@ -125,19 +126,19 @@ impl Doubles {
             schemas: schemas.clone(),
             seed: self.seed,
             instance: Some(instance.clone()),
-            own: own.cloned(),
-            overrides: given.is_some(),
+            own: values.cloned(),
+            overrides: overrides.is_some(),
         })
     }
 }
 
 fn find<'d>(
-    all: &'d BTreeMap<ResourceInstance, DoubleValues>,
+    overrides: &'d BTreeMap<ResourceInstance, DoubleValues>,
     instance: &ResourceInstance,
 ) -> Option<&'d DoubleValues> {
-    if all.is_empty() {
+    if overrides.is_empty() {
         return None;
     }
-    let whole = || ResourceInstance { key: InstanceKey::None, ..instance.clone() };
-    all.get(instance).or_else(|| all.get(&whole()))
+    let without_key = || ResourceInstance { key: InstanceKey::None, ..instance.clone() };
+    overrides.get(instance).or_else(|| overrides.get(&without_key()))
 }

@@ -40,7 +40,7 @@ impl Double {
         ty: &Arc<str>,
         object: &Value,
         missing: Missing,
-        known: bool,
+        known_in_plan: bool,
     ) -> Response<Value> {
         let Some(schema) = resource_schema(&self.schemas, mode, ty) else {
             let error = ProviderDiagnostic::error(
@@ -51,7 +51,7 @@ impl Double {
         };
         let instance = self.instance.as_ref().map(ToString::to_string).unwrap_or_default();
         let origin = format!("{}\n{instance}\n{}\n{ty}", hex::encode(self.seed), mode.as_str());
-        let mut composition = Composition::new(self.own.as_ref(), missing, known, origin);
+        let mut composition = Composition::new(self.own.as_ref(), missing, known_in_plan, origin);
         let object = composition.object(&schema.block, object);
         if composition.problems.is_empty() {
             Response::ok(object)
@@ -133,8 +133,14 @@ impl Provider for Double {
     ) -> Result<Response<PlanResourceResponse>, ProviderError> {
         let proposed = request.proposed_new_state;
         let planned = if request.prior_state.is_null() && !proposed.is_null() {
-            let known = self.own.as_ref().is_some_and(|own| own.known_in_plan);
-            self.composed(ResourceMode::Managed, &request.ty, &proposed, Missing::Null, known)
+            let known_in_plan = self.own.as_ref().is_some_and(|values| values.known_in_plan);
+            self.composed(
+                ResourceMode::Managed,
+                &request.ty,
+                &proposed,
+                Missing::Null,
+                known_in_plan,
+            )
         } else {
             Response::ok(match self.schemas.resources.get(&request.ty) {
                 Some(schema) => without_write_only(&schema.block, &proposed),
@@ -156,12 +162,12 @@ impl Provider for Double {
         request: ApplyResourceRequest,
     ) -> Result<Response<ApplyResourceResponse>, ProviderError> {
         let planned = request.planned_state;
-        let made = if request.prior_state.is_null() && !planned.is_null() {
+        let response = if request.prior_state.is_null() && !planned.is_null() {
             self.composed(ResourceMode::Managed, &request.ty, &planned, Missing::Unknown, true)
         } else {
             Response::ok(planned)
         };
-        Ok(made.map(|state| ApplyResourceResponse {
+        Ok(response.map(|state| ApplyResourceResponse {
             new_state: Some(state),
             private: Arc::default(),
             legacy_type_system: false,

@@ -48,9 +48,12 @@ impl Claim {
     /// The `current` object as a candidate, if an earlier release
     /// [found it](Claim::holds_found_object).
     pub fn found_object(&self, current: Option<&StoredObject>) -> Option<Candidate> {
-        let found =
+        let found_object =
             current.filter(|o| self.holds_found_object(o.status == ObjectStatus::Tainted))?;
-        Some(Candidate::recorded_by_name(&found.attributes, !found.sensitive_paths.is_empty()))
+        Some(Candidate::recorded_by_name(
+            &found_object.attributes,
+            !found_object.sensitive_paths.is_empty(),
+        ))
     }
 }
 
@@ -68,13 +71,14 @@ impl InstanceBody {
         let found = self
             .object
             .take_if(|o| claim.holds_found_object(o.status == ObjectStatusBody::Tainted));
-        let Some(found) = found else { return false };
+        let Some(found_object) = found else { return false };
         if self.deposed.is_empty() {
             self.kind = RecordKind::Tombstone;
             self.revision = String::new();
         }
-        let has_sensitive_values = !found.sensitive_paths.is_empty();
-        let candidate = Candidate::recorded_by_name(found.values.get(), has_sensitive_values);
+        let has_sensitive_values = !found_object.sensitive_paths.is_empty();
+        let candidate =
+            Candidate::recorded_by_name(found_object.values.get(), has_sensitive_values);
         self.set_doubt(claim, since, vec![candidate]);
         true
     }

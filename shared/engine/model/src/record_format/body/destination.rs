@@ -74,9 +74,13 @@ mod tests {
     use super::*;
 
     fn at(account: &str, region: Option<&str>) -> Destination {
-        let named = |name: &str| Coordinate { digest: name.into(), name: Some(name.into()) };
-        let account = Coordinate { name: None, ..named(account) };
-        Destination { account: Some(account), region: region.map(named), ..Destination::default() }
+        let coordinate = |name: &str| Coordinate { digest: name.into(), name: Some(name.into()) };
+        let account = Coordinate { name: None, ..coordinate(account) };
+        Destination {
+            account: Some(account),
+            region: region.map(coordinate),
+            ..Destination::default()
+        }
     }
 
     #[test]

@@ -57,9 +57,13 @@ pub enum Seal {
 impl fmt::Display for Seal {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Seal::MovedTo(place) => write!(f, "its records were moved to {place}"),
-            Seal::ArrivingFrom(place) => write!(f, "its records are being copied from {place}"),
-            Seal::TakingOver(place) => write!(f, "its records are being migrated from {place}"),
+            Seal::MovedTo(location) => write!(f, "its records were moved to {location}"),
+            Seal::ArrivingFrom(location) => {
+                write!(f, "its records are being copied from {location}")
+            }
+            Seal::TakingOver(location) => {
+                write!(f, "its records are being migrated from {location}")
+            }
             Seal::Removing => f.write_str("its records are being removed"),
             Seal::Pushing(file) => write!(f, "its records are being replaced by those of {file}"),
         }

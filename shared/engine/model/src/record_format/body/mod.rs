@@ -162,7 +162,7 @@ fn refusal(key: &Key, bytes: &[u8], error: &serde_json::Error) -> BodyError {
     {
         return BodyError::UnknownFormat { key: key.clone(), found: format };
     }
-    let what = match error.classify() {
+    let problem = match error.classify() {
         serde_json::error::Category::Eof if bytes.is_empty() => "it is empty".into(),
         serde_json::error::Category::Eof => {
             format!("it is truncated after {} bytes", bytes.len())
@@ -176,7 +176,7 @@ fn refusal(key: &Key, bytes: &[u8], error: &serde_json::Error) -> BodyError {
             error.column()
         ),
     };
-    BodyError::damaged(key, what)
+    BodyError::damaged(key, problem)
 }
 
 /// Writes a body.

@@ -53,14 +53,14 @@ impl ActionsForm {
         self,
         shared: &mut SharedAddresses,
     ) -> Result<ActionInvocations, SavedPlanError> {
-        let mut all = Vec::with_capacity(self.invocations.len());
+        let mut invocations = Vec::with_capacity(self.invocations.len());
         for invocation in self.invocations {
-            all.push(invocation.into_invocation(shared)?);
+            invocations.push(invocation.into_invocation(shared)?);
         }
         let schemas = self.schemas.into_iter().map(|(address, ty, schema)| {
             Ok::<_, SavedPlanError>(((provider(&address)?, ty), Arc::new(schema.into())))
         });
-        Ok(ActionInvocations { all, schemas: schemas.collect::<Result<_, _>>()? })
+        Ok(ActionInvocations { all: invocations, schemas: schemas.collect::<Result<_, _>>()? })
     }
 }
 

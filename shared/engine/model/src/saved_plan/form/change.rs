@@ -39,7 +39,7 @@ impl ChangeForm {
     pub(super) fn from_change(
         change: &ResourceInstanceChange,
     ) -> Result<ChangeForm, SavedPlanError> {
-        let place = || change.address.to_string();
+        let label = || change.address.to_string();
         let replace = change.requires_replace.iter().map(PathForm::from_path);
         Ok(ChangeForm {
             address: change.address.to_string(),
@@ -48,8 +48,8 @@ impl ChangeForm {
             provider: change.provider.to_string(),
             action: change.action,
             reason: change.reason,
-            before: ValueForm::from_value(&change.before, place)?,
-            after: ValueForm::from_value(&change.after, place)?,
+            before: ValueForm::from_value(&change.before, label)?,
+            after: ValueForm::from_value(&change.after, label)?,
             requires_replace: replace.collect::<Result<_, _>>()?,
             private: ByteBuf::from(change.private.to_vec()),
             dependencies: change.dependencies.iter().map(ToString::to_string).collect(),
@@ -87,11 +87,11 @@ impl OutputChangeForm {
         name: &Arc<str>,
         change: &OutputChange,
     ) -> Result<OutputChangeForm, SavedPlanError> {
-        let place = || format!("the output {name}");
+        let label = || format!("the output {name}");
         Ok(OutputChangeForm {
             action: change.action,
-            before: ValueForm::from_value(&change.before, place)?,
-            after: ValueForm::from_value(&change.after, place)?,
+            before: ValueForm::from_value(&change.before, label)?,
+            after: ValueForm::from_value(&change.after, label)?,
             sensitive: change.sensitive,
         })
     }

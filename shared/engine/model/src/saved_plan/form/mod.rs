@@ -32,8 +32,8 @@ use std::sync::Arc;
 use value::{PathForm, ValueForm};
 use values::address::{ProviderAddress, ResourceInstance, ResourceMode};
 
-fn damaged(what: &str) -> SavedPlanError {
-    SavedPlanError::Damaged { problem: format!("{what} cannot be read") }
+fn damaged(part: &str) -> SavedPlanError {
+    SavedPlanError::Damaged { problem: format!("{part} cannot be read") }
 }
 
 fn instance(text: &str) -> Result<ResourceInstance, SavedPlanError> {
@@ -109,8 +109,8 @@ impl PlanForm {
             if value.deep_marks().is_ephemeral() {
                 ephemeral_variables.insert(name.clone());
             } else {
-                let place = || format!("the variable {name}");
-                variables.insert(name.clone(), ValueForm::from_value(value, place)?);
+                let label = || format!("the variable {name}");
+                variables.insert(name.clone(), ValueForm::from_value(value, label)?);
             }
         }
         let outputs = plan.changes.outputs.iter().map(|(name, change)| {
@@ -179,7 +179,12 @@ impl PlanForm {
             schemas: schemas.collect(),
             complete: plan.complete,
             actions: ActionsForm::from_invocations(&plan.changes.actions)?,
-            deferred: plan.changes.deferred.iter().map(|(what, why)| (what.into(), *why)).collect(),
+            deferred: plan
+                .changes
+                .deferred
+                .iter()
+                .map(|(subject, reason)| (subject.into(), *reason))
+                .collect(),
         })
     }
 
@@ -239,7 +244,7 @@ impl PlanForm {
         let deferred = self
             .deferred
             .into_iter()
-            .map(|(what, why)| Ok::<_, SavedPlanError>((what.into_deferred()?, why)));
+            .map(|(subject, reason)| Ok::<_, SavedPlanError>((subject.into_deferred()?, reason)));
         let plan = Plan {
             mode: match self.mode {
                 ModeForm::Normal => PlanMode::Normal,

@@ -63,8 +63,8 @@ pub(super) fn into_set(
 
 impl ReadForm {
     fn from_read(address: &ResourceInstance, read: &ReadPath) -> Result<ReadForm, SavedPlanError> {
-        let place = || format!("{address}{}", read.path);
-        let planned = read.planned.as_ref().map(|value| ValueForm::from_value(value, place));
+        let label = || format!("{address}{}", read.path);
+        let planned = read.planned.as_ref().map(|value| ValueForm::from_value(value, label));
         Ok(ReadForm { path: PathForm::from_path(&read.path)?, planned: planned.transpose()? })
     }
 }

@@ -38,11 +38,11 @@ fn decode(bytes: &[u8]) -> Result<Value, SavedPlanError> {
 impl ValueForm {
     pub(super) fn from_value(
         value: &Value,
-        place: impl Fn() -> String,
+        label: impl Fn() -> String,
     ) -> Result<ValueForm, SavedPlanError> {
         let marks = value.deep_marks();
         if marks.is_ephemeral() {
-            return Err(SavedPlanError::Ephemeral { place: place() });
+            return Err(SavedPlanError::Ephemeral { place: label() });
         }
         let marked = if marks.is_empty() { Vec::new() } else { value.marked_paths() };
         Ok(ValueForm {

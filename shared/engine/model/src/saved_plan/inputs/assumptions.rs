@@ -89,8 +89,8 @@ impl OutputDefinition {
     }
 }
 
-fn differ(one: &Option<String>, other: &Option<String>) -> bool {
-    one.is_some() && other.is_some() && one != other
+fn differ(first: &Option<String>, other: &Option<String>) -> bool {
+    first.is_some() && other.is_some() && first != other
 }
 
 /// An address without its keys `[0]`, because adding or removing `count` moves an object between

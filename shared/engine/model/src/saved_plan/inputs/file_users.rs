@@ -82,10 +82,12 @@ impl FileUsers {
         inputs: &PlanInputs,
         waiters: &Waiters,
     ) -> FileUsers {
-        let mut found = FileUsers::default();
+        let mut file_users = FileUsers::default();
         for change in plan.effective_changes().filter(|change| !change.after.is_null()) {
             let block = change.address.config();
-            let Some(user) = found.add(&block, &change.dependencies, waiters) else { continue };
+            let Some(user) = file_users.add(&block, &change.dependencies, waiters) else {
+                continue;
+            };
             user.add_value(&change.after);
             user.has_hidden_inputs |=
                 inputs.changes.contains_key(&ChangeKey::from_change(change).to_string());
@@ -105,12 +107,12 @@ impl FileUsers {
             if let Some(read) = plan.refreshed.get(address)
                 && let Some((arguments, object)) =
                     read.configuration.as_ref().zip(read.current.as_ref())
-                && let Some(user) = found.add(&address.config(), &object.dependencies, waiters)
+                && let Some(user) = file_users.add(&address.config(), &object.dependencies, waiters)
             {
                 user.add_value(arguments);
             }
         }
-        found
+        file_users
     }
 
     /// Adds the paths that provisioners get from variables, locals and other expressions.

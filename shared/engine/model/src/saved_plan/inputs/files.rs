@@ -126,7 +126,7 @@ impl RecordedFiles<'_> {
 impl FileSystem for RecordedFiles<'_> {
     fn read(&self, path: &Path) -> io::Result<Vec<u8>> {
         let content =
-            self.keep(|all| &mut all.contents, path, self.files.read(path), of_content)?;
+            self.keep(|digests| &mut digests.contents, path, self.files.read(path), of_content)?;
         let mut digests = write(self.digests);
         digests.calls.insert(call_key(&self.site, &key(path)));
         digests.repeated.extend(self.is_repeated.then(|| key(path)));
@@ -134,11 +134,16 @@ impl FileSystem for RecordedFiles<'_> {
     }
 
     fn read_directory(&self, path: &Path) -> io::Result<Vec<DirectoryEntry>> {
-        self.keep(|all| &mut all.listings, path, self.files.read_directory(path), of_listing)
+        self.keep(
+            |digests| &mut digests.listings,
+            path,
+            self.files.read_directory(path),
+            of_listing,
+        )
     }
 
     fn kind(&self, path: &Path) -> io::Result<FileKind> {
-        self.keep(|all| &mut all.kinds, path, self.files.kind(path), of_kind)
+        self.keep(|digests| &mut digests.kinds, path, self.files.kind(path), of_kind)
     }
 }
 

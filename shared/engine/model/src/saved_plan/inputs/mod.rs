@@ -142,15 +142,15 @@ impl SavedPlan {
                 digest_of(&(version, inputs.providers.get(&provider.to_string())))
             });
             let key = key.to_string();
-            let own = digest_of(&inputs.changes.get(&key));
-            (key, Digest::new("", [provider, own].into_iter().chain(files)).0)
+            let change_digest = digest_of(&inputs.changes.get(&key));
+            (key, Digest::new("", [provider, change_digest].into_iter().chain(files)).0)
         };
         let mut written = BTreeMap::<_, Vec<_>>::new();
         for (address, file) in inputs.written_files().filter(|(_, file)| file.reaches_change) {
             written.entry(address.config()).or_default().push(file.digest());
         }
         let written: BTreeMap<_, _> =
-            written.iter().map(|(at, all)| (at, digest_of(all))).collect();
+            written.iter().map(|(at, files)| (at, digest_of(files))).collect();
         let mut changes = BTreeMap::new();
         for change in self.plan.effective_changes() {
             let files = change.dependencies.iter().filter_map(|on| written.get(on).copied());
@@ -173,10 +173,11 @@ impl SavedPlan {
 impl PlanInputs {
     /// The files that data sources wrote while planning.
     pub fn written_files(&self) -> impl Iterator<Item = (ResourceInstance, &WrittenFile)> {
-        let named = self.named.iter().flat_map(|(at, all)| all.iter().map(move |file| (at, file)));
+        let named_files =
+            self.named.iter().flat_map(|(at, files)| files.iter().map(move |file| (at, file)));
         self.written
             .iter()
-            .chain(named)
+            .chain(named_files)
             .filter_map(|(address, file)| Some((address.parse().ok()?, file)))
     }
 }

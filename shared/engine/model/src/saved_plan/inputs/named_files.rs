@@ -52,9 +52,9 @@ impl<'a> NamedFiles<'a> {
     pub(super) fn in_result(&self, arguments: &Value, result: &Value) -> Vec<Named> {
         let directory = DIRECTORY_ARGUMENTS.iter().find_map(|name| arguments.attribute(name));
         let directory = directory.as_ref().and_then(Value::as_str);
-        let mut found = Vec::new();
-        for (place, value) in strings(result) {
-            let is_argument = place.get(arguments).is_some_and(|given| !given.is_null());
+        let mut files = Vec::new();
+        for (value_path, value) in strings(result) {
+            let is_argument = value_path.get(arguments).is_some_and(|argument| !argument.is_null());
             if is_argument {
                 continue;
             }
@@ -72,14 +72,14 @@ impl<'a> NamedFiles<'a> {
                 paths.extend(used.filter(|path| self.is_file(path)).cloned());
             }
             let is_secret = value.marks().is_secret();
-            found.extend(paths.into_iter().map(|path| Named {
+            files.extend(paths.into_iter().map(|path| Named {
                 is_whole_string: Path::new(&path).ends_with(normal(Path::new(text.trim()))),
                 path,
-                place: place.clone(),
+                place: value_path.clone(),
                 is_secret,
             }));
         }
-        found
+        files
     }
 
     /// Whether a function has read this path or a planned value names it, even if not through a
@@ -173,14 +173,14 @@ fn normal(path: &Path) -> PathBuf {
 /// The strings in a value, each with its path and the marks of all that contains it.
 pub(super) fn strings(value: &Value) -> Vec<(values::Path, Value)> {
     let mut open = vec![(values::Path::root(), value.clone())];
-    let mut found = Vec::new();
+    let mut strings = Vec::new();
     while let Some((path, value)) = open.pop() {
         value.for_each_child(|step, child| {
             open.push((path.child(step), child.clone().with_marks(value.marks())));
         });
         if value.as_str().is_some() {
-            found.push((path, value));
+            strings.push((path, value));
         }
     }
-    found
+    strings
 }

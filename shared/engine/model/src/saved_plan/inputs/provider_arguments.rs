@@ -36,7 +36,7 @@ impl ProviderArguments {
 
 /// How the arguments of the planned provider instances differ now, apart from their credentials.
 pub fn differences(planned: &Providers, now: &Providers) -> ArgumentDifferences {
-    let mut found = ArgumentDifferences::new();
+    let mut differences = ArgumentDifferences::new();
     let gone = ProviderArguments::default();
     for (address, planned) in planned {
         let now = now.get(address).unwrap_or(&gone);
@@ -44,9 +44,9 @@ pub fn differences(planned: &Providers, now: &Providers) -> ArgumentDifferences 
             let digest = now.values.get(path);
             let is_credential = || planned.is_credential(path) || now.is_credential(path);
             if digest != planned.values.get(path) && !is_credential() {
-                found.insert((address.clone(), path.clone()), digest.cloned());
+                differences.insert((address.clone(), path.clone()), digest.cloned());
             }
         }
     }
-    found
+    differences
 }

@@ -162,9 +162,9 @@ impl WrittenFiles<'_> {
         if self.waiters.is_empty() {
             return (archives, programs);
         }
-        let named = NamedFiles::new(self.files, self.working_directory);
+        let named_files = NamedFiles::new(self.files, self.working_directory);
         let usage = Usage {
-            named: named.used_by(self.plan, &self.inputs.files),
+            named: named_files.used_by(self.plan, &self.inputs.files),
             users: FileUsers::find(self.configuration, self.plan, self.inputs, self.waiters)
                 .with_provisioners(self.provisioners),
             needed: self.needed_blocks(),
@@ -172,7 +172,7 @@ impl WrittenFiles<'_> {
         };
         for address in self.plan.refreshed.keys() {
             if self.configuration.resource(&address.config()).is_some_and(runs_program) {
-                let files = self.of_program(address, &usage).filter(|all| !all.is_empty());
+                let files = self.of_program(address, &usage).filter(|files| !files.is_empty());
                 programs.extend(files.map(|files| (address.to_string(), files)));
             } else if let Some(file) = self.of_archive(address, &usage) {
                 archives.insert(address.to_string(), file);
@@ -182,7 +182,7 @@ impl WrittenFiles<'_> {
     }
 
     fn of_archive(&self, address: &ResourceInstance, usage: &Usage<'_>) -> Option<WrittenFile> {
-        let place = values::Path::attribute(path_argument(&address.resource)?);
+        let argument_path = values::Path::attribute(path_argument(&address.resource)?);
         let arguments = self.plan.refreshed.get(address)?.configuration.as_ref()?;
         let value = archive_path(&address.resource, arguments)?;
         let path = value.as_str()?;
@@ -191,7 +191,7 @@ impl WrittenFiles<'_> {
         let is_used = match self.plan.reads.instances.get(address) {
             // If only the archive's hash is read, a provisioner's script may still upload it.
             Some(read) => {
-                read.covers(&place)
+                read.covers(&argument_path)
                     || !read.is_compared()
                     || usage.named.is_used(path)
                     || usage.named.is_in_used_directory(path)
@@ -210,7 +210,7 @@ impl WrittenFiles<'_> {
         usage: &Usage<'_>,
     ) -> Option<Vec<WrittenFile>> {
         let block = address.config();
-        let named = &usage.named;
+        let named_files = &usage.named;
         let users = usage.users.for_source(&block);
         let waiting = Vec::from_iter(users.iter().filter(|user| user.awaited.contains(&block)));
         let read = self.plan.reads.instances.get(address);
@@ -224,36 +224,36 @@ impl WrittenFiles<'_> {
         // By path: whether it is secret, and whether the plan is seen to use it.
         let mut paths = BTreeMap::<String, (bool, bool)>::new();
         let result = &planned.current.as_ref()?.value;
-        for found in named.in_result(planned.configuration.as_ref()?, result) {
-            let is_mentioned = users.iter().any(|user| user.mentions(&found.path));
+        for named_file in named_files.in_result(planned.configuration.as_ref()?, result) {
+            let is_mentioned = users.iter().any(|user| user.mentions(&named_file.path));
             let is_read = read.is_some_and(|read| {
-                read.covers(&found.place)
-                    && (has_hidden_user || is_mentioned || reads_path_alone(read, &found))
+                read.covers(&named_file.place)
+                    && (has_hidden_user || is_mentioned || reads_path_alone(read, &named_file))
             });
-            let path = if is_read || named.is_used(&found.path) {
-                Some(found.path)
+            let path = if is_read || named_files.is_used(&named_file.path) {
+                Some(named_file.path)
             } else {
-                named.in_any_checkout(&found.path)
+                named_files.in_any_checkout(&named_file.path)
             };
             let Some(path) = path else { continue };
-            let is_seen = is_read || is_mentioned || named.is_used(&path);
+            let is_seen = is_read || is_mentioned || named_files.is_used(&path);
             let (is_secret, is_used) = paths.entry(path).or_default();
-            *is_secret |=
-                found.is_secret || read.is_some_and(|read| read.is_sensitive(&found.place));
+            *is_secret |= named_file.is_secret
+                || read.is_some_and(|read| read.is_sensitive(&named_file.place));
             *is_used |= is_seen;
         }
         // A change that waits for the program without naming one of its files may open any of them.
         let may_use_any = waiting
             .iter()
-            .any(|user| !paths.keys().any(|path| user.mentions(path) && named.is_file(path)));
+            .any(|user| !paths.keys().any(|path| user.mentions(path) && named_files.is_file(path)));
         // Weaker signs count only if changes read the result and name none of its files.
         let is_unclear = read.is_some_and(LookedAt::is_compared)
-            && !paths.iter().any(|(path, (_, is_used))| *is_used && named.is_file(path));
+            && !paths.iter().any(|(path, (_, is_used))| *is_used && named_files.is_file(path));
         let may_use_any =
             may_use_any || is_unclear && users.iter().any(|user| user.has_unknown_command);
         let is_needed = usage.has_actions || usage.needed.contains(&block);
         let files = paths.iter().filter_map(|(path, (is_secret, is_used))| {
-            let may_use = may_use_any || is_unclear && named.is_in_used_directory(path);
+            let may_use = may_use_any || is_unclear && named_files.is_in_used_directory(path);
             self.file(path, *is_secret, is_needed && (*is_used || may_use))
         });
         Some(files.collect())
@@ -338,9 +338,11 @@ pub fn private_data(
             path.as_str().and_then(|text| WrittenFile::read(files, text, path.marks().is_secret())),
         );
     } else if runs_program(block) {
-        let named = NamedFiles::new(files, working_directory).in_result(arguments, result);
+        let named_files = NamedFiles::new(files, working_directory).in_result(arguments, result);
         written.extend(
-            named.iter().filter_map(|file| WrittenFile::read(files, &file.path, file.is_secret)),
+            named_files
+                .iter()
+                .filter_map(|file| WrittenFile::read(files, &file.path, file.is_secret)),
         );
     }
     if written.is_empty() {

@@ -97,7 +97,8 @@ impl FreshInputs {
             with_credentials(&kept, &fresh, "", &|path: &str| match list {
                 Some(list) => list.covers(path),
                 None => {
-                    let mut both = [&planned, &now].into_iter().filter_map(|all| all.get(&name));
+                    let mut both =
+                        [&planned, &now].into_iter().filter_map(|providers| providers.get(&name));
                     both.any(|arguments| arguments.is_credential(path))
                         || examined.get(&(name.clone(), path.to_owned())) == Some(&true)
                 }
@@ -136,8 +137,8 @@ impl FreshInputs {
         let ((instance, path), cause) = match (lasting.keys().next(), volatile.keys().next()) {
             (Some(at), _) => {
                 let kept = self.scope(caller, &vertex, DataSources::Planned).await?.context;
-                let left = differences(planned, &arguments(&kept, address).await);
-                if lasting.keys().any(|at| left.contains_key(at)) {
+                let remaining = differences(planned, &arguments(&kept, address).await);
+                if lasting.keys().any(|at| remaining.contains_key(at)) {
                     (at, Cause::File)
                 } else {
                     (at, Cause::DataSources(causes(&first.changed, &second.changed)))
@@ -182,27 +183,28 @@ impl FreshInputs {
     ) -> Option<Providers> {
         let recorded = &caller.inputs.planned.as_ref()?.providers;
         let block = address.to_string();
-        let own = recorded.range(block.clone()..).take_while(|(name, _)| name.starts_with(&block));
+        let with_prefix =
+            recorded.range(block.clone()..).take_while(|(name, _)| name.starts_with(&block));
         // An instance adds only its key to the block's address.
-        let own: Providers = own
+        let block_providers: Providers = with_prefix
             .filter(|(name, _)| **name == block || name[block.len()..].starts_with('['))
             .map(|(name, arguments)| (name.clone(), arguments.clone()))
             .collect();
-        if own.is_empty() || Arc::ptr_eq(&fresh.context, caller) {
+        if block_providers.is_empty() || Arc::ptr_eq(&fresh.context, caller) {
             return None;
         }
         // The arguments are read by the provider's schema. If it cannot start, configuring it
         // reports that.
         caller.pool.start(address).await.ok()?;
         if caller.operation != Operation::Apply {
-            return Some(own);
+            return Some(block_providers);
         }
         let vertex = Vertex::Provider(address.clone());
         if !read(&self.progress).evaluated_by_caller.contains(&vertex) {
             return None;
         }
         let mut planned = arguments(caller, address).await;
-        planned.retain(|name, _| own.contains_key(name));
+        planned.retain(|name, _| block_providers.contains_key(name));
         Some(planned)
     }
 }

@@ -126,8 +126,8 @@ impl FreshInputs {
     /// Prepares an apply graph, which evaluates the references of its providers and ephemeral
     /// resources itself.
     pub fn attach_to_apply(&self, graph: &mut Graph<Vertex>) {
-        let own = graph.ids().map(|id| graph.vertex(id)).filter(|vertex| takes_inputs(vertex));
-        write(&self.progress).evaluated_by_caller = own.cloned().collect();
+        let vertices = graph.ids().map(|id| graph.vertex(id)).filter(|vertex| takes_inputs(vertex));
+        write(&self.progress).evaluated_by_caller = vertices.cloned().collect();
         self.attach(graph);
     }
 
@@ -304,12 +304,12 @@ impl FreshInputs {
                 continue;
             }
             let vertex = self.graph.vertex(id);
-            let own = scope.add(vertex.clone());
+            let scope_id = scope.add(vertex.clone());
             for on in self.graph.dependencies(id) {
                 let dependency = self.graph.vertex(on);
                 if !takes_inputs(vertex) || matches!(dependency, Vertex::Module(_)) {
                     let dependency = scope.add(dependency.clone());
-                    scope.connect(own, dependency);
+                    scope.connect(scope_id, dependency);
                     pending.insert(on);
                 }
             }
@@ -331,7 +331,7 @@ pub(crate) fn takes_inputs(vertex: &Vertex) -> bool {
 /// is unknown to the caller; here it is an error, since no provider can work with it.
 fn sibling(caller: &EvalContext) -> EvalContext {
     let mut context = caller.without_results();
-    context.variables.retain(|_, given| given.value.is_known());
+    context.variables.retain(|_, input| input.value.is_known());
     context.deferrals.permission = caller.deferrals.permission;
     context
 }

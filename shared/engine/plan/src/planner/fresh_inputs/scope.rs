@@ -41,8 +41,8 @@ pub(super) fn value_graph(
         for (vertex, depends_on, expressions) in outputs.chain(calls) {
             let id = edges.graph.add(vertex);
             for named in edges.depended(node, depends_on) {
-                let named = edges.graph.add(named);
-                edges.graph.disconnect(id, named);
+                let dependency = edges.graph.add(named);
+                edges.graph.disconnect(id, dependency);
             }
             expressions.into_iter().for_each(|expression| edges.refer(id, node, expression));
         }
@@ -175,8 +175,8 @@ impl Scope {
         match read_data_source(&*provider, schema, address, &config, Deferral::Refused).await {
             Ok((value, _)) => Some(Some(self.with_waivers(declared, address, value))),
             Err(failure) => {
-                let (body, place) = declared.place();
-                self.context.report(failure.into_diagnostics(body, place, &address.to_string()));
+                let (body, span) = declared.place();
+                self.context.report(failure.into_diagnostics(body, span, &address.to_string()));
                 None
             }
         }
@@ -188,9 +188,9 @@ impl Scope {
         let Some(planned) = self.inputs.planned.get(address) else { return fresh };
         let mut value = fresh.clone();
         for path in changed_paths(Some(&declared.schema.block), planned, &fresh) {
-            let place = (address.clone(), path.clone());
+            let location = (address.clone(), path.clone());
             let now = path.get(&fresh);
-            write(&self.changed).insert(place.clone(), now.clone());
+            write(&self.changed).insert(location.clone(), now.clone());
             if path.get(planned).iter().chain(&now).any(|part| part.deep_marks().is_sensitive()) {
                 continue;
             }
@@ -198,7 +198,7 @@ impl Scope {
             if progress.waivers.iter().any(|waiver| waiver.accepts(address, Some(&path))) {
                 value = restore_path(&value, planned, &path);
             }
-            progress.changed.insert(place, now);
+            progress.changed.insert(location, now);
         }
         value
     }

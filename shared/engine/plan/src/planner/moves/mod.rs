@@ -40,12 +40,13 @@ pub(crate) fn former_addresses(
     let former = |address: &&ResourceInstance| {
         // An earlier commit may have had any of the blocks without the others, so each is both
         // undone and skipped.
-        let mut all = BTreeSet::from([(*address).clone()]);
+        let mut addresses = BTreeSet::from([(*address).clone()]);
         for statement in order.iter().rev() {
-            all.extend(Vec::from_iter(all.iter().filter_map(|at| statement.origin_of(at))));
+            addresses
+                .extend(Vec::from_iter(addresses.iter().filter_map(|at| statement.origin_of(at))));
         }
-        all.remove(*address);
-        all
+        addresses.remove(*address);
+        addresses
     };
     addresses.iter().map(former).collect()
 }
@@ -72,7 +73,9 @@ impl Moves {
             moves.blocked = addresses
                 .blocked
                 .iter()
-                .map(|(actual, wanted)| format!("\n  - {actual} could not move to {wanted}"))
+                .map(|(actual, destination)| {
+                    format!("\n  - {actual} could not move to {destination}")
+                })
                 .collect();
             moves.instances = Arc::new(addresses.moved());
         }

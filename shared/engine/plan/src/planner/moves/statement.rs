@@ -24,17 +24,22 @@ pub(super) struct Statement {
 
 /// The `moved` blocks of all modules.
 pub(super) fn stated(configuration: &Configuration) -> Vec<Statement> {
-    let mut found = Vec::new();
+    let mut statements = Vec::new();
     for node in configuration.modules() {
         for moved in &node.module.moved {
             let ends = Endpoint::unify(&moved.from.subject, &moved.to.subject);
             // Decoding has already refused endpoints of different kinds.
             if let Some((from, to)) = ends {
-                found.push(Statement { module: node.path.clone(), from, to, span: moved.span });
+                statements.push(Statement {
+                    module: node.path.clone(),
+                    from,
+                    to,
+                    span: moved.span,
+                });
             }
         }
     }
-    found
+    statements
 }
 
 /// The moves that adding or removing `count` implies, unless a `moved` block names the same
@@ -44,7 +49,7 @@ pub(super) fn implied(
     previous: &State,
     stated: &[Statement],
 ) -> Vec<(ResourceInstance, ResourceInstance)> {
-    let mut found = Vec::new();
+    let mut statements = Vec::new();
     for address in previous.instances.keys().filter(|a| a.resource.mode == ResourceMode::Managed) {
         let module = implied_module(configuration, &address.module, stated);
         let mut key = implied_key(&address.key, || {
@@ -58,10 +63,10 @@ pub(super) fn implied(
         if module.is_some() || key.is_some() {
             let module = module.unwrap_or_else(|| address.module.clone());
             let key = key.unwrap_or_else(|| address.key.clone());
-            found.push((address.clone(), address.resource.absolute(&module).instance(key)));
+            statements.push((address.clone(), address.resource.absolute(&module).instance(key)));
         }
     }
-    found
+    statements
 }
 
 /// The implied new key: 0 for an instance without a key if the block now has `count`, and no key
@@ -187,12 +192,12 @@ impl Statement {
 
     /// Both ends for the message about cycles, where `[*]` stands for any key.
     pub(super) fn pattern(&self) -> String {
-        let one = |end: &Endpoint| {
+        let endpoint_pattern = |end: &Endpoint| {
             let modules: String = self.module.0.iter().map(|n| format!("module.{n}[*].")).collect();
-            let any = matches!(end, Endpoint::Call(..) | Endpoint::Resource(_));
-            format!("{modules}{end}{}", if any { "[*]" } else { "" })
+            let has_any_key = matches!(end, Endpoint::Call(..) | Endpoint::Resource(_));
+            format!("{modules}{end}{}", if has_any_key { "[*]" } else { "" })
         };
-        format!("{} \u{2192} {}", one(&self.from), one(&self.to))
+        format!("{} \u{2192} {}", endpoint_pattern(&self.from), endpoint_pattern(&self.to))
     }
 }
 

@@ -27,9 +27,9 @@ pub(super) fn validate(
             validation.check(statement, module);
         }
     }
-    let mut found = validation.found;
+    let mut diagnostics = validation.found;
     // Report cycles only if there is no other error, which is more specific and may be their cause.
-    if !found.has_errors()
+    if !diagnostics.has_errors()
         && let Err(cycles) = in_order(statements)
     {
         for cycle in cycles {
@@ -39,7 +39,7 @@ pub(super) fn validate(
                 .map(|s| format!("\n  - {}: {}", place(context, s.span), s.pattern()))
                 .collect();
             lines.sort();
-            found.push(Diagnostic::error(
+            diagnostics.push(Diagnostic::error(
                 "Cyclic dependency in move statements",
                 format!(
                     "The following chained move statements form a cycle, and so there is no final location to move objects to:{}\n\nA chain of move statements must end with an address that doesn't appear in any other statements, and which typically also refers to an object still declared in the configuration.",
@@ -48,7 +48,7 @@ pub(super) fn validate(
             ));
         }
     }
-    found
+    diagnostics
 }
 
 struct Validation<'a> {
@@ -141,9 +141,9 @@ fn declared(context: &EvalContext, object: &Endpoint) -> Option<Option<Span>> {
             let block = configuration.resource(&instance.config());
             Some(block.map(|block| deciding_span(&block.repetition, block.span)))
         }
-        Endpoint::Resource(whole) => {
-            context.working.expansion(whole)?;
-            Some(configuration.resource(&whole.config()).map(|block| block.span))
+        Endpoint::Resource(resource) => {
+            context.working.expansion(resource)?;
+            Some(configuration.resource(&resource.config()).map(|block| block.span))
         }
     }
 }

@@ -307,8 +307,8 @@ impl<'a> Search<'a> {
                     Steps::new(),
                     Extent::Value,
                 );
-                let named = Named::Variable(name.clone());
-                self.visit(Reader::Named(module, named), path, extent);
+                let variable = Named::Variable(name.clone());
+                self.visit(Reader::Named(module, variable), path, extent);
             }
             Subject::Local(name) => {
                 self.visit(Reader::Named(module, Named::Local(name.clone())), path, extent);
@@ -348,8 +348,9 @@ impl<'a> Search<'a> {
         let is_keyed = !path.is_empty() && ReadStep::within_any_element(&path).is_none();
         if matches!(*expansion, Expansion::Count(_) | Expansion::ForEach(_)) && !is_keyed {
             let modules = instances.iter().map(|key| parent.child(name.clone(), key.clone()));
-            let known = self.module_sets.entry(AddressPrefix::call(parent, name));
-            known.or_insert_with(|| modules.map(|module| AddressPrefix::module(&module)).collect());
+            let module_set = self.module_sets.entry(AddressPrefix::call(parent, name));
+            module_set
+                .or_insert_with(|| modules.map(|module| AddressPrefix::module(&module)).collect());
         }
         if rest.is_empty() && extent == Extent::Keys {
             return;
@@ -412,14 +413,14 @@ impl<'a> Search<'a> {
                     self.configured_by(&provider);
                 }
             }
-            let found = self.found.entry(address).or_default();
+            let usage = self.found.entry(address).or_default();
             match (existence, self.purpose) {
-                (true, _) => found.existence = true,
+                (true, _) => usage.existence = true,
                 (false, Use::Planned | Use::Secret) => {
-                    found.planned.insert(rest.clone());
+                    usage.planned.insert(rest.clone());
                 }
                 (false, Use::Configuring) => {
-                    found.configuring.insert(rest.clone());
+                    usage.configuring.insert(rest.clone());
                 }
             }
         }
@@ -448,9 +449,9 @@ impl<'a> Search<'a> {
 
     fn finish(self) -> Reads {
         let working = &self.walk.context.working;
-        let instances = self.found.into_iter().map(|(address, found)| {
+        let instances = self.found.into_iter().map(|(address, usage)| {
             let value = working.instance(&address);
-            let looked_at = found.looked_at(address.resource.mode, value.as_ref());
+            let looked_at = usage.looked_at(address.resource.mode, value.as_ref());
             (address, looked_at)
         });
         Reads {

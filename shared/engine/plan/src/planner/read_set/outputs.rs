@@ -86,10 +86,10 @@ impl Search<'_> {
             .filter(|address| is_data(address) && !is_as_recorded(self.walk, plan, address));
         let Search { found, key_sets, module_sets, .. } =
             self.separately(data_sources.map(Reader::Instance));
-        for (address, found) in found.into_iter().filter(|(address, _)| !is_data(address)) {
-            let known = self.found.entry(address).or_default();
-            known.planned.extend(found.planned);
-            known.existence |= found.existence;
+        for (address, usage) in found.into_iter().filter(|(address, _)| !is_data(address)) {
+            let merged = self.found.entry(address).or_default();
+            merged.planned.extend(usage.planned);
+            merged.existence |= usage.existence;
         }
         self.key_sets.extend(key_sets);
         self.module_sets.extend(module_sets);

@@ -65,14 +65,14 @@ pub(super) fn instances<'p>(
     expansion: &Expansion,
     path: &'p [ReadStep],
 ) -> (Vec<InstanceKey>, &'p [ReadStep]) {
-    let named = match (expansion, path.first()) {
+    let selected_key = match (expansion, path.first()) {
         (Expansion::Single | Expansion::Unknown(_), _) => return (vec![InstanceKey::None], path),
         (Expansion::Disabled, _) => None,
         (Expansion::Count(_), Some(step)) => position(step).map(|at| InstanceKey::Int(at as u64)),
         (Expansion::ForEach(_), Some(step)) => Some(InstanceKey::String(name_of(step))),
         (_, None) => None,
     };
-    match named {
+    match selected_key {
         Some(key) if expansion.contains(&key) => (vec![key], &path[1..]),
         _ => (expansion.keys(), ReadStep::within_any_element(path).unwrap_or_default()),
     }

@@ -29,9 +29,9 @@ pub(crate) fn readers<'c>(
     let mut readers = Readers::new();
     let mut collect = |search: &mut Search<'_>, key: ChangeKey| {
         search.run();
-        for (address, found) in std::mem::take(&mut search.found) {
+        for (address, usage) in std::mem::take(&mut search.found) {
             let value = walk.context.working.instance(&address);
-            for steps in &found.planned {
+            for steps in &usage.planned {
                 let path = super::path_in(value.as_ref(), steps);
                 readers.entry(address.clone()).or_default().push((path, key.clone()));
             }

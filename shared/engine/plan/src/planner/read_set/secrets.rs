@@ -42,7 +42,7 @@ pub(super) fn mark(
             .found
             .get(address)
             .into_iter()
-            .flat_map(|found| &found.planned)
+            .flat_map(|usage| &usage.planned)
             .map(|steps| path_in(value.as_ref(), steps))
             .collect();
         if let Some(object) = refreshed.get(address).and_then(|read| read.current.as_ref()) {
@@ -55,8 +55,8 @@ pub(super) fn mark(
             // Providers repeat values in other attributes, so hide the whole object.
             LookedAt::Whole => {
                 let planned = value.filter(|value| !value.deep_marks().is_ephemeral());
-                let whole = ReadPath { path: Path::root(), planned: hidden(planned) };
-                *looked_at = LookedAt::Paths(vec![whole]);
+                let whole_object = ReadPath { path: Path::root(), planned: hidden(planned) };
+                *looked_at = LookedAt::Paths(vec![whole_object]);
             }
             LookedAt::Paths(paths) => paths.iter_mut().for_each(|read| mark_path(read, &secrets)),
             LookedAt::Configuring(_) => {}
@@ -99,10 +99,10 @@ fn mark_path(read: &mut ReadPath, secrets: &[Path]) {
         .map(|steps| Path(steps.to_vec()))
         .collect();
     let exists = |path: &Path| read.planned.as_ref().is_some_and(|value| path.get(value).is_some());
-    let whole =
+    let hides_whole =
         secrets.iter().any(|secret| read.path.starts_with(secret)) || !inside.iter().all(exists);
     let planned = read.planned.take();
-    read.planned = if whole {
+    read.planned = if hides_whole {
         hidden(planned)
     } else {
         planned.map(|value| value.mark_paths(inside.iter().map(|path| (path, Marks::SENSITIVE))))

@@ -70,13 +70,13 @@ impl Sources {
         begin(&mut search);
         search.run();
         let mut sources = Vec::new();
-        for (address, found) in search.found {
+        for (address, usage) in search.found {
             let value = walk.context.working.instance(&address);
-            let paths = found
+            let paths = usage
                 .configuring
                 .iter()
                 .map(|steps| path_in(value.as_ref(), steps))
-                .chain(found.existence.then(Path::root));
+                .chain(usage.existence.then(Path::root));
             sources.extend(paths.map(|path| (address.clone(), path)));
         }
         Sources(sources)

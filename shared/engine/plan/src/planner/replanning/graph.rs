@@ -33,12 +33,12 @@ pub(super) fn restrict(
     work: &HashMap<ConfigResource, Work>,
     goal: Goal,
 ) -> Graph<Vertex> {
-    let mut wanted: Vec<VertexId> = Vec::new();
+    let mut roots: Vec<VertexId> = Vec::new();
     if goal != Goal::Outputs {
         for (resource, work) in work {
-            wanted.push(graph.add(Vertex::Resource(resource.clone())));
+            roots.push(graph.add(Vertex::Resource(resource.clone())));
             if work.evaluates_arguments() {
-                wanted.extend(graph.id(&Vertex::Triggers(resource.clone())));
+                roots.extend(graph.id(&Vertex::Triggers(resource.clone())));
             }
         }
     }
@@ -56,8 +56,8 @@ pub(super) fn restrict(
             plan.changes.outputs.keys().map(output).collect()
         }
     };
-    wanted.extend(others.iter().filter_map(|vertex| graph.id(vertex)));
-    wanted.sort_unstable();
+    roots.extend(others.iter().filter_map(|vertex| graph.id(vertex)));
+    roots.sort_unstable();
     let mut edges = ConfigurationEdges { configuration, graph: &mut graph };
     for id in edges.graph.ids() {
         let vertex = edges.graph.vertex(id).clone();
@@ -83,7 +83,7 @@ pub(super) fn restrict(
             _ => {}
         }
     }
-    let keep = graph.reachable(wanted);
+    let keep = graph.reachable(roots);
     graph.retain(&keep)
 }
 

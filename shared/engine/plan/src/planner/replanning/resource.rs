@@ -165,7 +165,9 @@ impl Walk {
             let wanted = bound.as_ref().zip(data);
             match (address.resource.mode, wanted) {
                 _ if self.plan.context.stop.is_stopping() => false,
-                (ResourceMode::Managed, wanted) => self.managed(address, changes, wanted).await,
+                (ResourceMode::Managed, declaration) => {
+                    self.managed(address, changes, declaration).await
+                }
                 (_, None) => true,
                 (_, Some((declared, data))) if changes.is_empty() => {
                     self.data_source(declared, address, &data).await
@@ -184,7 +186,7 @@ impl Walk {
         &self,
         address: &ResourceInstance,
         changes: &[ResourceInstanceChange],
-        wanted: Option<(&Arc<Declared>, RepetitionData)>,
+        declaration: Option<(&Arc<Declared>, RepetitionData)>,
     ) -> bool {
         let fresh = self.read_managed(address).await;
         let instance = fresh.as_ref().or(self.pass.saved.plan.refreshed.get(address));
@@ -207,7 +209,7 @@ impl Walk {
                 write(&self.results)
                     .changes
                     .push(ResourceInstanceChange { before, ..change.clone() });
-            } else if let Some((declared, data)) = &wanted {
+            } else if let Some((declared, data)) = &declaration {
                 let current = current.map(|object| Refreshed {
                     recorded: object.clone(),
                     now: Some(object.clone()),

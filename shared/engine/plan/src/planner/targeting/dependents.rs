@@ -62,14 +62,14 @@ pub(super) fn with_dependents<'s>(
             }
         }
     }
-    let mut found: HashSet<&ResourceInstance> = pending.iter().copied().collect();
+    let mut reached: HashSet<&ResourceInstance> = pending.iter().copied().collect();
     while let Some(next) = pending.pop() {
         let Some(dependents) = by_dependency.get_mut(&next.config()) else { continue };
         let elsewhere = std::mem::take(&mut dependents.elsewhere);
         let beside = dependents.beside.remove(&next.module).unwrap_or_default();
         pending.extend(
-            elsewhere.into_iter().chain(beside).filter(|dependent| found.insert(dependent)),
+            elsewhere.into_iter().chain(beside).filter(|dependent| reached.insert(dependent)),
         );
     }
-    found.into_iter().cloned().collect()
+    reached.into_iter().cloned().collect()
 }

@@ -97,11 +97,11 @@ impl Targeting {
         prior: &State,
     ) -> (Targeting, Vec<bool>) {
         let mut targeting = Targeting { targets: targets.to_vec(), ..Targeting::default() };
-        let mut wanted = Vec::new();
+        let mut roots = Vec::new();
         for (id, resource) in resources(graph) {
             if targets.iter().any(|target| target.concerns(resource)) {
                 targeting.direct.insert(resource.clone());
-                wanted.push(id);
+                roots.push(id);
             }
         }
         let removed: Vec<_> = prior
@@ -112,9 +112,9 @@ impl Targeting {
             })
             .map(|(address, _)| address)
             .collect();
-        let named = removed.iter().filter(|address| targeting.names(address));
-        wanted.extend(named.filter_map(|target| graph.id(&Vertex::Module(target.module.path()))));
-        let mut keep = needed_for(graph, wanted);
+        let targeted = removed.iter().filter(|address| targeting.names(address));
+        roots.extend(targeted.filter_map(|target| graph.id(&Vertex::Module(target.module.path()))));
+        let mut keep = needed_for(graph, roots);
 
         let declared =
             resources(graph).filter(|(_, resource)| configuration.resource(resource).is_some());
@@ -140,9 +140,9 @@ impl Targeting {
         let has_deposed = |address: &ResourceInstance| {
             prior.instances.get(address).is_some_and(|instance| !instance.deposed.is_empty())
         };
-        let named =
+        let targeted =
             prior.instances.keys().filter(|address| self.names(address) && has_deposed(address));
-        self.deposed = with_dependents(named, prior, &Rehearsed::default());
+        self.deposed = with_dependents(targeted, prior, &Rehearsed::default());
         self.deposed.retain(has_deposed);
         let owners: BTreeSet<VertexId> = self
             .deposed
@@ -172,17 +172,17 @@ impl Targeting {
         rehearsed: &Rehearsed,
     ) -> (Targeting, Vec<bool>) {
         let targeting = Targeting { targets: targets.to_vec(), ..Targeting::default() };
-        let named = prior.instances.keys().filter(|address| targeting.names(address));
-        let existing = named.clone().filter(|address| !rehearsed.absent.contains(*address));
+        let targeted = prior.instances.keys().filter(|address| targeting.names(address));
+        let existing = targeted.clone().filter(|address| !rehearsed.absent.contains(*address));
         let mut deleted = with_dependents(existing, prior, rehearsed);
-        deleted.extend(named.cloned());
+        deleted.extend(targeted.cloned());
         // A data source has no remote object. It is read only if a provider needs it.
-        let wanted = deleted
+        let roots = deleted
             .iter()
             .filter(|address| address.resource.mode == ResourceMode::Managed)
             .filter_map(|address| graph.id(&Vertex::Resource(address.config())))
             .collect();
-        (Targeting { deleted: Some(deleted), ..targeting }, needed_for(graph, wanted))
+        (Targeting { deleted: Some(deleted), ..targeting }, needed_for(graph, roots))
     }
 
     /// Like [`Targeting::select`], for everything but `excludes`.
@@ -194,7 +194,7 @@ impl Targeting {
     ) -> (Targeting, Vec<bool>) {
         let resources: Vec<_> = resources(graph).collect();
         let deleted = (mode == PlanMode::Destroy).then(|| deleted_except(excludes, prior));
-        let (wanted, excluded): (Vec<_>, Vec<_>) = match &deleted {
+        let (roots, excluded): (Vec<_>, Vec<_>) = match &deleted {
             Some(deleted) => {
                 let deleting: HashSet<ConfigResource> =
                     deleted.iter().map(ResourceInstance::config).collect();
@@ -217,7 +217,7 @@ impl Targeting {
         let excluded = excluded.into_iter().map(|(_, resource)| resource.clone()).collect();
         let targeting =
             Targeting { excludes: excludes.to_vec(), excluded, deleted, ..Targeting::default() };
-        let mut keep = needed_for(graph, wanted.into_iter().map(|(id, _)| id).collect());
+        let mut keep = needed_for(graph, roots.into_iter().map(|(id, _)| id).collect());
         if mode != PlanMode::Destroy {
             let ids = self::resources(graph).map(|(id, _)| id);
             let (planned, left_out) = ids.partition(|id| keep[id.index()]);
@@ -253,22 +253,22 @@ fn resources(graph: &Graph<Vertex>) -> impl Iterator<Item = (VertexId, &ConfigRe
 }
 
 /// The vertices to keep in order to plan the `wanted` resources.
-fn needed_for(graph: &Graph<Vertex>, mut wanted: Vec<VertexId>) -> Vec<bool> {
-    let mut keep = graph.reachable(wanted.iter().copied());
+fn needed_for(graph: &Graph<Vertex>, mut roots: Vec<VertexId>) -> Vec<bool> {
+    let mut keep = graph.reachable(roots.iter().copied());
     // Also keep the actions that planned changes trigger, and their dependencies.
     loop {
-        let before = wanted.len();
-        wanted.extend(graph.ids().filter(|id| match graph.vertex(*id) {
+        let before = roots.len();
+        roots.extend(graph.ids().filter(|id| match graph.vertex(*id) {
             Vertex::Triggers(resource) => {
                 let of = graph.id(&Vertex::Resource(resource.clone()));
                 !keep[id.index()] && of.is_some_and(|of| keep[of.index()])
             }
             _ => false,
         }));
-        if wanted.len() == before {
+        if roots.len() == before {
             break;
         }
-        keep = graph.reachable(wanted.iter().copied());
+        keep = graph.reachable(roots.iter().copied());
     }
     keep
 }
@@ -280,18 +280,18 @@ fn keep_outputs(
     left_out: Vec<VertexId>,
     keep: &mut [bool],
 ) {
-    let of_planned = graph.depending(planned);
-    let of_left_out = graph.depending(left_out);
+    let depends_on_planned = graph.depending(planned);
+    let depends_on_left_out = graph.depending(left_out);
     let outputs = graph.ids().filter(|id| {
         matches!(graph.vertex(*id), Vertex::Output(module, _) if module.is_root())
-            && of_planned[id.index()]
-            && !of_left_out[id.index()]
+            && depends_on_planned[id.index()]
+            && !depends_on_left_out[id.index()]
     });
     keep_also(graph, outputs, keep);
 }
 
-fn keep_also(graph: &Graph<Vertex>, wanted: impl Iterator<Item = VertexId>, keep: &mut [bool]) {
-    for (kept, needed) in keep.iter_mut().zip(graph.reachable(wanted)) {
+fn keep_also(graph: &Graph<Vertex>, roots: impl Iterator<Item = VertexId>, keep: &mut [bool]) {
+    for (kept, needed) in keep.iter_mut().zip(graph.reachable(roots)) {
         *kept |= needed;
     }
 }

@@ -58,41 +58,41 @@ impl Influences {
     }
 
     pub(super) fn for_sources(&self, walk: &PlanWalk, sources: Sources) -> Influence {
-        let known = read(&self.0);
-        let mut found = Influence::default();
+        let influences = read(&self.0);
+        let mut influence = Influence::default();
         for (address, path) in sources.0 {
             let value = walk.context.working.instance(&address).and_then(|state| path.get(&state));
             let is_unknown = value.is_some_and(|value| !value.is_wholly_known());
-            if let Some(change) = known.states.get(&address) {
+            if let Some(change) = influences.states.get(&address) {
                 // The first step is `outputs`.
-                let named = name_at(&path, 1).zip(change.outputs.as_ref());
-                if named.is_none_or(|(name, changed)| changed.contains(name)) {
-                    found.changed.insert(change.estate.clone());
-                    found.awaited.extend(is_unknown.then(|| change.estate.clone()));
+                let output_read = name_at(&path, 1).zip(change.outputs.as_ref());
+                if output_read.is_none_or(|(name, changed)| changed.contains(name)) {
+                    influence.changed.insert(change.estate.clone());
+                    influence.awaited.extend(is_unknown.then(|| change.estate.clone()));
                 }
-            } else if let Some(earlier) = known.resources.get(&address.config())
+            } else if let Some(earlier) = influences.resources.get(&address.config())
                 && let Some(change) = walk.outcome.planned(&address)
                 && path.get(&change.before) != path.get(&change.after)
             {
-                found.changed.extend(earlier.changed.iter().cloned());
+                influence.changed.extend(earlier.changed.iter().cloned());
                 if is_unknown && !is_computed_on_create(walk, &change, &path) {
-                    found.awaited.extend(earlier.awaited.iter().cloned());
+                    influence.awaited.extend(earlier.awaited.iter().cloned());
                 }
             }
         }
-        found
+        influence
     }
 
     /// Turns the errors of deferred providers and imports into warnings.
     pub(crate) fn soften(&self, diagnostics: Diagnostics) -> Diagnostics {
-        let known = read(&self.0);
+        let influences = read(&self.0);
         diagnostics
             .into_iter()
             .map(|diagnostic| {
                 let is_excused = diagnostic
                     .address
                     .as_ref()
-                    .is_some_and(|address| known.excused.contains(address));
+                    .is_some_and(|address| influences.excused.contains(address));
                 if is_excused { diagnostic.as_warning() } else { diagnostic }
             })
             .collect()
@@ -100,11 +100,14 @@ impl Influences {
 
     /// Reports the changes that follow from each upstream estate.
     pub(crate) fn report(&self, plan: &Plan, upstream: &PlannedUpstream) {
-        let known = read(&self.0);
+        let influences = read(&self.0);
         for change in plan.changes.resources.iter().filter(|change| change.action != Action::NoOp) {
             let resource = change.address.config();
-            for estate in
-                known.resources.get(&resource).into_iter().flat_map(|influence| &influence.changed)
+            for estate in influences
+                .resources
+                .get(&resource)
+                .into_iter()
+                .flat_map(|influence| &influence.changed)
             {
                 upstream.record_following(estate, resource.clone());
             }

@@ -128,9 +128,9 @@ impl Needs {
         data: &RepetitionData,
         is_known: impl FnOnce(&mut Evaluation<'_>) -> bool,
     ) {
-        let found =
+        let clean_trial =
             trial(walk, module, data, is_known).filter(|trial| !trial.diagnostics.has_errors());
-        let Some(Trial { result: is_known, reads, .. }) = found else { return };
+        let Some(Trial { result: is_known, reads, .. }) = clean_trial else { return };
         let influence =
             walk.influences.for_sources(walk, Sources::of_reads(walk, module, reads.iter()));
         self.influence.changed.extend(influence.changed);

@@ -61,10 +61,10 @@ fn check(
         Content::Expression(expression) => e.expression(expression),
         Content::Body(body, schema) => e.body(body, &schema.block),
     });
-    let Some(found) = found else { return Vec::new() };
+    let Some(attempt) = found else { return Vec::new() };
     let is_undefined_output = |error: &&Diagnostic| {
         // The error points at a step after the reference.
-        let earlier = found
+        let earlier = attempt
             .reads
             .iter()
             .filter(|read| error.subject.is_some_and(|at| read.span.start < at.start));
@@ -75,7 +75,7 @@ fn check(
                 && working.instance(address).is_some_and(|state| path.get(&state).is_none())
         })
     };
-    found.diagnostics.iter().filter(is_undefined_output).cloned().collect()
+    attempt.diagnostics.iter().filter(is_undefined_output).cloned().collect()
 }
 
 fn expressions_of<'w>(walk: &'w PlanWalk, vertex: &Vertex) -> Option<Expressions<'w>> {

@@ -102,8 +102,8 @@ impl HistoryLog {
 }
 
 fn differences(key: &Key, subject: &Subject, old: &Change, new: &Change) -> Vec<String> {
-    if let Some(known) = &new.attributes {
-        return known.clone();
+    if let Some(attributes) = &new.attributes {
+        return attributes.clone();
     }
     let (Some(old), Some(new)) = (&old.content, &new.content) else {
         return vec!["(purged)".into()];

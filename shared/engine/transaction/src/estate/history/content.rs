@@ -43,7 +43,7 @@ pub(super) type Contents = BTreeMap<Subject, (Digest, Box<RawValue>)>;
 
 /// The content of every record of a state. `key` is named in errors.
 pub(super) fn contents(key: &Key, state: &State) -> Result<Contents, BodyError> {
-    let mut all = Vec::with_capacity(state.instances.len() + state.outputs.len() + 1);
+    let mut contents = Vec::with_capacity(state.instances.len() + state.outputs.len() + 1);
     for (address, instance) in &state.instances {
         let body = |object| ObjectBody::from_object(key, object);
         let deposed = instance.deposed.iter().map(|(name, o)| Ok((name.to_string(), body(o)?)));
@@ -51,7 +51,7 @@ pub(super) fn contents(key: &Key, state: &State) -> Result<Contents, BodyError> 
             object: instance.current.as_ref().map(body).transpose()?,
             deposed: deposed.collect::<Result<_, BodyError>>()?,
         };
-        all.push((Subject::Instance(address.clone()), json(key, &content)?));
+        contents.push((Subject::Instance(address.clone()), json(key, &content)?));
     }
     for (name, output) in &state.outputs {
         let (value, ty) = OutputBody::value_and_type(key, &output.value)?;
@@ -60,12 +60,12 @@ pub(super) fn contents(key: &Key, state: &State) -> Result<Contents, BodyError> 
             sensitive: output.value.deep_marks().is_sensitive(),
             concealed: output.value.deep_marks().contains(Marks::CONCEALED),
         };
-        all.push((Subject::Output(name.clone()), json(key, &content)?));
+        contents.push((Subject::Output(name.clone()), json(key, &content)?));
     }
     if !state.checks.results.is_empty() {
-        all.push((Subject::Checks, json(key, &to_forms(&state.checks.results))?));
+        contents.push((Subject::Checks, json(key, &to_forms(&state.checks.results))?));
     }
-    let digested = all.into_iter().map(|(subject, content)| {
+    let digested = contents.into_iter().map(|(subject, content)| {
         let digest = Digest::new(&subject.stored_name(), content.get());
         (subject, (digest, content))
     });

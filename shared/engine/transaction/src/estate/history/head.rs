@@ -57,10 +57,10 @@ impl Head {
     pub(crate) fn note_in(&self, header: &mut EstateHeader) {
         let known = summary_in(Some(header));
         let Some(index) = &self.index else { return };
-        if self.number == 0 || known.as_ref().is_some_and(|known| known.number > self.number) {
+        if self.number == 0 || known.as_ref().is_some_and(|summary| summary.number > self.number) {
             return;
         }
-        let since = known.map_or(self.time, |known| known.since);
+        let since = known.map_or(self.time, |summary| summary.since);
         let summary = HistorySummary {
             number: self.number,
             time: self.time,

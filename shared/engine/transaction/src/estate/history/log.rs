@@ -163,11 +163,11 @@ impl HistoryLog {
         &self,
         addresses: BTreeSet<ResourceInstance>,
     ) -> BTreeMap<ResourceInstance, Arc<InstanceState>> {
-        let mut known: BTreeMap<_, _> =
+        let mut instances: BTreeMap<_, _> =
             addresses.into_iter().map(|a| (a, Arc::default())).collect();
         for StoredEntry { key, entry, .. } in &self.entries {
             for (subject, change) in &entry.changes {
-                if let Some(slot) = subject.managed().and_then(|address| known.get_mut(address))
+                if let Some(slot) = subject.managed().and_then(|address| instances.get_mut(address))
                     && let Some(stored) = &change.content
                     && let Some(instance) = content::instance(key, stored)
                 {
@@ -175,7 +175,7 @@ impl HistoryLog {
                 }
             }
         }
-        known
+        instances
     }
 
     pub(super) fn position(&self, name: &str) -> Result<usize, HistoryError> {
@@ -212,7 +212,7 @@ impl HistoryLog {
         let position = self
             .entries
             .iter()
-            .position(|stored| runs_in(&stored.entry).any(|named| named == run))
+            .position(|stored| runs_in(&stored.entry).any(|entry_run| entry_run == run))
             .ok_or_else(unknown)?;
         let first = &self.entries[position].entry;
         if first.run == *run && first.moment == Moment::Before {

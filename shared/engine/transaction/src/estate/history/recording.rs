@@ -72,21 +72,21 @@ impl Estate {
     /// another run has appended since.
     pub(crate) async fn record_end(
         &self,
-        known: Option<Head>,
+        known_head: Option<Head>,
         checkpoint: &Checkpoint<'_>,
     ) -> Result<Head, EstateError> {
-        self.append(known, Moment::After, Extent::Changes, checkpoint).await
+        self.append(known_head, Moment::After, Extent::Changes, checkpoint).await
     }
 
     pub(super) async fn append(
         &self,
-        mut known: Option<Head>,
+        mut known_head: Option<Head>,
         moment: Moment,
         extent: Extent,
         checkpoint: &Checkpoint<'_>,
     ) -> Result<Head, EstateError> {
         for _ in 0..ATTEMPTS {
-            let head = match known.take() {
+            let head = match known_head.take() {
                 Some(head) => head,
                 None => {
                     let summary = summary_in(self.read_header_of_sealed().await?.as_ref());

@@ -149,13 +149,14 @@ impl Estate {
         log: &HistoryLog,
         number: u64,
     ) -> Result<usize, StoreError> {
-        let all = log
+        let versions = log
             .entries
             .iter()
             .map(|stored| (stored.key.clone(), stored.version.clone()))
             .chain(log.damaged.iter().cloned());
-        let earlier: Vec<(Key, Version)> =
-            all.filter(|(key, _)| number_of(key).is_none_or(|own| own < number)).collect();
+        let earlier: Vec<(Key, Version)> = versions
+            .filter(|(key, _)| number_of(key).is_none_or(|key_number| key_number < number))
+            .collect();
         self.delete_entries(earlier).await
     }
 

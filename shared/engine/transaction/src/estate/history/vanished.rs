@@ -73,12 +73,12 @@ impl Estate {
         if summary_in(reading.header.as_ref()).is_none() {
             return Ok(BTreeSet::new());
         }
-        let known = index.keys().filter_map(Subject::managed);
+        let indexed = index.keys().filter_map(Subject::managed);
         let is_absent = |address: &&ResourceInstance| {
             let facts = reading.records.get(*address);
             facts.is_none_or(|facts| is_blank(facts.kind, facts.doubt.as_ref()))
         };
-        let mut absent: BTreeSet<ResourceInstance> = known.filter(is_absent).cloned().collect();
+        let mut absent: BTreeSet<ResourceInstance> = indexed.filter(is_absent).cloned().collect();
         if absent.is_empty() {
             return Ok(absent);
         }

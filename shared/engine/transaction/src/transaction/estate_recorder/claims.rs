@@ -82,10 +82,10 @@ impl EstateRecorder {
             state.deposed.insert(key.clone(), object);
         }
         if let Some(object) = &mut state.current {
-            let known: HashSet<_> = object.sensitive_paths.iter().cloned().collect();
-            object
-                .sensitive_paths
-                .extend(call.sensitive_paths.iter().filter(|path| !known.contains(*path)).cloned());
+            let known_paths: HashSet<_> = object.sensitive_paths.iter().cloned().collect();
+            object.sensitive_paths.extend(
+                call.sensitive_paths.iter().filter(|path| !known_paths.contains(*path)).cloned(),
+            );
         }
         // An instance outside the write set has no claim, so its call is not recorded.
         if call.needs_announcement()
@@ -106,7 +106,7 @@ impl EstateRecorder {
                     .filter(|path| is_sensitive_path(path))
                     .map(PathBody::from_path)
                     .collect();
-                claim.sensitive_paths = paths.map_err(|why| not_begun(address, &why))?;
+                claim.sensitive_paths = paths.map_err(|reason| not_begun(address, &reason))?;
             }
             claim.provisioners = call.provisioners;
             claim.started = Some(now);
@@ -137,7 +137,7 @@ impl EstateRecorder {
         state: InstanceState,
         claim: Claim,
     ) -> Result<(), CallRefused> {
-        let refused = |why: &dyn std::fmt::Display| not_begun(address, why);
+        let refused = |reason: &dyn std::fmt::Display| not_begun(address, reason);
         let key = self.estate.keys.instance(address).map_err(|e| refused(&e))?;
         let kind = Kind::Result(Mark { claim: Some(claim), doubt: None, outcome: None });
         let mut body = self.body(&key, address, &state, slot, &kind).map_err(|e| refused(&e))?;
@@ -152,11 +152,11 @@ impl EstateRecorder {
                 self.wrote(address, version, body, state);
                 Ok(())
             }
-            Ok(Swapped::Lost(found)) => {
+            Ok(Swapped::Lost(stored)) => {
                 if !self.lease.is_still_ours().await {
                     return Err(NothingMore::TakenOver.into());
                 }
-                let by = found.and_then(|r| decode::<InstanceBody>(&key, &r.body).ok());
+                let by = stored.and_then(|r| decode::<InstanceBody>(&key, &r.body).ok());
                 let by = by.map_or_else(
                     || "its record was removed".to_owned(),
                     |b| {

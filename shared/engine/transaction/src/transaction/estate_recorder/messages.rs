@@ -8,12 +8,12 @@ use values::address::ResourceInstance;
 use values::remedy::{PLUMB, Remedy};
 
 /// A call was not made because its start could not be recorded.
-pub(super) fn not_begun(address: &ResourceInstance, why: impl std::fmt::Display) -> RecordError {
+pub(super) fn not_begun(address: &ResourceInstance, reason: impl std::fmt::Display) -> RecordError {
     RecordError {
         summary: format!("The change to {address} was not started"),
         detail: format!(
             "Plumbline records each change before calling the provider, so that a crash cannot \
-             lose or duplicate an object. That write failed: {why}. Nothing was done to {address}; \
+             lose or duplicate an object. That write failed: {reason}. Nothing was done to {address}; \
              run `{PLUMB} plan` to see what is left."
         ),
     }

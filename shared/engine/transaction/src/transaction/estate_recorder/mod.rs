@@ -253,8 +253,8 @@ impl Recorder for EstateRecorder {
     }
 
     fn candidates(&self, address: &ResourceInstance) -> Vec<Candidate> {
-        let found = self.slot(address).carried.as_deref().map(RecordFacts::found_candidates);
-        Candidate::unrecorded(found.unwrap_or_default(), address, &self.known_instances())
+        let candidates = self.slot(address).carried.as_deref().map(RecordFacts::found_candidates);
+        Candidate::unrecorded(candidates.unwrap_or_default(), address, &self.known_instances())
     }
 
     fn claim(&self, address: &ResourceInstance) -> Option<Claim> {
@@ -293,8 +293,8 @@ impl Recorder for EstateRecorder {
                 *lock(&self.header) = header;
                 return Ok::<_, EstateError>(RecordsNow { state: self.found.clone(), alone });
             }
-            let known = lock(&self.outputs).clone();
-            let outputs = estate.read_outputs(&known).await?;
+            let known_outputs = lock(&self.outputs).clone();
+            let outputs = estate.read_outputs(&known_outputs).await?;
             *lock(&self.outputs) = outputs;
             let reading = estate.read().await?;
             // A data source may be refreshed from this reading, and must then respect its claims.
@@ -327,14 +327,14 @@ impl Recorder for EstateRecorder {
         planned: &BTreeMap<Arc<str>, OutputState>,
         outputs: &BTreeMap<Arc<str>, Value>,
     ) -> Result<OutputsWritten, RecordError> {
-        let known = lock(&self.outputs).clone();
+        let known_outputs = lock(&self.outputs).clone();
         let failed = |name: &str, error: EstateError| RecordError {
             summary: format!("The output {name} could not be recorded"),
             detail: format!("{error}. The resources are recorded; run `{PLUMB} apply` again."),
         };
         let mut outcome = OutputsWritten::Unchanged;
         for (name, value) in outputs {
-            let before = known.get(name);
+            let before = known_outputs.get(name);
             let is_same = |output: &OutputState| same_output(&output.value, value);
             if before.is_some_and(is_same) || planned.get(name).is_some_and(is_same) {
                 continue;
@@ -348,7 +348,7 @@ impl Recorder for EstateRecorder {
             lock(&self.journal).output(name);
             outcome = OutputsWritten::Written;
         }
-        for (name, before) in &known {
+        for (name, before) in &known_outputs {
             if !planned.contains_key(name) || outputs.contains_key(name) {
                 continue;
             }
@@ -365,11 +365,11 @@ impl Recorder for EstateRecorder {
     }
 
     async fn write_checks(&self, checks: &CheckResults) -> Result<(), RecordError> {
-        let known = &self.found.checks;
-        if known.results == *checks {
+        let known_checks = &self.found.checks;
+        if known_checks.results == *checks {
             return Ok(());
         }
-        let version = known.version.clone().unwrap_or_default();
+        let version = known_checks.version.clone().unwrap_or_default();
         let written = self.estate.write_checks(checks, &version, &self.written_by).await;
         written.map_err(|error| RecordError {
             summary: "The check results could not be recorded".into(),

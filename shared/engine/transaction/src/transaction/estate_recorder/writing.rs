@@ -150,8 +150,8 @@ impl EstateRecorder {
                 self.settle(address, JournalOutcome::Unrecorded);
                 Err(taken_over_while_provisioning(address))
             }
-            Ok(Swapped::Lost(found)) => {
-                let by = found.and_then(|r| decode::<InstanceBody>(&key, &r.body).ok());
+            Ok(Swapped::Lost(stored)) => {
+                let by = stored.and_then(|r| decode::<InstanceBody>(&key, &r.body).ok());
                 self.put_stray(address, state, &slot, body, by.map(|b| b.written_by)).await
             }
             Err(error) => {
@@ -261,10 +261,10 @@ impl EstateRecorder {
     ) -> RecordError {
         let kept = self.spill.as_ref().map(|spill| spill.keep(key, body));
         let whereabouts = match kept {
-            Some(Ok(place)) => format!(
-                "The result was saved to {place}. Once the store is writable, run `{PLUMB} adopt \
+            Some(Ok(location)) => format!(
+                "The result was saved to {location}. Once the store is writable, run `{PLUMB} adopt \
                  {quoted} -from={}`; until then do not apply this estate.",
-                shell_quoted(&place),
+                shell_quoted(&location),
                 quoted = shell_quoted(&address)
             ),
             Some(Err(io)) => format!(

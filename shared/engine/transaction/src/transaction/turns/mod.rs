@@ -86,10 +86,10 @@ impl Turns {
         config: TransactionConfig,
     ) -> Turns {
         let TransactionBody { write_id, plan, attempt, run, principal, .. } = lease.body().await;
-        let own =
+        let own_body =
             TurnBody { format: FORMAT, write_id, plan, attempt, run, principal, free_from: None };
         Turns {
-            stored: StoredTurns { estate: estate.clone(), config, lineage, own },
+            stored: StoredTurns { estate: estate.clone(), config, lineage, own: own_body },
             lease,
             slots: Mutex::default(),
             next_cleanup: AtomicI64::new(estate.now() + CLEANUP_INTERVAL),

@@ -47,9 +47,9 @@ impl StoredTurns {
     /// Takes a turn unless another invocation has it. A free one costs one write.
     pub(super) async fn take(&self, turn: Turn) -> Result<Result<Version, TakenTurn>, EstateError> {
         let key = self.key(turn)?;
-        let mut found: Option<Record> = None;
+        let mut stored: Option<Record> = None;
         loop {
-            if let Some(record) = &found {
+            if let Some(record) = &stored {
                 let holder = decode::<TurnBody>(&key, &record.body)?;
                 match self.status(&key, &holder).await? {
                     Status::Free => {}
@@ -62,15 +62,15 @@ impl StoredTurns {
                             let ended = TurnBody { free_from: Some(free_from), ..holder };
                             self.write(&key, ended, &record.version).await?;
                         }
-                        found = self.estate.store.get(&key).await?;
+                        stored = self.estate.store.get(&key).await?;
                         continue;
                     }
                 }
             }
-            let expected = found.map_or_else(Version::absent, |record| record.version);
+            let expected = stored.map_or_else(Version::absent, |record| record.version);
             match self.write(&key, self.own.clone(), &expected).await? {
                 Swapped::Written(version) => return Ok(Ok(version)),
-                Swapped::Lost(now) => found = now,
+                Swapped::Lost(now) => stored = now,
             }
         }
     }

@@ -63,7 +63,7 @@ impl Candidate {
     /// The object that an earlier release recorded only because its name matched.
     pub(crate) fn recorded_by_name(attributes: &str, has_sensitive_values: bool) -> Candidate {
         let attributes = crate::stored_json::parse(attributes).ok();
-        let id = attributes.and_then(|all| Some(all.get("id")?.as_str()?.to_owned()));
+        let id = attributes.and_then(|members| Some(members.get("id")?.as_str()?.to_owned()));
         let reason = "an earlier release of Plumbline found it without checking who created it";
         let shown_id = if has_sensitive_values { None } else { id };
         Candidate::found(shown_id, reason.into())

@@ -19,15 +19,15 @@ impl Updating {
     pub fn new(transaction: PlanId, before: &Value, after: &Value) -> Updating {
         let parts =
             changed_members(before, after).unwrap_or_default().into_iter().flat_map(|name| {
-                let both = before.attribute(&name).zip(after.attribute(&name));
-                match both.and_then(|(before, after)| changed_members(&before, &after)) {
+                let pair = before.attribute(&name).zip(after.attribute(&name));
+                match pair.and_then(|(before, after)| changed_members(&before, &after)) {
                     Some(keys) => keys.into_iter().map(|key| vec![name.clone(), key]).collect(),
                     None => vec![vec![name]],
                 }
             });
         // The empty part is the whole object.
-        let whole = changed_members(before, after).is_none().then(Vec::new);
-        Updating { transaction, parts: parts.chain(whole).collect() }
+        let root_path = changed_members(before, after).is_none().then(Vec::new);
+        Updating { transaction, parts: parts.chain(root_path).collect() }
     }
 
     /// Whether the value at a path may change.

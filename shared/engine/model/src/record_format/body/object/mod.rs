@@ -68,16 +68,16 @@ pub struct SharedAddresses {
 
 impl SharedAddresses {
     pub(crate) fn provider(&mut self, text: &str) -> Option<ProviderConfigAddress> {
-        if let Some(known) = self.providers.get(text) {
-            return Some(known.clone());
+        if let Some(cached) = self.providers.get(text) {
+            return Some(cached.clone());
         }
         let parsed: ProviderConfigAddress = text.parse().ok()?;
         self.providers.insert(text.to_owned(), parsed.clone());
         Some(parsed)
     }
     pub fn resource(&mut self, text: &str) -> Option<ConfigResource> {
-        if let Some(known) = self.resources.get(text) {
-            return Some(known.clone());
+        if let Some(cached) = self.resources.get(text) {
+            return Some(cached.clone());
         }
         // A resource's address has the same text as an instance without a key.
         let parsed = text.parse::<ResourceInstance>().ok()?.config();
@@ -88,8 +88,8 @@ impl SharedAddresses {
         Some(parsed)
     }
     pub(crate) fn dependencies(&mut self, texts: Vec<String>) -> Option<Arc<[ConfigResource]>> {
-        if let Some(known) = self.dependencies.get(&texts) {
-            return Some(known.clone());
+        if let Some(cached) = self.dependencies.get(&texts) {
+            return Some(cached.clone());
         }
         let parsed: Arc<[ConfigResource]> =
             texts.iter().map(|t| self.resource(t)).collect::<Option<Vec<_>>>()?.into();
@@ -102,7 +102,7 @@ impl ObjectBody {
     /// Whether both name one remote object: by their `id`, or else by their identity.
     pub fn has_id_of(&self, other: &ObjectBody) -> bool {
         self.provider == other.provider
-            && self.id_or_identity().is_some_and(|own| Some(own) == other.id_or_identity())
+            && self.id_or_identity().is_some_and(|id| Some(id) == other.id_or_identity())
     }
 
     fn id_or_identity(&self) -> Option<serde_json::Value> {
@@ -128,9 +128,9 @@ impl ObjectBody {
     /// # Errors
     /// If its attributes, identity or paths cannot be encoded as JSON. The error names `key`.
     pub fn from_object(key: &Key, object: &StoredObject) -> Result<ObjectBody, BodyError> {
-        let raw = |text: &Arc<str>, what: &str| {
+        let raw = |text: &Arc<str>, noun: &str| {
             RawValue::from_string(text.to_string())
-                .map_err(|_| BodyError::unwritable(key, format!("its {what} are not valid JSON")))
+                .map_err(|_| BodyError::unwritable(key, format!("its {noun} are not valid JSON")))
         };
         let identity = match &object.identity {
             None => None,
@@ -169,7 +169,7 @@ impl ObjectBody {
         key: &Key,
         shared: &mut SharedAddresses,
     ) -> Result<StoredObject, BodyError> {
-        let damaged = |what: &str| BodyError::damaged(key, what);
+        let damaged = |problem: &str| BodyError::damaged(key, problem);
         Ok(StoredObject {
             provider: shared
                 .provider(&self.provider)
