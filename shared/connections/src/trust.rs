@@ -23,9 +23,10 @@ static CRYPTO: LazyLock<Arc<CryptoProvider>> =
 pub fn system_roots() -> Result<Arc<RootCertStore>, String> {
     // Parsing them is slow, and a command may make hundreds of clients.
     static ROOTS: LazyLock<Result<Arc<RootCertStore>, String>> = LazyLock::new(|| {
-        let found = rustls_native_certs::load_native_certs();
-        let none = || found.errors.first().map_or("none was found".into(), ToString::to_string);
-        usable(found.certs).map(Arc::new).ok_or_else(none)
+        let native_certs = rustls_native_certs::load_native_certs();
+        let none =
+            || native_certs.errors.first().map_or("none was found".into(), ToString::to_string);
+        usable(native_certs.certs).map(Arc::new).ok_or_else(none)
     });
     ROOTS.clone()
 }
@@ -87,8 +88,9 @@ fn lacks_issuer(error: &CertificateError) -> bool {
 /// Whether a certificate has the subject and key of a root that may vouch for any name. The
 /// handshake then proves that the server holds that root's key.
 fn is_root(certificate: &CertificateDer<'_>, roots: &RootCertStore) -> bool {
-    webpki::anchor_from_trusted_cert(certificate)
-        .is_ok_and(|own| own.name_constraints.is_none() && roots.roots.contains(&own.to_owned()))
+    webpki::anchor_from_trusted_cert(certificate).is_ok_and(|anchor| {
+        anchor.name_constraints.is_none() && roots.roots.contains(&anchor.to_owned())
+    })
 }
 
 impl ServerCertVerifier for Trust {
@@ -102,8 +104,14 @@ impl ServerCertVerifier for Trust {
     ) -> Result<ServerCertVerified, Error> {
         let Trust::Roots(roots) = self else { return Ok(ServerCertVerified::assertion()) };
         let parsed = ParsedCertificate::try_from(certificate)?;
-        let all = CRYPTO.signature_verification_algorithms.all;
-        match verify_server_cert_signed_by_trust_anchor(&parsed, roots, intermediates, now, all) {
+        let algorithms = CRYPTO.signature_verification_algorithms.all;
+        match verify_server_cert_signed_by_trust_anchor(
+            &parsed,
+            roots,
+            intermediates,
+            now,
+            algorithms,
+        ) {
             Err(Error::InvalidCertificate(error)) if lacks_issuer(&error) => {
                 if !is_root(certificate, roots) {
                     return Err(CertificateError::UnknownIssuer.into());

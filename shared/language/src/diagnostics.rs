@@ -206,8 +206,9 @@ impl Diagnostic {
     /// severity.
     #[must_use]
     pub fn of_condition(mut self, module: &ModuleInstance, object: Checkable) -> Self {
-        let found = self.severity;
-        self.condition = Some(FailedCondition { module: module.clone(), object, found });
+        let original_severity = self.severity;
+        self.condition =
+            Some(FailedCondition { module: module.clone(), object, found: original_severity });
         self
     }
 
@@ -285,11 +286,11 @@ impl Diagnostics {
     #[must_use]
     pub fn sorted(mut self, sources: &Sources) -> Self {
         self.0.sort_by_cached_key(|diagnostic| {
-            let place = diagnostic.subject.map(|span| {
+            let position = diagnostic.subject.map(|span| {
                 let name = sources.name(span.file);
                 (name.matches(['/', '\\']).count(), name, span.start, span.end)
             });
-            (std::cmp::Reverse(diagnostic.severity), place)
+            (std::cmp::Reverse(diagnostic.severity), position)
         });
         self
     }

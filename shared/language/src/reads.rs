@@ -248,9 +248,10 @@ impl ReadLog {
         let mut at = 0;
         for attribute in attributes {
             parts.common.reads.extend(reads.by_ref().take(attribute.from.0 - at));
-            let own: Vec<Read> = reads.by_ref().take(attribute.to.0 - attribute.from.0).collect();
+            let attribute_reads: Vec<Read> =
+                reads.by_ref().take(attribute.to.0 - attribute.from.0).collect();
             let alias = attribute.alias.map(|open| open.0 - attribute.from.0);
-            by_name.insert(attribute.name, PartLog { reads: own, alias });
+            by_name.insert(attribute.name, PartLog { reads: attribute_reads, alias });
             at = attribute.to.0;
         }
         parts.common.reads.extend(reads);

@@ -247,9 +247,9 @@ fn invalid(detail: impl Into<String>, span: Span) -> Box<Diagnostic> {
 }
 
 impl Parser<'_> {
-    fn next_is(&self, wanted: &str) -> bool {
+    fn next_is(&self, expected: &str) -> bool {
         let next = self.traversal.steps.first();
-        matches!(next, Some(TraversalStep::Attribute { name, .. }) if &**name == wanted)
+        matches!(next, Some(TraversalStep::Attribute { name, .. }) if &**name == expected)
     }
 
     fn done(&self, subject: Subject, span: Span, consumed: usize) -> Reference {
@@ -317,7 +317,7 @@ impl Parser<'_> {
 
     /// `at` is the index of the step that holds the resource's name.
     fn resource(&self, mode: ResourceMode, ty: Arc<str>, at: usize) -> Parsed {
-        let what = match mode {
+        let description = match mode {
             ResourceMode::Managed => "a resource type",
             ResourceMode::Data => "a data source",
             ResourceMode::Ephemeral => "an ephemeral resource type",
@@ -331,7 +331,7 @@ impl Parser<'_> {
         let refused = |span| {
             invalid(
                 format!(
-                    "A reference to {what} must be followed by at least one attribute access, specifying the resource name.{hint}"
+                    "A reference to {description} must be followed by at least one attribute access, specifying the resource name.{hint}"
                 ),
                 span,
             )
@@ -422,8 +422,9 @@ impl fmt::Display for Reference {
 
 /// Returns ` Did you mean "…"?` for a similar candidate, or an empty string.
 pub(crate) fn did_you_mean<'c>(
-    given: &str,
+    name_given: &str,
     candidates: impl IntoIterator<Item = &'c str>,
 ) -> String {
-    suggest(given, candidates).map_or_else(String::new, |near| format!(" Did you mean {near:?}?"))
+    suggest(name_given, candidates)
+        .map_or_else(String::new, |near| format!(" Did you mean {near:?}?"))
 }

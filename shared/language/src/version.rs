@@ -232,7 +232,9 @@ impl VersionConstraints {
     pub fn prereleases(text: &str) -> impl Iterator<Item = &str> {
         text.split(',').filter(|part| {
             let parsed: Result<VersionConstraints, VersionError> = part.parse();
-            parsed.is_ok_and(|one| one.0.iter().any(|c| !c.version.prerelease.is_empty()))
+            parsed.is_ok_and(|constraints| {
+                constraints.0.iter().any(|c| !c.version.prerelease.is_empty())
+            })
         })
     }
 
@@ -280,12 +282,12 @@ impl VersionConstraint {
             Operator::Pessimistic => {
                 // All numbers but the last are fixed; the last may only grow.
                 let fixed = self.version.segments.len().saturating_sub(1).max(1);
-                let same = (0..fixed.min(self.version.segments.len().saturating_sub(1)))
+                let has_same_prefix = (0..fixed.min(self.version.segments.len().saturating_sub(1)))
                     .all(|at| version.segment(at) == self.version.segment(at));
                 self.admits_prerelease(version)
                     && (self.version.prerelease.is_empty() || !version.prerelease.is_empty())
                     && order.is_ge()
-                    && same
+                    && has_same_prefix
             }
         }
     }

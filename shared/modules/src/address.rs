@@ -139,9 +139,9 @@ impl PackageUrl {
 
     /// Removes a parameter from the URL and returns its value.
     pub(super) fn take(&mut self, name: &str) -> Option<String> {
-        let at = self.query.iter().position(|(known, _)| query_decoded(known) == name)?;
+        let at = self.query.iter().position(|(key, _)| query_decoded(key) == name)?;
         let (_, value) = self.query.remove(at);
-        self.query.retain(|(known, _)| query_decoded(known) != name);
+        self.query.retain(|(key, _)| query_decoded(key) != name);
         Some(query_decoded(&value))
     }
 

@@ -78,12 +78,13 @@ impl PackageCache {
         package: &str,
         to: &Path,
     ) -> Option<Shared<LeftOut, PackageError>> {
-        let all = self.folder.as_ref()?;
+        let cache_folder = self.folder.as_ref()?;
         let failed =
             |source| Arc::new(PackageError::Files { path: to.display().to_string(), source });
         let download = async {
-            let kept = all.join(self.downloads.fetch_add(1, Ordering::Relaxed).to_string());
-            fs::create_dir_all(all).map_err(failed)?;
+            let kept =
+                cache_folder.join(self.downloads.fetch_add(1, Ordering::Relaxed).to_string());
+            fs::create_dir_all(cache_folder).map_err(failed)?;
             let left_out = sources.fetch(package, &kept).await;
             left_out.map(|left_out| (kept, left_out)).map_err(Arc::new)
         };

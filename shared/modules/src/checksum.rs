@@ -26,17 +26,18 @@ impl Checksum {
     /// If the text has neither form.
     pub(super) fn parse(text: &str) -> Result<Checksum, PackageError> {
         let invalid = |problem: String| PackageError::InvalidChecksum { problem };
-        let (named, value) = match text.split_once(':') {
+        let (algorithm_name, value) = match text.split_once(':') {
             Some((name, value)) => (Some(name), value),
             None => (None, text),
         };
-        if named == Some("file") {
+        if algorithm_name == Some("file") {
             return Err(invalid(
                 "checksum files are not supported; put the archive's checksum in the source address".into(),
             ));
         }
         let value = hex::decode(value).map_err(|error| invalid(error.to_string()))?;
-        let algorithm = match (named.map(str::to_ascii_lowercase).as_deref(), value.len()) {
+        let algorithm = match (algorithm_name.map(str::to_ascii_lowercase).as_deref(), value.len())
+        {
             (Some("md5"), _) | (None, 16) => Algorithm::Md5,
             (Some("sha1"), _) | (None, 20) => Algorithm::Sha1,
             (Some("sha256"), _) | (None, 32) => Algorithm::Sha256,

@@ -63,23 +63,23 @@ impl Count {
 /// order.
 fn entries(
     root: &Path,
-    without: Exclude,
+    exclude: Exclude,
     bounds: Bounds,
-    mut found: impl FnMut(&Path, &fs::Metadata) -> Result<(), PackageError>,
+    mut visit: impl FnMut(&Path, &fs::Metadata) -> Result<(), PackageError>,
 ) -> Result<(), PackageError> {
     let mut count = Count::new(bounds);
     let mut waiting = vec![PathBuf::new()];
     while let Some(folder) = waiting.pop() {
-        let here = root.join(&folder);
-        for entry in fs::read_dir(&here).map_err(failed(&here))? {
-            let entry = entry.map_err(failed(&here))?;
-            if without.leaves_out(&entry.file_name()) {
+        let directory = root.join(&folder);
+        for entry in fs::read_dir(&directory).map_err(failed(&directory))? {
+            let entry = entry.map_err(failed(&directory))?;
+            if exclude.leaves_out(&entry.file_name()) {
                 continue;
             }
             let path = folder.join(entry.file_name());
             let metadata = entry.metadata().map_err(failed(&entry.path()))?;
             count.add(if metadata.is_file() { metadata.len() } else { 0 })?;
-            found(&path, &metadata)?;
+            visit(&path, &metadata)?;
             if metadata.is_dir() {
                 waiting.push(path);
             }
@@ -107,14 +107,14 @@ pub(super) fn copy_visible(
 }
 
 fn copy_without(
-    without: Exclude,
+    exclude: Exclude,
     from: &Path,
     to: &Path,
     bounds: Bounds,
 ) -> Result<LeftOut, PackageError> {
     // List all entries first, or copying a folder into itself would never end.
     let mut listed = Vec::new();
-    entries(from, without, bounds, |path, metadata| {
+    entries(from, exclude, bounds, |path, metadata| {
         listed.push((path.to_owned(), metadata.file_type()));
         Ok(())
     })?;
@@ -134,7 +134,7 @@ fn copy_without(
         };
         copied.map_err(failed(&source))?;
     }
-    remove_links(to, without, bounds)
+    remove_links(to, exclude, bounds)
 }
 
 /// Removes links that are broken or point outside the folder.
@@ -145,10 +145,10 @@ pub(super) fn remove_links_out(root: &Path, bounds: Bounds) -> Result<LeftOut, P
     remove_links(root, Exclude::Repository, bounds)
 }
 
-fn remove_links(root: &Path, without: Exclude, bounds: Bounds) -> Result<LeftOut, PackageError> {
-    let whole = fs::canonicalize(root).map_err(failed(root))?;
+fn remove_links(root: &Path, exclude: Exclude, bounds: Bounds) -> Result<LeftOut, PackageError> {
+    let real_root = fs::canonicalize(root).map_err(failed(root))?;
     let mut links = Vec::new();
-    entries(root, without, bounds, |path, metadata| {
+    entries(root, exclude, bounds, |path, metadata| {
         if metadata.is_symlink() {
             links.push(path.to_owned());
         }
@@ -156,7 +156,7 @@ fn remove_links(root: &Path, without: Exclude, bounds: Bounds) -> Result<LeftOut
     })?;
     // Check all links before removing any, because one may resolve through another.
     links.retain(|path| {
-        fs::canonicalize(root.join(path)).map_or(true, |target| !target.starts_with(&whole))
+        fs::canonicalize(root.join(path)).map_or(true, |target| !target.starts_with(&real_root))
     });
     for path in &links {
         fs::remove_file(root.join(path)).map_err(failed(path))?;
@@ -183,10 +183,10 @@ pub(super) fn remove(path: &Path) -> io::Result<()> {
 /// # Errors
 /// If there is no match, or more than one.
 pub(super) fn subdirectory(package: &Path, pattern: &str) -> Result<PathBuf, PackageError> {
-    let mut found = vec![PathBuf::new()];
+    let mut matches = vec![PathBuf::new()];
     for part in pattern.split('/').filter(|part| !matches!(*part, "" | ".")) {
         let mut next = Vec::new();
-        for folder in &found {
+        for folder in &matches {
             if !part.contains(['*', '?', '[']) {
                 let path = folder.join(part);
                 next.extend(package.join(&path).exists().then_some(path));
@@ -202,12 +202,12 @@ pub(super) fn subdirectory(package: &Path, pattern: &str) -> Result<PathBuf, Pac
                 }
             }
         }
-        found = next;
+        matches = next;
     }
     let path = || pattern.to_owned();
-    match found.as_slice() {
+    match matches.as_slice() {
         [] => Err(PackageError::NoSubdirectory { path: path() }),
-        [one] => Ok(one.clone()),
+        [only_match] => Ok(only_match.clone()),
         _ => Err(PackageError::AmbiguousSubdirectory { path: path() }),
     }
 }

@@ -41,22 +41,22 @@ pub(super) async fn redirect_address(
     let answer = retrying::send(https, request(&url, netrc)?, PAGE_LIMIT).await?;
     granted(answer.status())?;
     let header = answer.headers().get(HEADER).and_then(|value| value.to_str().ok());
-    let named = match header.filter(|value| !value.is_empty()) {
+    let target = match header.filter(|value| !value.is_empty()) {
         Some(value) => value.to_owned(),
         None => {
             let page = String::from_utf8_lossy(answer.body());
             address_in_page(&page).ok_or(PackageError::NoSource)?
         }
     };
-    if !(named.starts_with('/') || named.starts_with("./") || named.starts_with("../")) {
-        return Ok(named);
+    if !(target.starts_with('/') || target.starts_with("./") || target.starts_with("../")) {
+        return Ok(target);
     }
     let from = answer
         .extensions()
         .get::<AnsweredFrom>()
         .map(|from| from.0.clone())
         .or_else(|| url.without_user().parse().ok());
-    let absolute = from.and_then(|from| from.join(&named).ok());
+    let absolute = from.and_then(|from| from.join(&target).ok());
     Ok(absolute.ok_or(PackageError::NoSource)?.to_string())
 }
 
@@ -94,10 +94,10 @@ fn address_in_page(page: &str) -> Option<String> {
         }
         let (attributes, after) = attributes(after)?;
         rest = after;
-        let value = |wanted: &str| {
+        let value = |attribute_name: &str| {
             attributes
                 .iter()
-                .find(|(name, _)| name.eq_ignore_ascii_case(wanted))
+                .find(|(name, _)| name.eq_ignore_ascii_case(attribute_name))
                 .map(|(_, value)| value.as_str())
         };
         if name.eq_ignore_ascii_case("meta")
@@ -111,12 +111,12 @@ fn address_in_page(page: &str) -> Option<String> {
 
 /// Parses a tag's attributes, and returns them with the text after the tag.
 fn attributes(text: &str) -> Option<(Vec<(String, String)>, &str)> {
-    let mut found = Vec::new();
+    let mut attributes = Vec::new();
     let mut rest = text;
     loop {
         rest = rest.trim_start_matches(|c: char| c.is_whitespace() || c == '/');
         if let Some(after) = rest.strip_prefix('>') {
-            return Some((found, after));
+            return Some((attributes, after));
         }
         let end = rest.find(|c: char| c.is_whitespace() || "=/>".contains(c))?;
         let (name, after) = rest.split_at(end);
@@ -124,7 +124,7 @@ fn attributes(text: &str) -> Option<(Vec<(String, String)>, &str)> {
             if end == 0 {
                 return None;
             }
-            found.push((name.to_owned(), String::new()));
+            attributes.push((name.to_owned(), String::new()));
             rest = after;
             continue;
         };
@@ -134,7 +134,7 @@ fn attributes(text: &str) -> Option<(Vec<(String, String)>, &str)> {
             _ => value.split_at(value.find(|c: char| c.is_whitespace() || c == '>')?),
         };
         let value = value.replace("&quot;", "\"").replace("&lt;", "<").replace("&gt;", ">");
-        found.push((name.to_owned(), value.replace("&#38;", "&").replace("&amp;", "&")));
+        attributes.push((name.to_owned(), value.replace("&#38;", "&").replace("&amp;", "&")));
         rest = after;
     }
 }

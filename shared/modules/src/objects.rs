@@ -67,7 +67,7 @@ impl ObjectLocation {
         let aws = ["amazonaws.com", "amazonaws.com.cn"]
             .iter()
             .find_map(|domain| host.strip_suffix(domain));
-        let invalid = |what| PackageError::Objects(format!("URL is not a valid {what} URL"));
+        let invalid = |service| PackageError::Objects(format!("URL is not a valid {service} URL"));
         let labels: Vec<&str> = aws.unwrap_or_default().split('.').collect();
         let without_service = |label: &str| {
             label
@@ -77,11 +77,11 @@ impl ObjectLocation {
                 .to_owned()
         };
         let in_path = path.split_once('/').map(|(bucket, key)| (bucket.to_owned(), key.to_owned()));
-        let named = url.take("region").filter(|region| !region.is_empty());
+        let query_region = url.take("region").filter(|region| !region.is_empty());
         let (region, bucket, key) = match (aws, labels.as_slice()) {
             (None, _) => {
                 let (bucket, key) = in_path.ok_or_else(|| invalid("S3 compliant"))?;
-                (named, bucket, key)
+                (query_region, bucket, key)
             }
             (Some(_), ["s3", region, ""]) => {
                 let (bucket, key) = in_path.ok_or_else(|| invalid("S3"))?;

@@ -114,9 +114,9 @@ struct SingleFile(&'static str);
 /// # Errors
 /// If the format holds only a single file.
 fn archive_format(url: &mut PackageUrl) -> Result<Option<ArchiveFormat>, PackageError> {
-    let named = url.take("archive").filter(|value| !value.is_empty());
+    let query_format = url.take("archive").filter(|value| !value.is_empty());
     let path = url.path.clone();
-    let format = match &named {
+    let format = match &query_format {
         Some(value) => FORMATS.iter().find(|(name, _)| name == value),
         None => FORMATS
             .iter()
@@ -177,16 +177,18 @@ impl PackageSources<'_> {
         for _ in 0..=MAX_REDIRECTS {
             let address = PackageAddress::parse(&package)?;
             self.check_reach(&address, reach)?;
-            let named = match self.fetch_one(address, to).await? {
-                Fetched::Redirect(named) => named,
+            let target = match self.fetch_one(address, to).await? {
+                Fetched::Redirect(target) => target,
                 Fetched::Package(mut left_out) => {
                     left_out.extend(self.narrow(to, &inside)?);
                     return Ok(left_out);
                 }
             };
-            let module = RemoteModule::parse(&named).map_err(|error| {
-                PackageError::InvalidSource { address: masked(&named), problem: problem_of(&error) }
-            })?;
+            let module =
+                RemoteModule::parse(&target).map_err(|error| PackageError::InvalidSource {
+                    address: masked(&target),
+                    problem: problem_of(&error),
+                })?;
             if !module.subdirectory.is_empty() {
                 inside.push(module.subdirectory.to_string());
             }
@@ -257,9 +259,9 @@ impl PackageSources<'_> {
         }
         let left_out = match way {
             DownloadMethod::Http => {
-                let named =
+                let target =
                     http::redirect_address(&*self.clients.https(), &self.netrc, &url).await?;
-                return Ok(Fetched::Redirect(named));
+                return Ok(Fetched::Redirect(target));
             }
             DownloadMethod::Git if self.git.is_none() && self.reach == Reach::Networks => {
                 let files = GitHubRevision::from_url(url, self)?.download().await?;
@@ -324,7 +326,7 @@ impl PackageSources<'_> {
         let limit = usize::try_from(self.bounds.entries).unwrap_or(usize::MAX);
         let keys = self.objects.list(&location, limit).await?;
         let mut files = Vec::new();
-        let mut left = self.bounds.bytes;
+        let mut bytes_left = self.bounds.bytes;
         let prefix = if location.key.ends_with('/') {
             location.key.clone()
         } else {
@@ -338,8 +340,8 @@ impl PackageSources<'_> {
             if path.is_empty() {
                 continue;
             }
-            let content = self.objects.get(&location.with_key(&key), left).await?;
-            left = left.saturating_sub(content.len() as u64);
+            let content = self.objects.get(&location.with_key(&key), bytes_left).await?;
+            bytes_left = bytes_left.saturating_sub(content.len() as u64);
             files.push((path.to_owned(), content));
         }
         if files.is_empty() {
@@ -357,14 +359,14 @@ impl PackageSources<'_> {
         // this machine.
         let mut left_out = folder::remove_links_out(to, self.bounds)?;
         for path in inside.iter().rev() {
-            let found = folder::subdirectory(to, path)?;
+            let subdirectory = folder::subdirectory(to, path)?;
             let failed = |source| PackageError::Files { path: to.display().to_string(), source };
             let mut aside = to.as_os_str().to_owned();
             aside.push(".inside");
             let aside = PathBuf::from(aside);
             folder::remove(&aside).map_err(failed)?;
             fs::rename(to, &aside).map_err(failed)?;
-            left_out.extend(folder::copy(&aside.join(found), to, self.bounds)?);
+            left_out.extend(folder::copy(&aside.join(subdirectory), to, self.bounds)?);
             folder::remove(&aside).map_err(failed)?;
         }
         Ok(left_out)

@@ -124,7 +124,8 @@ impl Offered {
                 version.prerelease.is_empty() || exactly.is_some_and(|exactly| exactly == *version)
             })
             .collect();
-        let matches = |version: &&&Version| wanted.is_none_or(|wanted| wanted.matches(version));
+        let matches =
+            |version: &&&Version| wanted.is_none_or(|constraints| constraints.matches(version));
         // Among builds of one version, take the first that is listed, as Terraform does.
         let newest = considered.iter().rev().filter(matches).max_by(|a, b| a.precedence(b));
         match (newest, considered.iter().max()) {
@@ -210,19 +211,19 @@ impl PackageSources<'_> {
         if named.is_empty() {
             return Err(failed("no source address in response".to_owned()));
         }
-        let named = if named.starts_with('/') || named.starts_with("./") || named.starts_with("../")
-        {
-            answer.url.join(&named).map_err(|error| failed(error.to_string()))?.to_string()
-        } else {
-            named
-        };
-        match ModuleSource::parse(&named) {
+        let address =
+            if named.starts_with('/') || named.starts_with("./") || named.starts_with("../") {
+                answer.url.join(&named).map_err(|error| failed(error.to_string()))?.to_string()
+            } else {
+                named
+            };
+        match ModuleSource::parse(&address) {
             Ok(ModuleSource::Remote(remote)) => {
                 self.check_remote(&remote.package).map_err(|error| failed(error.to_string()))?;
                 remote.below(&module.subdirectory).map_err(|error| failed(error.to_string()))
             }
-            Ok(_) => Err(failed(format!("{:?} is not a valid module source", masked(&named)))),
-            Err(error) => Err(failed(format!("{:?}: {}", masked(&named), problem_of(&error)))),
+            Ok(_) => Err(failed(format!("{:?} is not a valid module source", masked(&address)))),
+            Err(error) => Err(failed(format!("{:?}: {}", masked(&address), problem_of(&error)))),
         }
     }
 

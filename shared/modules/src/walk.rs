@@ -247,13 +247,14 @@ impl<'a> Walk<'a> {
     ) -> Option<PathBuf> {
         let record = self.manifest.get(path)?;
         let acceptable = match (record.installed_version(), &call.version) {
-            (Some(version), Some(wanted)) => wanted.constraints.matches(&version),
+            (Some(version), Some(requirement)) => requirement.constraints.matches(&version),
             (None, Some(_)) => false,
             (_, None) => true,
         };
-        let there = matches!(self.installer.files.kind(&record.directory), Ok(FileKind::Directory));
+        let directory_exists =
+            matches!(self.installer.files.kind(&record.directory), Ok(FileKind::Directory));
         let current = !self.installer.upgrade && record.source == source.to_string();
-        (current && acceptable && there).then(|| record.directory.clone())
+        (current && acceptable && directory_exists).then(|| record.directory.clone())
     }
 
     fn local(
@@ -265,9 +266,9 @@ impl<'a> Walk<'a> {
         if let Some(escaped) = escapes_package(caller, relative, self.installer.directory) {
             return Err(escaped_error(&caller.path.child(call.name.clone()), &escaped).into());
         }
-        let here =
+        let caller_directory =
             self.manifest.get(&caller.path).map_or(Path::new("."), |record| &record.directory);
-        let joined = clean_join(here, relative);
+        let joined = clean_join(caller_directory, relative);
         let directory = follow_links(self.installer.root, &joined);
         if let Err(cause) = &directory {
             let detail = format!("The path {} cannot be resolved: {cause}.", joined.display());
@@ -298,7 +299,7 @@ impl<'a> Walk<'a> {
     ) -> Installation {
         let error = |summary: &str, detail: String| Refusal::new(call, summary, detail);
         let name = &call.name;
-        let place = self.place(call);
+        let call_site = self.place(call);
         let host = &module.host;
         let package = module.package();
         let asked = self.cache.versions(self.installer.packages, module).await;
@@ -306,13 +307,13 @@ impl<'a> Walk<'a> {
             RegistryError::NotFound => error(
                 "Module not found",
                 format!(
-                    "Module \"{name}\" (from {place}) cannot be found in the module registry at {host}."
+                    "Module \"{name}\" (from {call_site}) cannot be found in the module registry at {host}."
                 ),
             ),
             problem => error(
                 "Error accessing remote module registry",
                 format!(
-                    "Failed to retrieve available versions for module \"{name}\" ({place}) from {host}: {problem}."
+                    "Failed to retrieve available versions for module \"{name}\" ({call_site}) from {host}: {problem}."
                 ),
             )
             .retryable(problem.may_pass()),
@@ -321,39 +322,42 @@ impl<'a> Walk<'a> {
             return Err(error(
                 "Invalid response from remote module registry",
                 format!(
-                    "The registry at {host} returned an invalid response when Terraform requested available versions for module \"{name}\" ({place})."
+                    "The registry at {host} returned an invalid response when Terraform requested available versions for module \"{name}\" ({call_site})."
                 ),
             ));
         }
         for invalid in &offered.invalid {
             let detail = format!(
-                "The registry at {host} returned an invalid version string \"{invalid}\" for module \"{name}\" ({place}), which Terraform ignored."
+                "The registry at {host} returned an invalid version string \"{invalid}\" for module \"{name}\" ({call_site}), which Terraform ignored."
             );
             let warning =
                 Diagnostic::warning("Invalid response from remote module registry", detail);
             self.diagnostics.push(warning.at(call.span));
         }
-        let version = match offered.choose(call.version.as_ref().map(|wanted| &wanted.constraints))
+        let version = match offered
+            .choose(call.version.as_ref().map(|requirement| &requirement.constraints))
         {
             Choice::Version(version) => version,
             Choice::None => {
                 return Err(error(
                     "Module has no versions",
-                    format!("Module \"{module}\" ({place}) has no versions available on {host}."),
+                    format!(
+                        "Module \"{module}\" ({call_site}) has no versions available on {host}."
+                    ),
                 ));
             }
             Choice::NoneMatches(newest) => {
                 return Err(error(
                     "Unresolvable module version constraint",
                     format!(
-                        "There is no available version of module \"{module}\" ({place}) which matches the given version constraint. The newest available version is {newest}."
+                        "There is no available version of module \"{module}\" ({call_site}) which matches the given version constraint. The newest available version is {newest}."
                     ),
                 ));
             }
         };
         self.observer.downloading(&module_key(path), &package, Some(&version));
-        let asked = self.cache.location(self.installer.packages, module, &version).await;
-        let location = asked.map_err(|problem| {
+        let response = self.cache.location(self.installer.packages, module, &version).await;
+        let location = response.map_err(|problem| {
             error(
                 "Error accessing remote module registry",
                 format!(
@@ -384,11 +388,11 @@ impl<'a> Walk<'a> {
             self.observer.downloading(&key, &shown, None);
         }
         let directory = self.installer.directory.join(&key);
-        let whole = self.installer.root.join(&directory);
-        let linked = self.cache.link(self.installer.packages, &remote.package, &whole).await;
+        let full_path = self.installer.root.join(&directory);
+        let linked = self.cache.link(self.installer.packages, &remote.package, &full_path).await;
         let fetched = match linked {
             Some(linked) => linked,
-            None => self.fetch(&remote.package, &whole).await.map_err(Arc::new),
+            None => self.fetch(&remote.package, &full_path).await.map_err(Arc::new),
         };
         let left_out = fetched.map_err(|problem| {
             let ending = if version.is_some() { "." } else { "" };
@@ -409,7 +413,7 @@ impl<'a> Walk<'a> {
             self.diagnostics
                 .push(Diagnostic::warning("Symbolic link skipped", detail).at(call.span));
         }
-        let inside = folder::subdirectory(&whole, &remote.subdirectory);
+        let inside = folder::subdirectory(&full_path, &remote.subdirectory);
         let inside = inside.map_err(|problem| match (&version, &problem) {
             (Some(_), PackageError::NoSubdirectory { path }) => error(
                 "Unreadable module subdirectory",
@@ -435,7 +439,7 @@ impl<'a> Walk<'a> {
         parent.and_then(|()| folder::remove(&partial)).map_err(|e| failed(&partial, e))?;
         let packages = self.installer.packages;
         let fetched = match self.fetched.get(package) {
-            Some(known) => folder::copy(known, &partial, packages.bounds),
+            Some(earlier_copy) => folder::copy(earlier_copy, &partial, packages.bounds),
             None => packages.fetch(package, &partial).await,
         };
         if fetched.is_err() {
@@ -499,17 +503,17 @@ fn check_for_cycle(
     let refused = |detail: String| Err(Refusal::new(call, "Module calls itself", detail));
     let is_root = matches!(identity, Identity::Folder(folder) if folder == Path::new("."));
     let calls_itself = caller.ancestors().any(|ancestor| match &ancestor.source {
-        Some((_, known)) => known == identity,
+        Some((_, ancestor_identity)) => ancestor_identity == identity,
         // The module of a test's `run` block may call the module under test.
         None => is_root && ancestor.path.is_root(),
     });
     if calls_itself {
-        let what = match identity {
+        let description = match identity {
             Identity::Folder(folder) => folder.display().to_string(),
             Identity::Package(package) => masked(&package.to_string()),
         };
         return refused(format!(
-            "The module in {what} calls itself, directly or through other modules. Remove one of the calls."
+            "The module in {description} calls itself, directly or through other modules. Remove one of the calls."
         ));
     }
     let packages = caller.ancestors().filter(|caller| {
@@ -565,7 +569,7 @@ fn escaped_error(path: &ModulePath, package: &ModuleSource) -> Diagnostic {
         ModuleSource::Registry(module) => (module.package(), false),
         ModuleSource::Local(path) => (path.to_string(), false),
     };
-    let more = if is_absolute {
+    let advice = if is_absolute {
         "\n\nTerraform treats absolute filesystem paths as external modules which establish a new module package. To treat this directory as part of the same package as its caller, use a local path starting with either \"./\" or \"../\"."
     } else {
         ""
@@ -573,7 +577,7 @@ fn escaped_error(path: &ModulePath, package: &ModuleSource) -> Diagnostic {
     Diagnostic::error(
         "Local module path escapes module package",
         format!(
-            "The given source directory for {path} would be outside of its containing package \"{address}\". Local source addresses starting with \"../\" must stay within the same package that the calling module belongs to.{more}"
+            "The given source directory for {path} would be outside of its containing package \"{address}\". Local source addresses starting with \"../\" must stay within the same package that the calling module belongs to.{advice}"
         ),
     )
 }

@@ -356,15 +356,15 @@ fn equal_elements(a: &Value, b: &Value) -> Answer {
             if !x.keys().eq(y.keys()) {
                 return Answer::No;
             }
-            let mut whole = Answer::Yes;
+            let mut overall = Answer::Yes;
             for (x, y) in x.values().zip(y.values()) {
                 match equal(x, y) {
                     Answer::No => return Answer::No,
-                    Answer::Open => whole = Answer::Open,
+                    Answer::Open => overall = Answer::Open,
                     Answer::Yes => {}
                 }
             }
-            whole
+            overall
         }
         _ => Answer::No,
     }
@@ -445,7 +445,7 @@ impl Value {
     /// unknown if either is.
     pub fn index(&self, key: &Value) -> Option<Value> {
         let ty = self.ty();
-        let found = match (&ty, key.kind()) {
+        let element = match (&ty, key.kind()) {
             (Type::Dynamic, _) if !self.is_known() => Value::dynamic(),
             (Type::List(t), Kind::Unknown(Type::Number | Type::Dynamic, _))
             | (Type::Map(t), Kind::Unknown(Type::String | Type::Dynamic, _)) => {
@@ -465,7 +465,7 @@ impl Value {
             (Type::Object(_), Kind::String(s)) => self.attribute(s)?,
             _ => return None,
         };
-        Some(found.with_marks(self.marks() | key.marks()))
+        Some(element.with_marks(self.marks() | key.marks()))
     }
 
     /// Whether a set contains `element`. The result is unknown if it depends on an unknown value.

@@ -58,14 +58,14 @@ pub fn subject_of_dummy(value: &Value) -> Option<&str> {
 }
 
 fn children(value: &Value) -> impl Iterator<Item = &Value> {
-    let attributes = value.as_map().into_iter().flat_map(|all| all.values());
+    let attributes = value.as_map().into_iter().flat_map(|members| members.values());
     value.as_slice().unwrap_or_default().iter().chain(attributes)
 }
 
 /// Replaces the placeholders in the result of a data source that reads another estate.
 pub fn mark(result: Value) -> Value {
     let has_placeholder = |name: &str| {
-        let outputs = result.as_map().and_then(|all| all.get(name));
+        let outputs = result.as_map().and_then(|members| members.get(name));
         outputs.is_some_and(|outputs| children(outputs).any(|output| subject(output).is_some()))
     };
     if !OUTPUTS.into_iter().any(has_placeholder) {
@@ -133,32 +133,32 @@ pub fn opaque_subject(ty: &Type) -> Option<&str> {
 
 /// Gives each withheld structure or collection the type that `wanted` has in its place, unless it
 /// converts to that. Use it only if a mismatch would stop the plan: the real output may not fit.
-pub fn assume_type(value: &Value, wanted: &Type) -> Value {
+pub fn assume_type(value: &Value, assumed_type: &Type) -> Value {
     let ty = value.ty();
     let is_opaque = opaque_subject(&ty).is_some();
     let is_affected = is_opaque || value.deep_marks().contains(Marks::WITHHELD);
-    if !is_affected || *wanted == Type::Dynamic || ty.is_primitive() {
+    if !is_affected || *assumed_type == Type::Dynamic || ty.is_primitive() {
         return value.clone();
     }
     if value.marks().contains(Marks::WITHHELD) {
         // A map converts to an object only if it has the right keys, which a dummy lacks.
-        let fits = !is_opaque && convert(value, wanted).is_ok();
-        return if fits { value.clone() } else { retyped(value, wanted) };
+        let fits = !is_opaque && convert(value, assumed_type).is_ok();
+        return if fits { value.clone() } else { retyped(value, assumed_type) };
     }
     if value.is_null() {
-        return Value::null(wanted.without_optional()).with_marks(value.marks());
+        return Value::null(assumed_type.without_optional()).with_marks(value.marks());
     }
     if !value.is_known() {
-        return Value::unknown(wanted.without_optional()).with_marks(value.marks());
+        return Value::unknown(assumed_type.without_optional()).with_marks(value.marks());
     }
     let assumed = deep(|| {
         value.map_children(&mut |step, child| {
-            let ty = match (&step, wanted) {
+            let ty = match (&step, assumed_type) {
                 (PathStep::Attribute(name) | PathStep::Key(name), Type::Object(object)) => {
                     object.attributes.get(name)
                 }
                 (PathStep::Index(index), Type::Tuple(types)) => types.get(*index),
-                _ => wanted.element(),
+                _ => assumed_type.element(),
             };
             assume_type(child, ty.unwrap_or(&Type::Dynamic))
         })

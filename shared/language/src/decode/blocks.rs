@@ -54,11 +54,11 @@ fn single(
     schema: &NestedBlock,
     context: DynamicContext<'_>,
 ) -> Value {
-    let mut found: Option<(Value, Span)> = None;
+    let mut first_block: Option<(Value, Span)> = None;
     dynamic::each(evaluator, body, name, 0, context, &mut |evaluator, instance| {
-        let Some((_, first)) = &found else {
+        let Some((_, first)) = &first_block else {
             let value = super::block(evaluator, instance.body, &schema.block, instance.context);
-            found = Some((value, instance.header));
+            first_block = Some((value, instance.header));
             return true;
         };
         let first = evaluator
@@ -75,7 +75,7 @@ fn single(
         );
         false
     });
-    if let Some((value, _)) = found {
+    if let Some((value, _)) = first_block {
         return value;
     }
     if schema.min_items == 1 {

@@ -82,8 +82,8 @@ pub(super) fn check(evaluator: &mut Evaluator<'_>, body: &Body, schema: &Block, 
         }
     }
     for attribute in &body.attributes {
-        let known = schema.attributes.contains_key(&attribute.name);
-        if !known {
+        let is_known = schema.attributes.contains_key(&attribute.name);
+        if !is_known {
             evaluator
                 .diagnostics
                 .push(body.extraneous(unsupported_argument(attribute, body, schema)));
@@ -165,20 +165,22 @@ fn check_labels(evaluator: &mut Evaluator<'_>, block: &ast::Block, names: &[&str
     }
     let name = &block.type_name;
     let context = block.type_span.to(block.open_brace_span);
-    let wanted = names.join(", ");
+    let expected_labels = names.join(", ");
     let error = match (block.labels.get(names.len()), names.get(block.labels.len())) {
         (Some(extra), _) => {
             let detail = match names.len() {
                 0 => format!("No labels are expected for {name} blocks."),
                 count => {
-                    format!("Only {count} labels ({wanted}) are expected for {name} blocks.")
+                    format!(
+                        "Only {count} labels ({expected_labels}) are expected for {name} blocks."
+                    )
                 }
             };
             Diagnostic::error(format!("Extraneous label for {name}"), detail).at(extra.span)
         }
         (None, missing) => Diagnostic::error(
             format!("Missing {} for {name}", missing.unwrap_or(&"label")),
-            format!("All {name} blocks must have {} labels ({wanted}).", names.len()),
+            format!("All {name} blocks must have {} labels ({expected_labels}).", names.len()),
         )
         .at(block.open_brace_span),
     };

@@ -59,11 +59,11 @@ impl Interpreter<'_> {
                 self.argument(attribute, &mut attributes);
             } else if let Some(nested) = schema.blocks.get(name) {
                 let labels: &[&str] = if nested.nesting == Nesting::Map { &["key"] } else { &[] };
-                let found = unpack(attribute, labels, &mut self.schema_errors.malformed);
-                blocks.extend(found.into_iter().map(|block| self.block(block, &nested.block)));
+                let unpacked = unpack(attribute, labels, &mut self.schema_errors.malformed);
+                blocks.extend(unpacked.into_iter().map(|block| self.block(block, &nested.block)));
             } else if &**name == "dynamic" {
-                let found = unpack(attribute, &["type"], &mut self.schema_errors.malformed);
-                blocks.extend(found.into_iter().map(|block| self.generator(block, schema)));
+                let unpacked = unpack(attribute, &["type"], &mut self.schema_errors.malformed);
+                blocks.extend(unpacked.into_iter().map(|block| self.generator(block, schema)));
             } else {
                 let candidates = schema
                     .attributes
@@ -128,8 +128,8 @@ impl Interpreter<'_> {
             if ARGUMENTS.contains(&&*attribute.name) {
                 self.argument(attribute, &mut attributes);
             } else if &*attribute.name == "content" {
-                let found = unpack(attribute, &[], &mut self.schema_errors.malformed);
-                blocks.extend(found.into_iter().map(|content| self.block(content, nested)));
+                let unpacked = unpack(attribute, &[], &mut self.schema_errors.malformed);
+                blocks.extend(unpacked.into_iter().map(|content| self.block(content, nested)));
             } else {
                 let unused = ARGUMENTS.into_iter().filter(|n| block.body.attribute(n).is_none());
                 let extraneous = extraneous_property(attribute, unused.chain(["content"]));

@@ -31,9 +31,9 @@ pub(super) enum Generated {
 }
 
 pub(super) fn traversals(body: &Body, schema: &Block, generated: Generated) -> Vec<Arc<Traversal>> {
-    let mut found = Vec::new();
-    walk(&interpreted(body, schema), schema, generated, None, &mut found);
-    found
+    let mut collected = Vec::new();
+    walk(&interpreted(body, schema), schema, generated, None, &mut collected);
+    collected
 }
 
 fn walk(
@@ -41,12 +41,12 @@ fn walk(
     schema: &Block,
     generated: Generated,
     bound: Option<&Bound<'_>>,
-    found: &mut Vec<Arc<Traversal>>,
+    collected: &mut Vec<Arc<Traversal>>,
 ) {
     let counts = bound.is_none() || generated == Generated::Included;
     for attribute in &body.attributes {
         if counts && schema.attributes.contains_key(&attribute.name) {
-            expression(&attribute.expression, bound, found);
+            expression(&attribute.expression, bound, collected);
         }
     }
     if body.blocks.is_empty() {
@@ -71,9 +71,9 @@ fn walk(
         };
         with_stack(|| {
             if dynamic::generates(block, name) {
-                generator(block, name, nested, generated, bound, found)
+                generator(block, name, nested, generated, bound, collected)
             } else {
-                walk(&block.body, nested, generated, bound, found)
+                walk(&block.body, nested, generated, bound, collected)
             }
         });
     }
@@ -85,27 +85,31 @@ fn generator(
     schema: &Block,
     generated: Generated,
     bound: Option<&Bound<'_>>,
-    found: &mut Vec<Arc<Traversal>>,
+    collected: &mut Vec<Arc<Traversal>>,
 ) {
     if let Some(for_each) = block.body.attribute("for_each") {
-        expression(&for_each.expression, bound, found);
+        expression(&for_each.expression, bound, collected);
     }
     let iterator = dynamic::iterator(block, name).unwrap_or(name);
     let inner = Bound::new(None, iterator, bound);
     if let Some(labels) = block.body.attribute("labels") {
-        expression(&labels.expression, Some(&inner), found);
+        expression(&labels.expression, Some(&inner), collected);
     }
     for content in &block.body.blocks {
         if &*content.type_name == "content" {
-            walk(&content.body, schema, generated, Some(&inner), found);
+            walk(&content.body, schema, generated, Some(&inner), collected);
         }
     }
 }
 
-fn expression(expression: &Expression, bound: Option<&Bound<'_>>, found: &mut Vec<Arc<Traversal>>) {
+fn expression(
+    expression: &Expression,
+    bound: Option<&Bound<'_>>,
+    collected: &mut Vec<Arc<Traversal>>,
+) {
     visit_traversals(expression, bound, &mut |visit| {
         if let Visit::Traversal(traversal) = visit {
-            found.push(traversal.clone());
+            collected.push(traversal.clone());
         }
     });
 }

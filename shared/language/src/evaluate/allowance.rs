@@ -28,23 +28,23 @@ pub(super) struct Allowance {
 
 impl Evaluator<'_> {
     /// Counts one more element. Reports an error and returns false if that exceeds the limit.
-    pub(super) fn may_add_element(&mut self, place: Span) -> bool {
-        self.spend(ELEMENT, place)
+    pub(super) fn may_add_element(&mut self, span: Span) -> bool {
+        self.spend(ELEMENT, span)
     }
 
     /// Counts a function's result, including parts that it shares with the arguments. Returns it,
     /// or an unknown value if it exceeds the limit.
-    pub(super) fn account_for(&mut self, value: Value, place: Span) -> Value {
+    pub(super) fn account_for(&mut self, value: Value, span: Span) -> Value {
         let elements = value.as_slice().map_or(0, <[Value]>::len);
         let text = value.as_str().map_or(0, str::len);
-        if self.spend(text + elements * ELEMENT, place) { value } else { Value::dynamic() }
+        if self.spend(text + elements * ELEMENT, span) { value } else { Value::dynamic() }
     }
 
     /// Checks that the values together are small and shallow enough to be compared or converted.
     ///
     /// Code that builds values calls this, so code that walks them needs no check. String lengths
     /// do not count, because such a walk does not copy strings.
-    pub(super) fn may_hold(&mut self, values: &[Value], place: Span) -> bool {
+    pub(super) fn may_hold(&mut self, values: &[Value], span: Span) -> bool {
         let mut parts = 0u32;
         for extent in values.iter().map(Value::extent) {
             parts = parts.saturating_add(extent.values.max(extent.types));
@@ -55,14 +55,14 @@ impl Evaluator<'_> {
             } else {
                 continue;
             };
-            self.refuse_once(detail, place);
+            self.refuse_once(detail, span);
             return false;
         }
         true
     }
 
     /// Checks that the values together are small enough to be serialized.
-    pub(super) fn may_write(&mut self, values: &[Value], place: Span) -> bool {
+    pub(super) fn may_write(&mut self, values: &[Value], span: Span) -> bool {
         let bytes = values.iter().map(|value| value.extent().bytes).fold(0, u32::saturating_add);
         let most = Extent::MOST_WRITTEN;
         if bytes > most {
@@ -72,25 +72,25 @@ impl Evaluator<'_> {
                  1e23456.",
                 Number::MOST_DIGITS
             );
-            self.refuse_once(detail, place);
+            self.refuse_once(detail, span);
         }
         bytes <= most
     }
 
     /// Counts `piece` bytes that a template appends to its `text` bytes so far. Reports an error
     /// and returns false if that exceeds a limit.
-    pub(super) fn may_add_text(&mut self, text: usize, piece: usize, place: Span) -> bool {
+    pub(super) fn may_add_text(&mut self, text: usize, piece: usize, span: Span) -> bool {
         if text + piece <= MAX_TEXT_BYTES {
-            return self.spend(piece, place);
+            return self.spend(piece, span);
         }
         self.refuse_once(
             format!("The result of this template exceeds the limit of {MAX_TEXT_BYTES} bytes."),
-            place,
+            span,
         );
         false
     }
 
-    fn spend(&mut self, bytes: usize, place: Span) -> bool {
+    fn spend(&mut self, bytes: usize, span: Span) -> bool {
         self.allowance.spent = self.allowance.spent.saturating_add(bytes);
         if self.allowance.spent <= MAX_BYTES {
             return true;
@@ -101,16 +101,16 @@ impl Evaluator<'_> {
                 intermediate values, which exceeds the memory limit. Nested loops multiply: loop \
                 over fewer elements, or move parts into separate local values."
             ),
-            place,
+            span,
         );
         false
     }
 
     /// Reports the first exceeded limit. `try` cannot catch the error, because its next argument
     /// would have no memory left either.
-    fn refuse_once(&mut self, detail: String, place: Span) {
+    fn refuse_once(&mut self, detail: String, span: Span) {
         if !std::mem::replace(&mut self.allowance.limit_reported, true) {
-            self.refused.push(Diagnostic::error("Result too large", detail).at(place));
+            self.refused.push(Diagnostic::error("Result too large", detail).at(span));
         }
     }
 }

@@ -165,7 +165,7 @@ impl Evaluator<'_> {
                         Some(scope) => {
                             let marks = values
                                 .iter()
-                                .fold(Marks::NONE, |all, argument| all | argument.marks());
+                                .fold(Marks::NONE, |marks, argument| marks | argument.marks());
                             let result =
                                 self.call_at(scope, call.name_span, function, &values, marks);
                             let value = result.as_ref().ok();
@@ -354,11 +354,11 @@ impl Evaluator<'_> {
         }
         let mut message = String::from("no expression succeeded:\n");
         for error in self.diagnostics.split_off(start) {
-            let place = match (error.subject, self.scope) {
+            let location = match (error.subject, self.scope) {
                 (Some(span), Some(scope)) => format!(" (at {})", scope.sources().range(span)),
                 _ => String::new(),
             };
-            message.push_str(&format!("- {}{place}\n  {}\n", error.summary, error.detail));
+            message.push_str(&format!("- {}{location}\n  {}\n", error.summary, error.detail));
         }
         message.push_str("\nAt least one expression must produce a successful result");
         Err(Failure::other(message))
@@ -440,12 +440,12 @@ pub(super) fn type_json(ty: &Type) -> serde_json::Value {
 fn unknown_function(call: &FunctionCall, console: bool) -> Diagnostic {
     let name = &*call.name;
     let Some((namespace, _)) = name.split_once("::") else {
-        let known = functions::all()
+        let function_names = functions::all()
             .map(|function| function.name)
             .filter(|name| console || *name != "type");
         let hint = match functions::lookup_in(Dialect::OpenTofu, name) {
             Some(_) if name != "type" => format!(" {HOW_TO_SELECT_OPENTOFU}"),
-            _ => suggest(name, known)
+            _ => suggest(name, function_names)
                 .map_or_else(String::new, |near| format!(" Did you mean {near:?}?")),
         };
         let detail = format!("There is no function named {name:?}.{hint}");

@@ -75,7 +75,7 @@ impl Evaluator<'_> {
                 .at(node.then.span.to(node.otherwise.span))
                 .within(node.span);
             match whole {
-                Some(whole) => self.fail(error, whole, locals),
+                Some(whole_expression) => self.fail(error, whole_expression, locals),
                 None => self.diagnostics.push(error),
             }
             return Value::dynamic();
@@ -208,21 +208,21 @@ fn both<T>(a: Option<T>, b: Option<T>, merge: impl FnOnce(T, T) -> T) -> Option<
 
 /// An unknown value with the given refinement, or a known value if the refinement leaves only one
 /// possibility.
-pub(super) fn refined(ty: Type, known: Refinement) -> Value {
+pub(super) fn refined(ty: Type, refinement: Refinement) -> Value {
     let mut refiner = Value::unknown(ty).refine();
-    if known.not_null {
+    if refinement.not_null {
         refiner = refiner.not_null();
     }
-    if let Some(min) = known.number_min {
+    if let Some(min) = refinement.number_min {
         refiner = refiner.number_min(&min.value, min.inclusive);
     }
-    if let Some(max) = known.number_max {
+    if let Some(max) = refinement.number_max {
         refiner = refiner.number_max(&max.value, max.inclusive);
     }
-    if let Some(min) = known.length_min {
+    if let Some(min) = refinement.length_min {
         refiner = refiner.length_min(min);
     }
-    if let Some(max) = known.length_max {
+    if let Some(max) = refinement.length_max {
         refiner = refiner.length_max(max);
     }
     refiner.finish()
@@ -246,12 +246,12 @@ impl Range {
         };
         match value.kind() {
             Kind::Unknown(_, refinement) => {
-                let known = refinement.as_deref().cloned().unwrap_or_default();
+                let constraints = refinement.as_deref().cloned().unwrap_or_default();
                 Range {
-                    min: known.number_min,
-                    max: known.number_max,
-                    length_min: Some(known.length_min.unwrap_or(0)),
-                    length_max: known.length_max,
+                    min: constraints.number_min,
+                    max: constraints.number_max,
+                    length_min: Some(constraints.length_min.unwrap_or(0)),
+                    length_max: constraints.length_max,
                 }
             }
             Kind::Number(number) => {

@@ -67,7 +67,7 @@ impl Evaluator<'_> {
         let reads = self.reads.mark();
         let bound = self.checkpoint();
         let mut limit = READS_KEPT;
-        let mut known = true;
+        let mut is_known = true;
         let mut items = Vec::with_capacity(elements.len());
         for (key, element, origin) in elements {
             if !self.may_add_element(head.span) {
@@ -80,9 +80,9 @@ impl Evaluator<'_> {
                 locals,
             );
             let inner = Locals::Within(&frame);
-            match self.includes(head, known, &mut marks, inner) {
+            match self.includes(head, is_known, &mut marks, inner) {
                 Inclusion::Unknown => {
-                    known = false;
+                    is_known = false;
                     self.log_postponed([value], inner);
                 }
                 Inclusion::No => {}
@@ -92,7 +92,7 @@ impl Evaluator<'_> {
         }
         self.reads.distinct_since(reads, 1);
         self.end_binding(start, bound);
-        if known {
+        if is_known {
             Value::tuple(items).with_marks(marks)
         } else {
             Value::dynamic().with_marks(marks)
@@ -121,7 +121,7 @@ impl Evaluator<'_> {
         let reads = self.reads.mark();
         let bound = self.checkpoint();
         let mut limit = READS_KEPT;
-        let mut known = true;
+        let mut is_known = true;
         let mut items: BTreeMap<Arc<str>, Value> = BTreeMap::new();
         let mut groups: BTreeMap<Arc<str>, Vec<Value>> = BTreeMap::new();
         for (key, element, origin) in elements {
@@ -135,17 +135,17 @@ impl Evaluator<'_> {
                 locals,
             );
             let inner = Locals::Within(&frame);
-            match self.includes(&head, known, &mut marks, inner) {
+            match self.includes(&head, is_known, &mut marks, inner) {
                 Inclusion::Unknown => {
-                    known = false;
+                    is_known = false;
                     self.log_postponed([&node.key, &node.value], inner);
                     continue;
                 }
                 Inclusion::No => continue,
                 Inclusion::Yes => {}
             }
-            let Some(key) = self.object_key(node, &head, known, &mut marks, inner) else {
-                known = false;
+            let Some(key) = self.object_key(node, &head, is_known, &mut marks, inner) else {
+                is_known = false;
                 self.log_postponed([&node.value], inner);
                 continue;
             };
@@ -177,7 +177,7 @@ impl Evaluator<'_> {
         }
         self.reads.distinct_since(reads, 1);
         self.end_binding(start, bound);
-        if !known {
+        if !is_known {
             return Value::dynamic().with_marks(marks);
         }
         items.extend(groups.into_iter().map(|(key, values)| (key, Value::tuple(values))));

@@ -71,12 +71,13 @@ fn attribute_by_type(value: &Value, name: &str, span: Span) -> Step {
         Type::Object(_) => value.attribute(name).map_or_else(|| no_attribute(name, span), Ok),
         Type::Map(element) => Ok(Value::unknown((**element).clone()).with_marks(value.marks())),
         Type::List(element) if element.attributes().is_some() => {
-            let known = element.attributes().is_some_and(|names| names.contains_key(name));
-            let what = if known { format!("attribute {name:?}") } else { "an attribute".into() };
+            let has_attribute = element.attributes().is_some_and(|names| names.contains_key(name));
+            let description =
+                if has_attribute { format!("attribute {name:?}") } else { "an attribute".into() };
             refused(
                 UNSUPPORTED,
                 format!(
-                    "Can't access attributes on a list of objects. Did you mean to access {what} for a specific element of the list, or across all elements of the list?"
+                    "Can't access attributes on a list of objects. Did you mean to access {description} for a specific element of the list, or across all elements of the list?"
                 ),
                 span,
             )
@@ -121,7 +122,9 @@ pub(super) fn index(collection: &Value, key: &Value, span: Span) -> Step {
             let unknown = || Value::unknown((**element).clone()).with_marks(collection.marks());
             match (collection.as_map(), key.as_str()) {
                 (Some(elements), Some(name)) => match elements.get(name) {
-                    Some(found) => Ok(found.clone().with_marks(collection.marks() | key.marks())),
+                    Some(element) => {
+                        Ok(element.clone().with_marks(collection.marks() | key.marks()))
+                    }
                     None => not_found(span),
                 },
                 _ => Ok(unknown()),
@@ -196,7 +199,7 @@ fn sequence(collection: &Value, ty: &Type, key: &Value, span: Span) -> Step {
             return Ok(Value::unknown(element).with_marks(collection.marks()));
         }
     };
-    let why = if !number.is_integer() {
+    let reason = if !number.is_integer() {
         ": indexing a sequence requires a whole number, but the given index has a fractional part."
     } else if number.is_negative() {
         ": a negative number is not a valid index for a sequence."
@@ -211,7 +214,7 @@ fn sequence(collection: &Value, ty: &Type, key: &Value, span: Span) -> Step {
     };
     refused(
         INVALID,
-        format!("The given key does not identify an element in this collection value{why}"),
+        format!("The given key does not identify an element in this collection value{reason}"),
         span,
     )
 }

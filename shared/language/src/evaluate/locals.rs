@@ -89,7 +89,9 @@ impl<'l> Locals<'l> {
             match &frame.binding {
                 Binding::For { key: Some((key, value)), .. } if *key == name => {
                     return match &frame.binding {
-                        Binding::For { name: same, value, origin, .. } if *same == name => {
+                        Binding::For { name: bound_name, value, origin, .. }
+                            if *bound_name == name =>
+                        {
                             Lookup::Local(value, origin.as_ref())
                         }
                         _ => Lookup::Local(value, None),

@@ -25,7 +25,7 @@ impl Evaluator<'_> {
         locals: Locals<'_>,
     ) -> (Value, Option<Vec<AttributeReads>>) {
         let mut parts = Vec::with_capacity(items.len());
-        let mut known = true;
+        let mut is_known = true;
         let mut marks = Marks::NONE;
         let mut attributes = BTreeMap::new();
         for item in items {
@@ -38,7 +38,7 @@ impl Evaluator<'_> {
             let key = match key {
                 Some(key) if !failed => key,
                 _ => {
-                    known = false;
+                    is_known = false;
                     continue;
                 }
             };
@@ -56,11 +56,11 @@ impl Evaluator<'_> {
                     if !key.is_null() {
                         marks = marks | key.marks();
                     }
-                    known = false;
+                    is_known = false;
                 }
             }
         }
-        if known {
+        if is_known {
             (Value::object(attributes).with_marks(marks), Some(parts))
         } else {
             (Value::dynamic(), None)
@@ -73,10 +73,10 @@ impl Evaluator<'_> {
             .iter()
             .find(|first| first.key.expression.as_text().is_some_and(|text| &**text == name));
         let first = first.unwrap_or(item).key.expression.span;
-        let place = self
+        let location = self
             .scope
             .map_or_else(String::new, |scope| format!(" at {}", scope.sources().range(first)));
-        let detail = format!("An attribute named {name:?} was already defined{place}.");
+        let detail = format!("An attribute named {name:?} was already defined{location}.");
         let error = Diagnostic::error("Duplicate object attribute", detail);
         self.diagnostics.push(error.at(item.key.expression.span));
     }

@@ -84,7 +84,7 @@ impl Evaluator<'_> {
         ty: &Type,
         side: &str,
         operand: &Expression,
-        whole: &Expression,
+        operation: &Expression,
         locals: Locals<'_>,
     ) -> Value {
         if *ty == Type::Dynamic {
@@ -99,7 +99,7 @@ impl Evaluator<'_> {
                     format!("Unsuitable value for {side} operand: {}.", failure.message),
                 )
                 .at(operand.span)
-                .within(whole.span),
+                .within(operation.span),
                 operand,
                 locals,
             );

@@ -31,7 +31,7 @@ impl Refusals {
     }
 
     pub(super) fn contains(&self, error: &Diagnostic) -> bool {
-        self.0.iter().any(|(known, _)| known == error)
+        self.0.iter().any(|(recorded, _)| recorded == error)
     }
 
     /// Fails the whole evaluation.

@@ -51,9 +51,9 @@ fn longest_prefix(
         }
         _ => return None,
     };
-    let named = traversal.steps.len() - steps.len();
+    let steps_consumed = traversal.steps.len() - steps.len();
     let mut text = traversal.root.to_string();
-    for step in &traversal.steps[..named] {
+    for step in &traversal.steps[..steps_consumed] {
         let _ = write!(text, "{step}");
     }
     for step in steps {
@@ -98,9 +98,9 @@ fn statement(value: &Value, cause: Option<Cause>) -> Option<String> {
         return Some("will be known only after apply".into());
     }
     let refinement = value.refinement();
-    let min = refinement.and_then(|known| known.length_min).unwrap_or(0);
+    let min = refinement.and_then(|refinement| refinement.length_min).unwrap_or(0);
     // Larger bounds would distract.
-    let max = refinement.and_then(|known| known.length_max).filter(|max| *max <= 1024);
+    let max = refinement.and_then(|refinement| refinement.length_max).filter(|max| *max <= 1024);
     Some(match (ty.is_collection(), min, max) {
         (true, min, Some(max)) if min == max => {
             format!("is a {name} of length {min}, known only after apply")

@@ -20,12 +20,12 @@ impl Evaluator<'_> {
     ) -> Value {
         let start = self.diagnostics.len();
         let mut text = String::new();
-        let mut known = true;
+        let mut is_known = true;
         let mut marks = Marks::NONE;
         for part in template.parts.iter() {
             let value = match part {
                 TemplatePart::Literal { text: literal, .. } => {
-                    if known {
+                    if is_known {
                         text.push_str(literal);
                     }
                     continue;
@@ -41,12 +41,12 @@ impl Evaluator<'_> {
             }
             marks = marks | value.marks();
             if !value.is_known() {
-                known = false;
+                is_known = false;
                 continue;
             }
             match convert(&value, &Type::String) {
                 Ok(value) => {
-                    if let (true, Kind::String(piece)) = (known, value.kind()) {
+                    if let (true, Kind::String(piece)) = (is_known, value.kind()) {
                         if !self.may_add_text(text.len(), piece.len(), expression.span) {
                             return Value::dynamic();
                         }
@@ -55,7 +55,7 @@ impl Evaluator<'_> {
                 }
                 Err(error) if error.is_limit() => {
                     self.refuse_number(expression, locals);
-                    known = false;
+                    is_known = false;
                 }
                 Err(error) => {
                     let detail =
@@ -65,7 +65,7 @@ impl Evaluator<'_> {
             }
         }
         let failed = self.has_failed_since(start);
-        if known {
+        if is_known {
             return Value::string(text).with_marks(marks);
         }
         let mut unknown = Value::unknown(Type::String).refine().not_null();

@@ -215,14 +215,14 @@ fn first_error(scope: &dyn Scope, errors: &Diagnostics) -> String {
     let Some(first) = errors.iter().find(|error| error.is_error()) else {
         return "no diagnostics".into();
     };
-    let place = first.subject.map_or_else(
+    let location = first.subject.map_or_else(
         || "<unknown>".to_owned(),
         |subject| scope.sources().range(subject).to_string(),
     );
-    let text = format!("{place}: {}; {}", first.summary, first.detail);
+    let text = format!("{location}: {}; {}", first.summary, first.detail);
     match errors.len() {
         1 => text,
-        more => format!("{text}, and {} other diagnostic(s)", more - 1),
+        count => format!("{text}, and {} other diagnostic(s)", count - 1),
     }
 }
 

@@ -19,8 +19,9 @@ pub fn withheld_error(value: &Value) -> Option<Diagnostic> {
         .filter_map(|(path, _)| path.get(value))
         .collect();
     // A string that was computed from a placeholder may also hold a secret.
-    let named = parts.iter().filter(|part| !part.marks().is_secret()).find_map(subject_of_dummy);
-    Some(use_of(named.unwrap_or("an output of another estate")))
+    let dummy_subject =
+        parts.iter().filter(|part| !part.marks().is_secret()).find_map(subject_of_dummy);
+    Some(use_of(dummy_subject.unwrap_or("an output of another estate")))
 }
 
 /// The error for a mismatch between the types of these values, if an opaque one may be the cause.

@@ -34,15 +34,15 @@ pub(super) fn split(pieces: &[Piece<'_>]) -> Vec<Line> {
     lines
 }
 
-fn line(pieces: &[Piece<'_>], whole: Range<usize>) -> Line {
-    let ends_in_comment = whole.len() > 1 && pieces[whole.end - 1].kind == TokenKind::Comment;
-    let comment = whole.end - usize::from(ends_in_comment)..whole.end;
-    let equals = (whole.start + 1..comment.start).find(|at| pieces[*at].kind == TokenKind::Equal);
+fn line(pieces: &[Piece<'_>], range: Range<usize>) -> Line {
+    let ends_in_comment = range.len() > 1 && pieces[range.end - 1].kind == TokenKind::Comment;
+    let comment = range.end - usize::from(ends_in_comment)..range.end;
+    let equals = (range.start + 1..comment.start).find(|at| pieces[*at].kind == TokenKind::Equal);
     let assign = match equals {
         Some(at) if change(&pieces[at..comment.start]) == 0 => at..comment.start,
         _ => comment.start..comment.start,
     };
-    Line { lead: whole.start..assign.start, assign, comment }
+    Line { lead: range.start..assign.start, assign, comment }
 }
 
 /// The number of brackets that the pieces open, minus the number that they close.

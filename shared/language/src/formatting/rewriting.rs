@@ -105,9 +105,9 @@ fn quoted_labels<'t>(old: &[Piece<'t>], texts: &[Arc<str>]) -> Option<Vec<Piece<
         }
         new.push(Piece::new(TokenKind::CloseQuote, b"\"".as_slice()));
     }
-    let same =
+    let is_unchanged =
         old.len() == new.len() && old.iter().zip(&new).all(|(old, new)| old.text == new.text);
-    (!same).then_some(new)
+    (!is_unchanged).then_some(new)
 }
 
 /// Updates a legacy type that is quoted or lacks its element type: `"list"` becomes `list(string)`,

@@ -12,9 +12,9 @@ pub(super) fn text(arguments: &[Value], index: usize) -> &str {
 }
 
 pub(super) fn number(arguments: &[Value], index: usize) -> Result<&Number, Failure> {
-    let found = arguments.get(index).and_then(Value::as_number);
-    found.map_or(Ok(()), check_range)?;
-    found.ok_or_else(|| Failure::argument(index, "a number is required"))
+    let number = arguments.get(index).and_then(Value::as_number);
+    number.map_or(Ok(()), check_range)?;
+    number.ok_or_else(|| Failure::argument(index, "a number is required"))
 }
 
 /// The argument at `index` as an `i64`. An out-of-range error is about the whole call; use

@@ -184,13 +184,13 @@ fn coalescelist(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value
 }
 
 fn contains(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, Failure> {
-    let [list, wanted] = a else { return Err(Failure::other("wrong number of arguments")) };
+    let [list, needle] = a else { return Err(Failure::other("wrong number of arguments")) };
     let Some(elements) = list.as_slice() else {
         return Err(Failure::other("argument must be list, tuple, or set"));
     };
     let mut unknown = false;
     for element in elements {
-        match equal(wanted, element) {
+        match equal(needle, element) {
             Some(true) => return Ok(Value::bool(true)),
             Some(false) => {}
             None => unknown = true,
@@ -226,12 +226,12 @@ fn element_type(a: &[Value]) -> Result<Type, Failure> {
 fn element(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, Failure> {
     let elements = elements(a, 0);
     let index = wrapped(a, elements.len())?;
-    let found = elements.get(index).cloned().unwrap_or_else(|| Value::unknown(ty.clone()));
-    Ok(found.with_marks(a.first().map(Value::marks).unwrap_or_default()))
+    let element = elements.get(index).cloned().unwrap_or_else(|| Value::unknown(ty.clone()));
+    Ok(element.with_marks(a.first().map(Value::marks).unwrap_or_default()))
 }
 
 fn index(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, Failure> {
-    let [list, wanted] = a else { return Err(Failure::other("wrong number of arguments")) };
+    let [list, needle] = a else { return Err(Failure::other("wrong number of arguments")) };
     if !matches!(list.ty(), Type::List(_) | Type::Tuple(_)) {
         return Err(Failure::other("argument must be a list or tuple"));
     }
@@ -240,7 +240,7 @@ fn index(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, Failu
         return Err(Failure::other("cannot search an empty list"));
     }
     for (i, element) in elements.iter().enumerate() {
-        match equal(element, wanted) {
+        match equal(element, needle) {
             Some(true) => return Ok(Value::number(i)),
             Some(false) => {}
             None => return Ok(Value::unknown(ty.clone())),
@@ -300,8 +300,8 @@ fn lookup(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, Fail
         return Err(Failure::other("wrong number of arguments"));
     };
     let marks = map.marks() | key.marks();
-    if let Some(found) = map.as_map().and_then(|m| m.get(text(a, 1))) {
-        return Ok(found.clone().with_marks(marks));
+    if let Some(element) = map.as_map().and_then(|m| m.get(text(a, 1))) {
+        return Ok(element.clone().with_marks(marks));
     }
     match a.get(2) {
         Some(default) => {

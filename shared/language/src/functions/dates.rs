@@ -87,15 +87,16 @@ impl Time {
         // The calculation uses eras of 400 years that start on 1 March.
         let shifted = days + 719_468;
         let era = shifted.div_euclid(146_097);
-        let of_era = shifted.rem_euclid(146_097);
-        let year_of_era = (of_era - of_era / 1460 + of_era / 36_524 - of_era / 146_096) / 365;
-        let of_year = of_era - (365 * year_of_era + year_of_era / 4 - year_of_era / 100);
-        let from_march = (5 * of_year + 2) / 153;
+        let day_of_era = shifted.rem_euclid(146_097);
+        let year_of_era =
+            (day_of_era - day_of_era / 1460 + day_of_era / 36_524 - day_of_era / 146_096) / 365;
+        let day_of_year = day_of_era - (365 * year_of_era + year_of_era / 4 - year_of_era / 100);
+        let from_march = (5 * day_of_year + 2) / 153;
         let month = if from_march < 10 { from_march + 3 } else { from_march - 9 };
         Civil {
             year: year_of_era + era * 400 + i64::from(month <= 2),
             month: month as usize,
-            day: of_year - (153 * from_march + 2) / 5 + 1,
+            day: day_of_year - (153 * from_march + 2) / 5 + 1,
             hour: second / 3600,
             minute: second / 60 % 60,
             second: second % 60,
@@ -127,10 +128,10 @@ impl fmt::Display for Time {
 fn days_before(year: i64, month: i64, day: i64) -> i64 {
     let year = if month <= 2 { year - 1 } else { year };
     let era = year.div_euclid(400);
-    let of_era = year.rem_euclid(400);
+    let year_of_era = year.rem_euclid(400);
     let from_march = (month + 9) % 12;
-    let of_year = (153 * from_march + 2) / 5 + day - 1;
-    era * 146_097 + of_era * 365 + of_era / 4 - of_era / 100 + of_year - 719_468
+    let day_of_year = (153 * from_march + 2) / 5 + day - 1;
+    era * 146_097 + year_of_era * 365 + year_of_era / 4 - year_of_era / 100 + day_of_year - 719_468
 }
 
 fn days_in(year: i64, month: i64) -> i64 {
@@ -397,9 +398,9 @@ fn formatdate(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, F
                 out.push_str(&inside.replace("''", "'"));
             }
             c if c.is_ascii_alphabetic() => {
-                let shown = date_verb(token, c, time, &civil).map_err(|why| {
+                let shown = date_verb(token, c, time, &civil).map_err(|reason| {
                     let verb = quoted(token);
-                    Failure::argument(0, format!("invalid date format verb {verb}{why}"))
+                    Failure::argument(0, format!("invalid date format verb {verb}{reason}"))
                 })?;
                 out.push_str(&shown);
             }

@@ -231,15 +231,16 @@ fn fileexists(context: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Va
 fn fileset(context: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, Failure> {
     let marks = a.iter().fold(Marks::NONE, |m, v| m | v.marks());
     let base = clean(&context.base_directory.join(text(a, 0)));
-    let found = glob::files(context.files, &base, text(a, 1)).map_err(|error| {
-        let whole = base.join(text(a, 1));
-        let shown = hidden(marks).map_or_else(|| quoted(&whole.to_string_lossy()), str::to_owned);
+    let paths = glob::files(context.files, &base, text(a, 1)).map_err(|error| {
+        let full_pattern = base.join(text(a, 1));
+        let shown =
+            hidden(marks).map_or_else(|| quoted(&full_pattern.to_string_lossy()), str::to_owned);
         let message = format!("failed to glob pattern {shown}: {error}");
         match error {
             glob::GlobError::Syntax => Failure::other(message),
             _ => Failure::limit(message),
         }
     })?;
-    let names = found.iter().map(|path| path_value(path)).collect();
+    let names = paths.iter().map(|path| path_value(path)).collect();
     Ok(Value::set(Type::String, names).with_marks(marks))
 }

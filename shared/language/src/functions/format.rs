@@ -58,15 +58,15 @@ fn format_list(context: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<
     let format = text(a, 0);
     let values = a.get(1..).unwrap_or_default();
     if values.is_empty() {
-        let one = format_one(context, a, &Type::String)?;
-        return Ok(Value::list(Type::String, vec![one]));
+        let formatted = format_one(context, a, &Type::String)?;
+        return Ok(Value::list(Type::String, vec![formatted]));
     }
     // The index and length of the first sequence argument. All others must have the same length.
     let mut chosen: Option<(usize, usize)> = None;
     let mut unknown = false;
     for (i, value) in values.iter().enumerate() {
-        let of_type = value.ty();
-        let length = match (&of_type, value.as_slice()) {
+        let value_type = value.ty();
+        let length = match (&value_type, value.as_slice()) {
             _ if value.is_null() => continue,
             // In a set with unknown elements, both the order and the number of elements are
             // unknown.
@@ -118,12 +118,12 @@ fn format_list(context: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<
             results.push(Value::unknown_not_null(Type::String));
             continue;
         }
-        let one = render(format, &now).map_err(|failure| {
+        let formatted = render(format, &now).map_err(|failure| {
             failure.reworded(|e| format!("error on format iteration {round}: {e}"))
         })?;
-        total = total.saturating_add(one.len());
+        total = total.saturating_add(formatted.len());
         check_length(total)?;
-        results.push(Value::string(one));
+        results.push(Value::string(formatted));
     }
     Ok(Value::list(Type::String, results))
 }
@@ -324,13 +324,14 @@ fn write_verb(verb: &Verb<'_>, values: &[Value], out: &mut String) -> Result<(),
         'e' | 'E' | 'f' | 'g' | 'G' => write_float(verb, &verb.number(value)?, out),
         's' | 'q' => {
             let converted = verb.convert(value, &Type::String)?;
-            let whole = converted.as_str().unwrap_or_default();
+            let full_text = converted.as_str().unwrap_or_default();
             let shown = match verb.precision {
                 Some(n) if n > 0 => {
-                    let end = whole.grapheme_indices(true).nth(n).map_or(whole.len(), |(i, _)| i);
-                    whole.get(..end).unwrap_or_default()
+                    let end =
+                        full_text.grapheme_indices(true).nth(n).map_or(full_text.len(), |(i, _)| i);
+                    full_text.get(..end).unwrap_or_default()
                 }
-                _ => whole,
+                _ => full_text,
             };
             match verb.mode {
                 's' => pad(verb, shown, out),

@@ -59,13 +59,13 @@ pub(super) fn files(
     segments.dedup_by(|a, b| matches!((a, b), (Segment::Directories, Segment::Directories)));
     let mut walk = Walk { files, found: Vec::new(), searched: BTreeSet::new() };
     walk.descend(&start, &PathBuf::new(), &segments, 0)?;
-    let mut found = walk.found;
+    let mut paths = walk.found;
     if start != base {
-        found = found.iter().map(|path| relative(&start.join(path), base)).collect();
+        paths = paths.iter().map(|path| relative(&start.join(path), base)).collect();
     }
-    found.sort();
-    found.dedup();
-    Ok(found)
+    paths.sort();
+    paths.dedup();
+    Ok(paths)
 }
 
 /// The leading part of `base` that is not a pattern: it has no wildcards, or names a directory.
@@ -199,7 +199,7 @@ fn parse_class(chars: &[char], at: &mut usize) -> Result<Item, GlobError> {
     if negative {
         *at += 1;
     }
-    let one = |at: &mut usize| {
+    let next_char = |at: &mut usize| {
         let mut c = *chars.get(*at).ok_or(GlobError::Syntax)?;
         *at += 1;
         match c {
@@ -218,10 +218,10 @@ fn parse_class(chars: &[char], at: &mut usize) -> Result<Item, GlobError> {
             *at += 1;
             return Ok(Item::Class { negative, ranges });
         }
-        let low = one(at)?;
+        let low = next_char(at)?;
         let high = if chars.get(*at) == Some(&'-') {
             *at += 1;
-            one(at)?
+            next_char(at)?
         } else {
             low
         };
@@ -234,7 +234,7 @@ fn parse_class(chars: &[char], at: &mut usize) -> Result<Item, GlobError> {
 fn match_lengths(items: &[Item], name: &[char], mut ends: Vec<usize>) -> Vec<usize> {
     for item in items {
         let Some(&shortest) = ends.first() else { break };
-        let one = |fits: &dyn Fn(char) -> bool| {
+        let advance_if = |fits: &dyn Fn(char) -> bool| {
             ends.iter()
                 .filter(|end| name.get(**end).copied().is_some_and(fits))
                 .map(|end| end + 1)
@@ -242,10 +242,10 @@ fn match_lengths(items: &[Item], name: &[char], mut ends: Vec<usize>) -> Vec<usi
         };
         ends = match item {
             Item::Star => (shortest..=name.len()).collect(),
-            Item::Any => one(&|_| true),
-            Item::Char(wanted) => one(&|c| c == *wanted),
+            Item::Any => advance_if(&|_| true),
+            Item::Char(expected) => advance_if(&|c| c == *expected),
             Item::Class { negative, ranges } => {
-                one(&|c| ranges.iter().any(|(l, h)| (*l..=*h).contains(&c)) != *negative)
+                advance_if(&|c| ranges.iter().any(|(l, h)| (*l..=*h).contains(&c)) != *negative)
             }
             Item::Choice(choices) => choices
                 .iter()
@@ -270,7 +270,7 @@ pub fn pattern_covers(pattern: &str, path: &Path) -> Option<bool> {
     let mut ends: Vec<usize> = vec![0];
     for segment in pattern.split('/') {
         let Some(&shortest) = ends.first() else { break };
-        let one = |fits: &dyn Fn(&str) -> bool| -> Vec<usize> {
+        let advance_if = |fits: &dyn Fn(&str) -> bool| -> Vec<usize> {
             ends.iter()
                 .filter(|end| names.get(**end).is_some_and(|name| fits(name)))
                 .map(|end| end + 1)
@@ -278,8 +278,8 @@ pub fn pattern_covers(pattern: &str, path: &Path) -> Option<bool> {
         };
         ends = match Segment::parse(segment).ok()? {
             Segment::Directories => (shortest..=names.len()).collect(),
-            Segment::Literal(literal) => one(&|name| name == literal),
-            Segment::Pattern(items) => one(&|name| matches(&items, name)),
+            Segment::Literal(literal) => advance_if(&|name| name == literal),
+            Segment::Pattern(items) => advance_if(&|name| matches(&items, name)),
             Segment::Malformed(_) => return None,
         };
     }
@@ -332,8 +332,8 @@ impl Walk<'_> {
                 _ => Ok(()),
             };
         }
-        let here = if here.as_os_str().is_empty() { Path::new(".") } else { &here };
-        let Some(entries) = readable(self.files.read_directory(here))? else { return Ok(()) };
+        let directory = if here.as_os_str().is_empty() { Path::new(".") } else { &here };
+        let Some(entries) = readable(self.files.read_directory(directory))? else { return Ok(()) };
         if let Segment::Directories = first {
             // `**` can also match zero directories.
             if !rest.is_empty() {

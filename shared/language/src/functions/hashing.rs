@@ -191,8 +191,8 @@ fn openssh_key(content: &[u8]) -> Option<rsa::RsaPrivateKey> {
 }
 
 fn uuidv5(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, Failure> {
-    let given = text(a, 0);
-    let namespace = match given {
+    let namespace_text = text(a, 0);
+    let namespace = match namespace_text {
         "dns" => Uuid::NAMESPACE_DNS,
         "url" => Uuid::NAMESPACE_URL,
         "oid" => Uuid::NAMESPACE_OID,

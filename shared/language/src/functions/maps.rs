@@ -86,15 +86,15 @@ fn merge_type(a: &[Value]) -> Result<Type, Failure> {
             (Type::Dynamic, _) => return Ok(Type::Dynamic),
             (Type::Object(_), _) if value.is_null() => Type::empty_object(),
             (Type::Object(o), _) => {
-                if let Some(all) = &mut attributes {
-                    all.extend(o.attributes.iter().map(|(k, t)| (k.clone(), t.clone())));
+                if let Some(merged) = &mut attributes {
+                    merged.extend(o.attributes.iter().map(|(k, t)| (k.clone(), t.clone())));
                 }
                 Type::Object(o.clone())
             }
             (Type::Map(element), items) => {
                 match (&mut attributes, items) {
-                    (Some(all), Some(items)) => {
-                        all.extend(items.keys().map(|k| (k.clone(), (**element).clone())));
+                    (Some(merged), Some(items)) => {
+                        merged.extend(items.keys().map(|k| (k.clone(), (**element).clone())));
                     }
                     (_, None) if !value.is_null() => attributes = None,
                     _ => {}
@@ -102,9 +102,9 @@ fn merge_type(a: &[Value]) -> Result<Type, Failure> {
                 Type::Map(element.clone())
             }
             (ty, _) => {
-                let got = quoted(&ty.friendly_name());
+                let type_name = quoted(&ty.friendly_name());
                 return Err(Failure::other(format!(
-                    "arguments must be maps or objects, got {got}"
+                    "arguments must be maps or objects, got {type_name}"
                 )));
             }
         };

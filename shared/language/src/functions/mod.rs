@@ -56,9 +56,9 @@ static ALL: LazyLock<Vec<&'static Function>> = LazyLock::new(|| {
         special::FUNCTIONS,
         strings::FUNCTIONS,
     ];
-    let mut all: Vec<&'static Function> = areas.iter().flat_map(|area| area.iter()).collect();
-    all.sort_by_key(|function| function.name);
-    all
+    let mut functions: Vec<&'static Function> = areas.iter().flat_map(|area| area.iter()).collect();
+    functions.sort_by_key(|function| function.name);
+    functions
 });
 
 /// Finds a function by name, with or without the prefix `core::`.

@@ -171,8 +171,8 @@ fn parse(a: &[Value]) -> Result<Network, Failure> {
 
 /// The argument at `index`, as an integer of any size.
 fn whole(a: &[Value], index: usize) -> Result<IBig, Failure> {
-    let whole = number(a, index)?.to_integer();
-    whole.ok_or_else(|| Failure::other("value must be a whole number"))
+    let integer = number(a, index)?.to_integer();
+    integer.ok_or_else(|| Failure::other("value must be a whole number"))
 }
 
 fn size(number: IBig) -> IBig {
@@ -210,8 +210,8 @@ fn cidrnetmask(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, 
         let message = format!("IPv6 addresses cannot have a netmask: {shown}");
         return Err(Failure::other(message));
     }
-    let all = if network.width == 32 { u128::from(u32::MAX) } else { u128::MAX };
-    Ok(Value::string(network.show(all & !network.host_mask())))
+    let max_address = if network.width == 32 { u128::from(u32::MAX) } else { u128::MAX };
+    Ok(Value::string(network.show(max_address & !network.host_mask())))
 }
 
 fn cidrsubnet(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, Failure> {

@@ -168,8 +168,8 @@ fn concat_type(a: &[Value]) -> Result<Type, Failure> {
                 members.extend(std::iter::repeat_n((**element).clone(), items.len()));
             }
             _ => {
-                let got = ty.friendly_name();
-                let message = format!("all arguments must be lists or tuples; got {got}");
+                let type_name = ty.friendly_name();
+                let message = format!("all arguments must be lists or tuples; got {type_name}");
                 return Err(Failure::argument(i, message));
             }
         }
@@ -288,19 +288,19 @@ fn matchkeys(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, F
     let keys = to_common(keys)?;
     let wanted = to_common(wanted)?;
     let keys = keys.as_slice().unwrap_or_default();
-    let wanted = wanted.as_slice().unwrap_or_default();
-    if wanted.is_empty() {
+    let search_set = wanted.as_slice().unwrap_or_default();
+    if search_set.is_empty() {
         return Ok(sequence(ty, Vec::new()));
     }
     if !values.is_wholly_known() || !keys.iter().all(Value::is_wholly_known) {
         return Ok(Value::unknown(ty.clone()));
     }
-    let mut found = Vec::new();
+    let mut matches = Vec::new();
     for (item, key) in items.iter().zip(keys) {
-        for wanted in wanted {
-            match equal(key, wanted) {
+        for search_key in search_set {
+            match equal(key, search_key) {
                 Some(true) => {
-                    found.push(item.clone());
+                    matches.push(item.clone());
                     break;
                 }
                 Some(false) => {}
@@ -309,19 +309,19 @@ fn matchkeys(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, F
             }
         }
     }
-    Ok(sequence(ty, found))
+    Ok(sequence(ty, matches))
 }
 
 fn range(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, Failure> {
     const MAX_RANGE_LENGTH: usize = 1024;
-    let one = |down: bool| Number::from(if down { -1i64 } else { 1 });
+    let unit_step = |down: bool| Number::from(if down { -1i64 } else { 1 });
     let zero = Number::from(0i64);
     let (start, end, step) = match a.len() {
-        1 => (zero.clone(), number(a, 0)?.clone(), one(*number(a, 0)? < zero)),
+        1 => (zero.clone(), number(a, 0)?.clone(), unit_step(*number(a, 0)? < zero)),
         2 => {
             let start = number(a, 0)?;
             let end = number(a, 1)?;
-            (start.clone(), end.clone(), one(end < start))
+            (start.clone(), end.clone(), unit_step(end < start))
         }
         3 => (number(a, 0)?.clone(), number(a, 1)?.clone(), number(a, 2)?.clone()),
         _ => return Err(Failure::other("must have one, two, or three arguments")),
@@ -355,8 +355,8 @@ fn reverse_type(a: &[Value]) -> Result<Type, Failure> {
         Type::Tuple(types) => Ok(Type::tuple(types.iter().rev().cloned().collect::<Vec<_>>())),
         Type::List(element) | Type::Set(element) => Ok(Type::List(element.clone())),
         ty => {
-            let got = ty.friendly_name();
-            let message = format!("can only reverse list or tuple values, not {got}");
+            let type_name = ty.friendly_name();
+            let message = format!("can only reverse list or tuple values, not {type_name}");
             Err(Failure::argument(0, message))
         }
     }
@@ -437,10 +437,10 @@ fn sort(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, Failur
     let Some(list) = a.first() else { return Ok(Value::unknown(ty.clone())) };
     if !list.is_wholly_known() {
         // The length does not change by sorting.
-        let given = list.refinement();
-        let known = list.as_slice().map(|items| items.len() as u64);
-        let least = known.or(given.and_then(|r| r.length_min));
-        let most = known.or(given.and_then(|r| r.length_max));
+        let refinement = list.refinement();
+        let known_length = list.as_slice().map(|items| items.len() as u64);
+        let least = known_length.or(refinement.and_then(|r| r.length_min));
+        let most = known_length.or(refinement.and_then(|r| r.length_max));
         return Ok(match least.zip(most) {
             Some((least, most)) if least == most && least <= MAX_ELEMENTS as u64 => {
                 Value::list(Type::String, vec![Value::unknown(Type::String); least as usize])

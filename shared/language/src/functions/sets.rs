@@ -15,7 +15,9 @@ pub(super) static FUNCTIONS: &[Function] = &[
         &[Parameter::new("first_set", ParameterType::Set).dynamic()],
         ParameterType::Set,
         |_, a, ty| {
-            combine(a, ty, |all, next| all.into_iter().filter(|v| next.contains(v)).collect())
+            combine(a, ty, |elements, next| {
+                elements.into_iter().filter(|v| next.contains(v)).collect()
+            })
         },
     )
     .variadic(&Parameter::new("other_sets", ParameterType::Set).dynamic())
@@ -40,7 +42,9 @@ pub(super) static FUNCTIONS: &[Function] = &[
         ],
         ParameterType::Set,
         |_, a, ty| {
-            combine(a, ty, |all, next| all.into_iter().filter(|v| !next.contains(v)).collect())
+            combine(a, ty, |elements, next| {
+                elements.into_iter().filter(|v| !next.contains(v)).collect()
+            })
         },
     )
     .typed_by(common_type),
@@ -74,8 +78,8 @@ fn common_type(a: &[Value]) -> Result<Type, Failure> {
 }
 
 fn converted(a: &[Value], ty: &Type) -> Result<Vec<Value>, Failure> {
-    let each = |(i, value)| convert(value, ty).map_err(|e| Failure::from(e).at(i));
-    a.iter().enumerate().map(each).collect()
+    let convert_argument = |(i, value)| convert(value, ty).map_err(|e| Failure::from(e).at(i));
+    a.iter().enumerate().map(convert_argument).collect()
 }
 
 /// Combines sets from left to right; unknown elements could be equal to any other, so they make the
@@ -90,17 +94,17 @@ fn combine(
         return Ok(Value::unknown(ty.clone()));
     }
     let mut items = sets.iter().map(|s| s.as_slice().unwrap_or_default());
-    let mut all = items.next().unwrap_or_default().to_vec();
+    let mut combined = items.next().unwrap_or_default().to_vec();
     for next in items {
-        all = step(all, &next.iter().collect());
+        combined = step(combined, &next.iter().collect());
     }
-    Ok(Value::set(ty.element().cloned().unwrap_or(Type::Dynamic), all))
+    Ok(Value::set(ty.element().cloned().unwrap_or(Type::Dynamic), combined))
 }
 
 fn setunion(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, Failure> {
     let sets = converted(a, ty)?;
-    let all = sets.iter().flat_map(|s| s.as_slice().unwrap_or_default()).cloned().collect();
-    Ok(Value::set(ty.element().cloned().unwrap_or(Type::Dynamic), all))
+    let elements = sets.iter().flat_map(|s| s.as_slice().unwrap_or_default()).cloned().collect();
+    Ok(Value::set(ty.element().cloned().unwrap_or(Type::Dynamic), elements))
 }
 
 fn setproduct_type(a: &[Value]) -> Result<Type, Failure> {

@@ -186,11 +186,11 @@ fn join(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, Failur
     for (l, list) in lists.iter().enumerate() {
         for (e, element) in list.as_slice().unwrap_or_default().iter().enumerate() {
             let Some(part) = element.as_str() else {
-                let place = match lists.len() {
+                let position = match lists.len() {
                     1 => format!("element {e}"),
                     _ => format!("element {e} of list {}", l + 1),
                 };
-                let message = format!("{place} is null; cannot concatenate null values");
+                let message = format!("{position} is null; cannot concatenate null values");
                 return Err(Failure::argument(l + 1, message));
             };
             length = length.saturating_add(part.len()).saturating_add(separator.len());
@@ -231,10 +231,10 @@ fn startswith(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, 
     let Some(s) = a.first().filter(|s| !s.is_known()) else {
         return Ok(Value::bool(text(a, 0).starts_with(prefix)));
     };
-    let known = s.refinement().and_then(|r| r.string_prefix.as_deref()).unwrap_or_default();
-    if known.starts_with(prefix) {
+    let known_prefix = s.refinement().and_then(|r| r.string_prefix.as_deref()).unwrap_or_default();
+    if known_prefix.starts_with(prefix) {
         Ok(Value::bool(true))
-    } else if !known.is_empty() && known.len() >= prefix.len() {
+    } else if !known_prefix.is_empty() && known_prefix.len() >= prefix.len() {
         Ok(Value::bool(false))
     } else {
         Ok(Value::unknown(ty.clone()))
@@ -297,7 +297,7 @@ fn separates(c: char) -> bool {
 fn upper(c: char) -> char {
     let mut mapped = c.to_uppercase();
     match (mapped.next(), mapped.next()) {
-        (Some(one), None) => one,
+        (Some(single), None) => single,
         _ => greek_with_iota(c).unwrap_or(c),
     }
 }
@@ -305,7 +305,7 @@ fn upper(c: char) -> char {
 fn lower(c: char) -> char {
     let mut mapped = c.to_lowercase();
     match (mapped.next(), mapped.next()) {
-        (Some(one), None) => one,
+        (Some(single), None) => single,
         (Some(first), Some(_)) if c == '\u{130}' => first,
         _ => c,
     }

@@ -257,11 +257,11 @@ impl Decoder<'_> {
 
     fn triggered(&mut self, attribute: &Attribute) -> Vec<TriggeredAction> {
         let elements = self.list(&attribute.expression).to_vec();
-        let mut found = Vec::new();
+        let mut actions = Vec::new();
         for element in &elements {
-            let Some(named) = self.unquoted(element, attribute.syntax) else { continue };
-            match triggered_action(&named, element.span) {
-                Some(action) => found.push(action),
+            let Some(reference) = self.unquoted(element, attribute.syntax) else { continue };
+            match triggered_action(&reference, element.span) {
+                Some(action) => actions.push(action),
                 None => self.error(
                     "Invalid action argument inside action_triggers",
                     "Each element of \"actions\" must be the address of an action in the same \
@@ -271,16 +271,16 @@ impl Decoder<'_> {
                 ),
             }
         }
-        found
+        actions
     }
 }
 
 fn triggered_action(expression: &Expression, span: Span) -> Option<TriggeredAction> {
-    let (named, computed) = match &expression.kind {
+    let (reference, computed) = match &expression.kind {
         ExpressionKind::Index(index) => (&index.collection, Some(&index.key)),
         _ => (expression, None),
     };
-    let traversal = static_traversal(named)?;
+    let traversal = static_traversal(reference)?;
     if &*traversal.root != "action" {
         return None;
     }
@@ -309,15 +309,15 @@ pub(super) fn undeclared(
     triggers: &[ActionTrigger],
     is_declared: impl Fn(&Action) -> bool,
 ) -> Vec<Diagnostic> {
-    let named = triggers.iter().flat_map(|trigger| &trigger.actions);
-    let missing = named.filter(|named| !is_declared(&named.action));
+    let actions = triggers.iter().flat_map(|trigger| &trigger.actions);
+    let missing = actions.filter(|triggered| !is_declared(&triggered.action));
     missing
-        .map(|named| {
+        .map(|triggered| {
             Diagnostic::error(
                 "action_trigger actions references non-existent action",
-                format!("There is no action {} in this module.", named.action),
+                format!("There is no action {} in this module.", triggered.action),
             )
-            .at(named.span)
+            .at(triggered.span)
         })
         .collect()
 }

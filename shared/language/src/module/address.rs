@@ -70,7 +70,7 @@ pub(super) fn parse_target(traversal: &Traversal, of: AddressOf) -> Result<Parse
             [] => return Err(refused(OPERATOR, missing, *span)),
         };
         let mut key = InstanceKey::None;
-        if let [(Step::Key(written), span), more @ ..] = after {
+        if let [(Step::Key(written), span), remaining @ ..] = after {
             key = instance_key(written).map_err(|wrong| {
                 let detail = match wrong {
                     WrongKey::NotWhole => format!("Invalid module index: {NOT_WHOLE}."),
@@ -81,7 +81,7 @@ pub(super) fn parse_target(traversal: &Traversal, of: AddressOf) -> Result<Parse
                 refused(OPERATOR, detail, *span)
             })?;
             module_keys.push(*span);
-            after = more;
+            after = remaining;
         }
         if let [(Step::Key(_) | Step::Other, wrong), ..] = after {
             let detail = "Module address prefix must be followed by dot and then a name.";

@@ -56,14 +56,14 @@ impl Assembly<'_> {
                 self.module.provider_configs.insert(address, config);
                 continue;
             };
-            let place = self.decoder.place(first.span);
+            let location = self.decoder.place(first.span);
             let name = &config.local_name;
             let detail = match &config.alias {
                 None => format!(
-                    "A default (non-aliased) provider configuration for \"{name}\" was already given at {place}. If multiple configurations are required, set the \"alias\" argument for alternative configurations."
+                    "A default (non-aliased) provider configuration for \"{name}\" was already given at {location}. If multiple configurations are required, set the \"alias\" argument for alternative configurations."
                 ),
                 Some(alias) => format!(
-                    "A provider configuration for \"{name}\" with alias \"{alias}\" was already given at {place}. Each configuration for the same provider must have a distinct alias."
+                    "A provider configuration for \"{name}\" with alias \"{alias}\" was already given at {location}. Each configuration for the same provider must have a distinct alias."
                 ),
             };
             self.decoder.error("Duplicate provider configuration", detail, config.span);
@@ -75,11 +75,11 @@ impl Assembly<'_> {
                 &mut module.variables,
                 Variable::from(block),
                 |v| (&v.name, v.span),
-                |name, place| {
+                |name, location| {
                     (
                         "Duplicate variable declaration".to_owned(),
                         format!(
-                            "A variable named \"{name}\" was already declared at {place}. Variable names must be unique within a module."
+                            "A variable named \"{name}\" was already declared at {location}. Variable names must be unique within a module."
                         ),
                     )
                 },
@@ -91,11 +91,11 @@ impl Assembly<'_> {
                 &mut module.locals,
                 local,
                 |l: &Local| (&l.name, l.span),
-                |name, place| {
+                |name, location| {
                     (
                         "Duplicate local value definition".to_owned(),
                         format!(
-                            "A local value named \"{name}\" was already defined at {place}. Local value names must be unique within a module."
+                            "A local value named \"{name}\" was already defined at {location}. Local value names must be unique within a module."
                         ),
                     )
                 },
@@ -107,11 +107,11 @@ impl Assembly<'_> {
                 &mut module.outputs,
                 Output::from(block),
                 |o| (&o.name, o.span),
-                |name, place| {
+                |name, location| {
                     (
                         "Duplicate output definition".to_owned(),
                         format!(
-                            "An output named \"{name}\" was already defined at {place}. Output names must be unique within a module."
+                            "An output named \"{name}\" was already defined at {location}. Output names must be unique within a module."
                         ),
                     )
                 },
@@ -123,11 +123,11 @@ impl Assembly<'_> {
                 &mut module.module_calls,
                 call,
                 |c| (&c.name, c.span),
-                |name, place| {
+                |name, location| {
                     (
                         "Duplicate module call".to_owned(),
                         format!(
-                            "A module call named \"{name}\" was already defined at {place}. Module calls must have unique names within a module."
+                            "A module call named \"{name}\" was already defined at {location}. Module calls must have unique names within a module."
                         ),
                     )
                 },
@@ -148,11 +148,11 @@ impl Assembly<'_> {
                 &mut module.checks,
                 check,
                 |c| (&c.name, c.span),
-                |name, place| {
+                |name, location| {
                     (
                         format!("Duplicate check \"{name}\" configuration"),
                         format!(
-                            "A check block named \"{name}\" was already declared at {place}. Check blocks must be unique within each module."
+                            "A check block named \"{name}\" was already declared at {location}. Check blocks must be unique within each module."
                         ),
                     )
                 },
@@ -163,12 +163,12 @@ impl Assembly<'_> {
                 self.module.actions.insert(action.address.clone(), action);
                 continue;
             };
-            let place = self.decoder.place(first.span);
+            let location = self.decoder.place(first.span);
             let Action { ty, name } = &action.address;
             self.decoder.error(
                 format!("Duplicate action \"{ty}\" configuration"),
                 format!(
-                    "A {ty} action named \"{name}\" was already declared at {place}. The names of actions of one type must be unique in each module."
+                    "A {ty} action named \"{name}\" was already declared at {location}. The names of actions of one type must be unique in each module."
                 ),
                 action.span,
             );
@@ -180,16 +180,16 @@ impl Assembly<'_> {
         }
     }
 
-    fn append_settings(&mut self, found: SettingsBlocks) {
+    fn append_settings(&mut self, blocks: SettingsBlocks) {
         let Self { module: Module { settings, .. }, decoder, .. } = self;
-        settings.required_version.extend(found.required_version);
-        for (providers, span) in found.required_providers {
+        settings.required_version.extend(blocks.required_version);
+        for (providers, span) in blocks.required_providers {
             if let Some(first) = settings.required_providers_span {
-                let place = decoder.place(first);
+                let location = decoder.place(first);
                 decoder.error(
                     "Duplicate required providers configuration",
                     format!(
-                        "A module may have only one required providers configuration. The required providers were previously configured at {place}."
+                        "A module may have only one required providers configuration. The required providers were previously configured at {location}."
                     ),
                     span,
                 );
@@ -198,8 +198,8 @@ impl Assembly<'_> {
             settings.required_providers_span = Some(span);
             require(settings, providers);
         }
-        append_storage(decoder, settings, found.backends, found.clouds);
-        for meta in found.provider_metas {
+        append_storage(decoder, settings, blocks.backends, blocks.clouds);
+        for meta in blocks.provider_metas {
             append_provider_meta(decoder, settings, meta);
         }
     }
@@ -210,7 +210,7 @@ impl Assembly<'_> {
             self.module.resources.insert(resource.address.clone(), resource);
             return true;
         };
-        let place = self.decoder.place(first.span);
+        let location = self.decoder.place(first.span);
         let Resource { mode, ty, name } = &resource.address;
         let (block, noun) = match mode {
             ResourceMode::Managed => ("resource", "resource"),
@@ -222,7 +222,7 @@ impl Assembly<'_> {
         self.decoder.error(
             format!("Duplicate {block} \"{ty}\" configuration"),
             format!(
-                "A {ty} {noun} named \"{name}\" was already declared at {place}. {plural} names must be unique per type in each module{scope}."
+                "A {ty} {noun} named \"{name}\" was already declared at {location}. {plural} names must be unique per type in each module{scope}."
             ),
             resource.span,
         );
@@ -233,11 +233,11 @@ impl Assembly<'_> {
         if let Some(address) = import.static_address() {
             match self.imported.get(&address) {
                 Some(first) => {
-                    let place = self.decoder.place(*first);
+                    let location = self.decoder.place(*first);
                     self.decoder.error(
                         format!("Duplicate import configuration for \"{address}\""),
                         format!(
-                            "An import block for the resource \"{address}\" was already declared at {place}. A resource can have only one import block."
+                            "An import block for the resource \"{address}\" was already declared at {location}. A resource can have only one import block."
                         ),
                         import.to.span,
                     );
@@ -348,28 +348,28 @@ impl Assembly<'_> {
         }
     }
 
-    fn merge_settings(&mut self, found: SettingsBlocks) {
+    fn merge_settings(&mut self, blocks: SettingsBlocks) {
         let Self { module: Module { settings, .. }, decoder, .. } = self;
-        if !found.required_version.is_empty() {
-            settings.required_version = found.required_version;
+        if !blocks.required_version.is_empty() {
+            settings.required_version = blocks.required_version;
         }
-        for (providers, _) in found.required_providers {
+        for (providers, _) in blocks.required_providers {
             require(settings, providers);
         }
-        if let [first, second, ..] = found.backends.as_slice() {
-            let place = decoder.place(first.span);
+        if let [first, second, ..] = blocks.backends.as_slice() {
+            let location = decoder.place(first.span);
             decoder.error(
                 "Duplicate backend configuration",
-                format!("Each override file may have only one backend configuration. A backend was previously configured at {place}."),
+                format!("Each override file may have only one backend configuration. A backend was previously configured at {location}."),
                 second.span,
             );
-        } else if let Some(backend) = found.backends.into_iter().next() {
+        } else if let Some(backend) = blocks.backends.into_iter().next() {
             settings.storage = Some(Storage::Backend(backend));
         }
-        if let [first, second, ..] = found.clouds.as_slice() {
-            let place = decoder.place(first.span);
-            decoder.error(DUPLICATE_CLOUD, duplicate_cloud(&place), second.span);
-        } else if let Some(cloud) = found.clouds.into_iter().next() {
+        if let [first, second, ..] = blocks.clouds.as_slice() {
+            let location = decoder.place(first.span);
+            decoder.error(DUPLICATE_CLOUD, duplicate_cloud(&location), second.span);
+        } else if let Some(cloud) = blocks.clouds.into_iter().next() {
             settings.storage = Some(Storage::Cloud(cloud));
         }
     }
@@ -387,8 +387,8 @@ fn declare<T>(
     let (name, span) = identify(&item);
     let name = name.clone();
     if let Some(first) = declared.get(&name) {
-        let place = decoder.place(identify(first).1);
-        let (summary, detail) = message(&name, &place);
+        let location = decoder.place(identify(first).1);
+        let (summary, detail) = message(&name, &location);
         decoder.error(summary, detail, span);
     }
     declared.insert(name, item);
@@ -402,11 +402,11 @@ fn require(settings: &mut Settings, providers: Vec<RequiredProvider>) {
 
 fn append_provider_meta(decoder: &mut Decoder<'_>, settings: &mut Settings, meta: ProviderMeta) {
     if let Some(first) = settings.provider_metas.get(&meta.local_name) {
-        let place = decoder.place(first.span);
+        let location = decoder.place(first.span);
         decoder.error(
             "Duplicate provider_meta block",
             format!(
-                "A provider_meta block for provider \"{}\" was already declared at {place}. Providers may only have one provider_meta block per module.",
+                "A provider_meta block for provider \"{}\" was already declared at {location}. Providers may only have one provider_meta block per module.",
                 meta.local_name
             ),
             meta.span,
@@ -417,9 +417,9 @@ fn append_provider_meta(decoder: &mut Decoder<'_>, settings: &mut Settings, meta
 
 const DUPLICATE_CLOUD: &str = "Duplicate HCP Terraform configurations";
 
-fn duplicate_cloud(place: &str) -> String {
+fn duplicate_cloud(location: &str) -> String {
     format!(
-        "A module may have only one 'cloud' block configuring HCP Terraform or Terraform Enterprise. The 'cloud' block was previously configured at {place}."
+        "A module may have only one 'cloud' block configuring HCP Terraform or Terraform Enterprise. The 'cloud' block was previously configured at {location}."
     )
 }
 
@@ -432,10 +432,10 @@ fn append_storage(
     let mut backend = settings.backend().cloned();
     for next in backends {
         if let Some(first) = &backend {
-            let place = decoder.place(first.span);
+            let location = decoder.place(first.span);
             decoder.error(
                 "Duplicate 'backend' configuration block",
-                format!("A module may have only one backend configuration. The backend was previously configured at {place}."),
+                format!("A module may have only one backend configuration. The backend was previously configured at {location}."),
                 next.span,
             );
             continue;
@@ -445,8 +445,8 @@ fn append_storage(
     let mut cloud = settings.cloud().cloned();
     for next in clouds {
         if let Some(first) = &cloud {
-            let place = decoder.place(first.span);
-            decoder.error(DUPLICATE_CLOUD, duplicate_cloud(&place), next.span);
+            let location = decoder.place(first.span);
+            decoder.error(DUPLICATE_CLOUD, duplicate_cloud(&location), next.span);
             continue;
         }
         cloud = Some(next);

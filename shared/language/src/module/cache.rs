@@ -27,8 +27,8 @@ impl ModuleCache {
         texts: ModuleTexts,
         decode: impl FnOnce(&ModuleTexts) -> (Module, Diagnostics),
     ) -> (Module, Diagnostics) {
-        let mut known = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        known.entry(texts).or_insert_with_key(decode).clone()
+        let mut entries = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        entries.entry(texts).or_insert_with_key(decode).clone()
     }
 }
 

@@ -63,7 +63,7 @@ impl Decoder<'_> {
         let rule = self.check_rule(block)?;
         for expression in [&rule.condition, &rule.error_message] {
             let mut references = references_in(expression).into_iter().flatten();
-            let names_itself = references.any(|reference| { matches!(&reference.subject, Subject::Resource(named) if named == address) });
+            let names_itself = references.any(|reference| { matches!(&reference.subject, Subject::Resource(resource) if resource == address) });
             if names_itself {
                 self.error(
                     format!("Invalid reference in {kind}"),

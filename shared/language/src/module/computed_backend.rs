@@ -78,7 +78,7 @@ impl EarlyScope<'_> {
         for attribute in &body.attributes {
             match self.resolve_argument(&attribute.expression) {
                 Ok(expression) => attributes.push(Attribute { expression, ..attribute.clone() }),
-                Err(found) => errors.extend(found),
+                Err(diagnostics) => errors.extend(diagnostics),
             }
         }
         let blocks = body

@@ -14,12 +14,12 @@ pub fn in_declaration_order(configuration: &Configuration, found: Diagnostics) -
     let mut starts: Vec<_> =
         configuration.modules().flat_map(|node| declarations(&node.module)).map(start).collect();
     starts.sort_unstable();
-    let mut found: Vec<Diagnostic> = found.into_iter().collect();
-    found.sort_by_cached_key(|diagnostic| match diagnostic.subject {
+    let mut diagnostics: Vec<Diagnostic> = found.into_iter().collect();
+    diagnostics.sort_by_cached_key(|diagnostic| match diagnostic.subject {
         Some(subject) => starts.partition_point(|declared| *declared <= start(subject)),
         None => usize::MAX,
     });
-    found.into_iter().collect()
+    diagnostics.into_iter().collect()
 }
 
 /// The span of each declaration that is evaluated separately.

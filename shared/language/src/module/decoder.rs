@@ -182,17 +182,17 @@ impl<'s> Decoder<'s> {
     ) -> (Content, Body) {
         let is_wanted = |name: &str| schema.attributes.iter().any(|argument| argument.name == name);
         let block_type = |name: &str| schema.blocks.iter().find(|candidate| candidate.name == name);
-        let mut wanted: Vec<Attribute> = Vec::new();
+        let mut accepted: Vec<Attribute> = Vec::new();
         let mut blocks = Vec::new();
         let mut unpacking = Diagnostics::new();
         for attribute in std::mem::take(&mut body.attributes) {
             let json = attribute.syntax == Syntax::Json;
             if is_wanted(&attribute.name) {
-                match wanted.iter().find(|first| json && first.name == attribute.name) {
+                match accepted.iter().find(|first| json && first.name == attribute.name) {
                     Some(first) => {
                         unpacking.push(duplicate_argument(&attribute, first, self.sources));
                     }
-                    None => wanted.push(attribute),
+                    None => accepted.push(attribute),
                 }
             } else if json && let Some(expected) = block_type(&attribute.name) {
                 blocks.extend(unpack(&attribute, expected.labels, &mut unpacking));
@@ -202,7 +202,7 @@ impl<'s> Decoder<'s> {
         }
         self.diagnostics.extend(unpacking);
         for argument in schema.attributes.iter().filter(|a| a.required && !relaxed) {
-            if !wanted.iter().any(|attribute| &*attribute.name == argument.name) {
+            if !accepted.iter().any(|attribute| &*attribute.name == argument.name) {
                 let detail = format!(
                     "The argument \"{}\" is required, but no definition was found.",
                     argument.name
@@ -217,25 +217,25 @@ impl<'s> Decoder<'s> {
                 Some(_) => {}
             }
         }
-        (Content { attributes: wanted, blocks }, body)
+        (Content { attributes: accepted, blocks }, body)
     }
 
     fn has_labels(&mut self, block: &Block, expected: &BlockType) -> bool {
         let name = expected.name;
-        let given = block.labels.len();
-        let wanted = expected.labels.len();
-        let diagnostic = if let Some(extra) = block.labels.get(wanted) {
-            let detail = match wanted {
+        let label_count = block.labels.len();
+        let expected_count = expected.labels.len();
+        let diagnostic = if let Some(extra) = block.labels.get(expected_count) {
+            let detail = match expected_count {
                 0 => format!("No labels are expected for {name} blocks."),
                 _ => format!(
-                    "Only {wanted} labels ({}) are expected for {name} blocks.",
+                    "Only {expected_count} labels ({}) are expected for {name} blocks.",
                     expected.labels.join(", ")
                 ),
             };
             Diagnostic::error(format!("Extraneous label for {name}"), detail).at(extra.span)
-        } else if let Some(missing) = expected.labels.get(given) {
+        } else if let Some(missing) = expected.labels.get(label_count) {
             let detail = format!(
-                "All {name} blocks must have {wanted} labels ({}).",
+                "All {name} blocks must have {expected_count} labels ({}).",
                 expected.labels.join(", ")
             );
             Diagnostic::error(format!("Missing {missing} for {name}"), detail)
@@ -263,10 +263,10 @@ impl<'s> Decoder<'s> {
         for attribute in std::mem::take(&mut body.attributes) {
             if attribute.syntax == Syntax::Json {
                 if let Some(first) = seen.get(&attribute.name) {
-                    let place = self.place(*first);
+                    let location = self.place(*first);
                     self.error(
                         "Duplicate attribute definition",
-                        format!("The argument {:?} was already set at {place}.", attribute.name),
+                        format!("The argument {:?} was already set at {location}.", attribute.name),
                         attribute.name_span,
                     );
                     continue;
@@ -282,10 +282,10 @@ impl<'s> Decoder<'s> {
     pub(super) fn merge_escaped(&mut self, rest: &mut Body, mut escaped: Body) {
         for attribute in std::mem::take(&mut escaped.attributes) {
             if let Some(first) = rest.attribute(&attribute.name) {
-                let place = self.place(first.name_span);
+                let location = self.place(first.name_span);
                 self.error(
                     "Duplicate argument",
-                    format!("Argument \"{}\" was already set at {place}", attribute.name),
+                    format!("Argument \"{}\" was already set at {location}", attribute.name),
                     attribute.name_span,
                 );
                 continue;
@@ -496,20 +496,20 @@ pub(super) fn take_body(body: &mut Arc<Body>) -> Body {
 pub(super) fn merge_override(base: &mut Arc<Body>, mut overriding: Body) {
     let mut merged = base.with_content(base.attributes.clone(), Vec::new());
     merged.composition = Composition::Merged;
-    let given = std::mem::take(&mut overriding.attributes);
+    let overrides = std::mem::take(&mut overriding.attributes);
     // A JSON property may repeat, as blocks do, so an override replaces every occurrence. JSON
     // `dynamic` properties are kept, because only a schema can show which blocks they generate.
-    merged.attributes.retain(|known| {
-        known.syntax == Syntax::Json && &*known.name == "dynamic"
-            || !given.iter().any(|given| given.name == known.name)
+    merged.attributes.retain(|existing| {
+        existing.syntax == Syntax::Json && &*existing.name == "dynamic"
+            || !overrides.iter().any(|replacement| replacement.name == existing.name)
     });
-    merged.attributes.extend(given);
+    merged.attributes.extend(overrides);
     let replaced: Vec<Arc<str>> =
         overriding.blocks.iter().map(|block| block.produced_type().clone()).collect();
     // A JSON property of the base may be a block of a replaced type.
     merged
         .attributes
-        .retain(|known| known.syntax == Syntax::Native || !replaced.contains(&known.name));
+        .retain(|existing| existing.syntax == Syntax::Native || !replaced.contains(&existing.name));
     // The base body is not shared while a module is being assembled.
     if let Some(base) = Arc::get_mut(base) {
         merged.blocks = std::mem::take(&mut base.blocks);

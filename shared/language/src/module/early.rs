@@ -94,7 +94,7 @@ impl<'a> EarlyScope<'a> {
 
     fn check_constant(&self, variable: &Variable) -> Diagnostics {
         let argument = self.argument(variable);
-        let place = argument.map_or(variable.span, |expression| expression.span);
+        let span = argument.map_or(variable.span, |expression| expression.span);
         match self.named(&Subject::Variable(variable.name.clone())) {
             Err(errors) => errors,
             Ok(value) if argument.is_some() && !value.is_wholly_known() => {
@@ -102,12 +102,13 @@ impl<'a> EarlyScope<'a> {
                     "The variable \"{}\" of {} is const, so its value can depend only on literals, const variables and locals made from them.",
                     variable.name, self.path
                 );
-                Diagnostic::error("Const variables must be known", detail).at(place).into()
+                Diagnostic::error("Const variables must be known", detail).at(span).into()
             }
             Ok(_) => {
-                let (_, _, found) = check_variable(self, &ModuleInstance::root(), variable, place);
+                let (_, _, diagnostics) =
+                    check_variable(self, &ModuleInstance::root(), variable, span);
                 // The plan evaluates the rules again, and reports their warnings.
-                found.into_iter().filter(Diagnostic::is_error).collect()
+                diagnostics.into_iter().filter(Diagnostic::is_error).collect()
             }
         }
     }
@@ -166,7 +167,7 @@ impl<'a> EarlyScope<'a> {
         if !self.is_available(variable) {
             return Ok(Value::unknown(variable.constraint.ty.without_optional()));
         }
-        let given = match (&self.caller, self.argument(variable)) {
+        let input = match (&self.caller, self.argument(variable)) {
             (None, _) => self.root_value(variable)?,
             (Some(caller), Some(expression)) => Some(InputValue {
                 value: caller.value_of(expression)?,
@@ -174,7 +175,7 @@ impl<'a> EarlyScope<'a> {
             }),
             (Some(_), None) => None,
         };
-        final_value(variable, given.as_ref(), self.sources).map_err(|error| (*error).into())
+        final_value(variable, input.as_ref(), self.sources).map_err(|error| (*error).into())
     }
 
     /// The expression that the calling module passes for a variable.
@@ -195,11 +196,11 @@ impl<'a> EarlyScope<'a> {
         }
         let gather =
             || given_values_for(&self.module, *files, Path::new(""), variables, self.sources);
-        let (given, diagnostics) = self.given.get_or_init(gather);
+        let (root_values, diagnostics) = self.given.get_or_init(gather);
         if diagnostics.has_errors() {
             return Err(diagnostics.clone());
         }
-        match given.value_for(variable, self.sources)? {
+        match root_values.value_for(variable, self.sources)? {
             None if variable.is_required() => {
                 let missing = vec![variable.name.clone()];
                 Err(Resolved { missing, ..Resolved::default() }.refuse_missing(&self.module))
@@ -218,7 +219,7 @@ impl<'a> EarlyScope<'a> {
 pub(super) fn distinct(diagnostics: impl IntoIterator<Item = Diagnostic>) -> Diagnostics {
     let mut kept = Diagnostics::new();
     for diagnostic in diagnostics {
-        if !kept.iter().any(|known| *known == diagnostic) {
+        if !kept.iter().any(|existing| *existing == diagnostic) {
             kept.push(diagnostic);
         }
     }
@@ -262,13 +263,17 @@ impl Scope for EarlyScope<'_> {
         &self,
         _name: &ProviderFunctionName<'_>,
     ) -> Result<ProviderFunction, Box<Diagnostic>> {
-        let any = ProviderParameter {
+        let any_parameter = ProviderParameter {
             name: "argument".into(),
             ty: Type::Dynamic,
             allow_null: true,
             allow_unknown: true,
         };
-        Ok(ProviderFunction { parameters: Vec::new(), variadic: Some(any), returns: Type::Dynamic })
+        Ok(ProviderFunction {
+            parameters: Vec::new(),
+            variadic: Some(any_parameter),
+            returns: Type::Dynamic,
+        })
     }
 
     fn call_provider_function(

@@ -153,17 +153,19 @@ fn read_files(
     queries: Queries,
 ) -> (Module, Diagnostics) {
     let mut diagnostics = Diagnostics::new();
-    let here = shown_directory(directory);
-    let Some(all) = file_names(files, directory) else {
+    let shown_path = shown_directory(directory);
+    let Some(all_names) = file_names(files, directory) else {
         diagnostics.push(Diagnostic::error(
             "Failed to read module directory",
-            format!("Module directory {} does not exist or cannot be read.", here.display()),
+            format!("Module directory {} does not exist or cannot be read.", shown_path.display()),
         ));
         let module = Module { directory: directory.to_owned(), dialect, ..Module::default() };
         return (module, diagnostics);
     };
-    let mut names = dialect.select_files(&all, &MODULE_FILES);
-    names.extend(all.into_iter().filter(|name| queries == Queries::Read && is_query_file(name)));
+    let mut names = dialect.select_files(&all_names, &MODULE_FILES);
+    names.extend(
+        all_names.into_iter().filter(|name| queries == Queries::Read && is_query_file(name)),
+    );
     names.sort_by_key(|name| (is_override(name), name.clone()));
     let mut contents = Vec::new();
     for name in names {
@@ -182,8 +184,9 @@ fn read_files(
             let text = text.as_deref();
             decoded.extend(decode_file(dialect, text, &path, name, sources, &mut diagnostics));
         }
-        let (module, more) = assemble(directory.to_owned(), decoded, sources, dialect);
-        diagnostics.extend(more);
+        let (module, assembly_diagnostics) =
+            assemble(directory.to_owned(), decoded, sources, dialect);
+        diagnostics.extend(assembly_diagnostics);
         // Terraform's newer syntax is refused by name, but OpenTofu's is not known.
         if dialect == Dialect::OpenTofu && diagnostics.has_errors() {
             diagnostics.extend(required_version::cause_of_errors(&module, sources));
@@ -213,14 +216,14 @@ fn decode_file(
         return None;
     };
     let file = sources.add(shown, text);
-    let (body, more) = parse_file(name, sources, file);
-    diagnostics.extend(more);
-    let (decoded, more) = if is_query_file(name) {
+    let (body, parse_diagnostics) = parse_file(name, sources, file);
+    diagnostics.extend(parse_diagnostics);
+    let (decoded, decode_diagnostics) = if is_query_file(name) {
         ModuleFile::decode_query(body, sources)
     } else {
         ModuleFile::decode(body, sources, is_override(name), dialect)
     };
-    diagnostics.extend(more);
+    diagnostics.extend(decode_diagnostics);
     Some(decoded)
 }
 
@@ -237,14 +240,14 @@ struct Loader<'a> {
 impl Loader<'_> {
     /// Reads the module in a directory, or takes it and its diagnostics from the cache.
     fn module(&mut self, directory: &Path) -> (Arc<Module>, Diagnostics) {
-        if let Some(known) = self.known.get(directory) {
-            return known.clone();
+        if let Some(cached) = self.known.get(directory) {
+            return cached.clone();
         }
         let (module, diagnostics) =
             read_module_as(self.dialect, self.files, directory, self.sources);
-        let known = (Arc::new(module), diagnostics);
-        self.known.insert(directory.to_owned(), known.clone());
-        known
+        let loaded = (Arc::new(module), diagnostics);
+        self.known.insert(directory.to_owned(), loaded.clone());
+        loaded
     }
 
     /// Evaluates the module calls of a scope's module and loads them. Returns the module with its
@@ -413,10 +416,12 @@ fn changed_since(
             "Module version requirements have changed",
             format!("{requirements} is no longer acceptable."),
         ),
-        (Some(wanted), Some(version)) if !wanted.constraints.matches(&version) => changed(
-            "Module version requirements have changed",
-            format!("{requirements} ({version}) is no longer acceptable."),
-        ),
+        (Some(requirement), Some(version)) if !requirement.constraints.matches(&version) => {
+            changed(
+                "Module version requirements have changed",
+                format!("{requirements} ({version}) is no longer acceptable."),
+            )
+        }
         _ => None,
     }
 }

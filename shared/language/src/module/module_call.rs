@@ -287,13 +287,13 @@ impl Decoder<'_> {
             let in_child = self.provider_reference(key, "providers");
             let in_parent = self.keyed_provider_reference(&item.value, "providers");
             let (Some(in_child), Some(in_parent)) = (in_child, in_parent) else { continue };
-            let known = passed.iter().position(|p| p.in_child.config == in_child.config);
-            if let Some(at) = known {
-                let place = self.place(places[at]);
+            let earlier_index = passed.iter().position(|p| p.in_child.config == in_child.config);
+            if let Some(at) = earlier_index {
+                let location = self.place(places[at]);
                 self.error(
                     "Duplicate provider address",
                     format!(
-                        "A provider configuration was already passed to {} at {place}. Each child provider configuration can be assigned only once.",
+                        "A provider configuration was already passed to {} at {location}. Each child provider configuration can be assigned only once.",
                         in_child.config
                     ),
                     item.value.span,

@@ -33,7 +33,7 @@ impl Decoder<'_> {
     }
 
     fn refuse_argument(&mut self, body: &mut Body, name: &str, within: &str, advice: &str) {
-        let Some(at) = body.attributes.iter().position(|found| &*found.name == name) else {
+        let Some(at) = body.attributes.iter().position(|attribute| &*attribute.name == name) else {
             return;
         };
         let attribute = body.attributes.remove(at);

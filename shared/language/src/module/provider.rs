@@ -103,14 +103,14 @@ impl Decoder<'_> {
         }
         let mut alias = None;
         if let Some(attribute) = content.take("alias") {
-            let given = self.literal_string(&attribute.expression).unwrap_or_default();
-            if !is_identifier(&given) {
+            let text = self.literal_string(&attribute.expression).unwrap_or_default();
+            if !is_identifier(&text) {
                 self.diagnostics.push(Diagnostic::error(
                     "Invalid provider configuration alias",
                     format!("An alias must be a valid name. {BAD_IDENTIFIER}"),
                 ));
             }
-            alias = Some(given).filter(|alias| !alias.is_empty());
+            alias = Some(text).filter(|alias| !alias.is_empty());
         }
         let mut version = None;
         if let Some(attribute) = content.take("version") {
@@ -242,11 +242,11 @@ impl Decoder<'_> {
     ) {
         let span = escape.header_span();
         if let Some(first) = *first {
-            let place = self.place(first);
+            let location = self.place(first);
             self.error(
                 "Duplicate escaping block",
                 format!(
-                    "The special block type \"_\" can be used to force particular arguments to be interpreted as {meaning} rather than as meta-arguments, but each {kind} block can have only one such block. The first escaping block was at {place}."
+                    "The special block type \"_\" can be used to force particular arguments to be interpreted as {meaning} rather than as meta-arguments, but each {kind} block can have only one such block. The first escaping block was at {location}."
                 ),
                 span,
             );

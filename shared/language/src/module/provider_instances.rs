@@ -171,11 +171,11 @@ impl Check<'_> {
 
     /// Whether two expressions have the same text and contain references, so that they always
     /// change together.
-    fn is_same(&self, one: &Expression, other: &Expression) -> bool {
+    fn is_same(&self, first: &Expression, other: &Expression) -> bool {
         let text = |expression: &Expression| -> String {
             self.configuration.sources.snippet(expression.span).split_whitespace().collect()
         };
-        !references_in(one).is_empty() && text(one) == text(other)
+        !references_in(first).is_empty() && text(first) == text(other)
     }
 
     /// Refuses a block that cannot select an instance, if its provider has instances.

@@ -50,10 +50,10 @@ pub(super) fn parse_source(
         [namespace, ty] => (None, Some(namespace), ty),
         _ => (None, None, parts.last().copied().unwrap_or_default()),
     };
-    let refused = |summary: &str, what: &str, shown: &str, reason: &str| {
+    let refused = |summary: &str, part_name: &str, shown: &str, reason: &str| {
         Box::new(Diagnostic::error(
             summary,
-            format!("Invalid provider {what} \"{shown}\" in source \"{source}\": {reason}\""),
+            format!("Invalid provider {part_name} \"{shown}\" in source \"{source}\": {reason}\""),
         ))
     };
     let ty =

@@ -42,15 +42,16 @@ pub fn validate_passed_providers(configuration: &Configuration) -> Diagnostics {
         for (name, call) in &node.module.module_calls {
             let Some(child) = node.children.get(name) else { continue };
             for PassedProvider { in_child, in_parent, .. } in &call.providers {
-                let given = address(node, &in_parent.config);
-                if !present.contains(&given) {
+                let passed_address = address(node, &in_parent.config);
+                if !present.contains(&passed_address) {
                     let detail = format!(
                         "There is no provider configuration {} in {} that could be passed to {}. Declare it in a provider block, or pass it in from the calling module.",
                         in_parent.config,
                         module_text(node),
                         child.path
                     );
-                    let error = Diagnostic::error(format!("missing provider {given}"), detail);
+                    let error =
+                        Diagnostic::error(format!("missing provider {passed_address}"), detail);
                     diagnostics.push(error.at(in_parent.name_span));
                 }
                 present.insert(address(child, &in_child.config));
@@ -236,10 +237,10 @@ impl Check<'_, '_> {
     fn providers_of_imports(&mut self) {
         let module = &self.node.module;
         for import in module.imports.iter().filter(|import| import.target.module.is_root()) {
-            let named = import.provider.as_ref().map(|provider| &provider.config);
+            let import_provider = import.provider.as_ref().map(|provider| &provider.config);
             if let Some(span) = import.provider_span
                 && let Some(block) = module.resources.get(&import.target.resource)
-                && block.provider.as_ref().map(|provider| &provider.config) != named
+                && block.provider.as_ref().map(|provider| &provider.config) != import_provider
             {
                 self.error(
                     "Invalid import provider argument",
@@ -253,7 +254,7 @@ impl Check<'_, '_> {
     /// Checks the configurations that this module passes to its children.
     fn passed_down(&mut self, caller: Option<Caller<'_>>) {
         let node = self.node;
-        let own = module_text(node);
+        let module_name = module_text(node);
         let parent = caller.map_or("the root module".to_owned(), |c| module_text(c.node));
         for passed in node.module.module_calls.values().flat_map(|call| &call.providers) {
             let in_parent = &passed.in_parent;
@@ -269,7 +270,7 @@ impl Check<'_, '_> {
                 self.warn(
                     "Reference to undefined provider",
                     format!(
-                        "There is no explicit declaration for local provider name \"{name}\" in {own}, so Terraform is assuming you mean to pass a configuration for provider \"{shown}\".\n\nTo clarify your intent and silence this warning, add to {parent} a required_providers entry named \"{name}\" with source = \"{shown}\", or a different source address if appropriate."
+                        "There is no explicit declaration for local provider name \"{name}\" in {module_name}, so Terraform is assuming you mean to pass a configuration for provider \"{shown}\".\n\nTo clarify your intent and silence this warning, add to {parent} a required_providers entry named \"{name}\" with source = \"{shown}\", or a different source address if appropriate."
                     ),
                     in_parent.name_span,
                 );
@@ -282,7 +283,7 @@ impl Check<'_, '_> {
                 self.warn(
                     "Missing required provider configuration",
                     format!(
-                        "The configuration for {own} expects to inherit a configuration for provider {shown} with local name \"{name}\", but {parent} doesn't pass a configuration under that name.\n\nTo satisfy this requirement, add an entry for \"{name}\" to the \"providers\" argument in the module \"{}\" block.",
+                        "The configuration for {module_name} expects to inherit a configuration for provider {shown} with local name \"{name}\", but {parent} doesn't pass a configuration under that name.\n\nTo satisfy this requirement, add an entry for \"{name}\" to the \"providers\" argument in the module \"{}\" block.",
                         caller.call.name
                     ),
                     caller.call.span,
@@ -292,7 +293,7 @@ impl Check<'_, '_> {
     }
 
     fn own_configs(&mut self, caller: Caller<'_>, no_configs: Option<Span>) {
-        let own = module_text(self.node);
+        let module_name = module_text(self.node);
         if let Some(at) = no_configs
             && !self.names.configured.is_empty()
         {
@@ -307,7 +308,7 @@ impl Check<'_, '_> {
                     Dialect::OpenTofu => "Module is incompatible with count, for_each, enabled and depends_on",
                 },
                 format!(
-                    "The module at {own} is a legacy module which contains its own local provider configurations, and so calls to it may not use the {arguments} arguments.\n\nIf you also control the module \"{source}\", consider updating this module to instead expect provider configurations to be passed by its caller."
+                    "The module at {module_name} is a legacy module which contains its own local provider configurations, and so calls to it may not use the {arguments} arguments.\n\nIf you also control the module \"{source}\", consider updating this module to instead expect provider configurations to be passed by its caller."
                 ),
                 at,
             );
@@ -325,7 +326,7 @@ impl Check<'_, '_> {
             self.error(
                 "Cannot override provider configuration",
                 format!(
-                    "The configuration of {own} has its own local configuration for {name}, and so it cannot accept an overridden configuration provided by {parent}."
+                    "The configuration of {module_name} has its own local configuration for {name}, and so it cannot accept an overridden configuration provided by {parent}."
                 ),
                 at,
             );
@@ -354,11 +355,11 @@ impl Check<'_, '_> {
     }
 
     fn passed_in(&mut self, caller: Caller<'_>) {
-        let own = module_text(self.node);
+        let module_name = module_text(self.node);
         let parent = module_text(caller.node);
         for passed in &caller.call.providers {
             let child = &passed.in_child;
-            let given = &passed.in_parent;
+            let in_parent = &passed.in_parent;
             let name = &child.config;
             let required = self.required(&name.local_name);
             let declared = required.is_some() && name.alias.is_none();
@@ -373,7 +374,7 @@ impl Check<'_, '_> {
                     self.warn(
                         "Reference to undefined provider",
                         format!(
-                            "There is no explicit declaration for local provider name \"{name}\" in {own}, so Terraform is assuming you mean to pass a configuration for \"{shown}\".\n\nIf you also control the child module, add a required_providers entry named \"{name}\" with the source address \"{shown}\"."
+                            "There is no explicit declaration for local provider name \"{name}\" in {module_name}, so Terraform is assuming you mean to pass a configuration for \"{shown}\".\n\nIf you also control the child module, add a required_providers entry named \"{name}\" with the source address \"{shown}\"."
                         ),
                         child.name_span,
                     );
@@ -392,9 +393,9 @@ impl Check<'_, '_> {
                 .module
                 .settings
                 .required_providers
-                .get(&given.config.local_name)
+                .get(&in_parent.config.local_name)
                 .map_or_else(
-                    || default_provider(self.node.module.dialect, &given.config.local_name),
+                    || default_provider(self.node.module.dialect, &in_parent.config.local_name),
                     |r| r.provider.clone(),
                 );
             if provider == given_provider {
@@ -408,13 +409,13 @@ impl Check<'_, '_> {
                 .values()
                 .find(|required| required.provider == given_provider)
                 .map(|required| required.local_name.clone());
-            let wanted = provider.for_display();
-            let got = given_provider.for_display();
+            let expected_type = provider.for_display();
+            let actual_type = given_provider.for_display();
             match other_name {
                 Some(other) => self.error(
                     "Provider type mismatch",
                     format!(
-                        "The assigned configuration is for provider \"{wanted}\", but local name \"{}\" in {parent} represents \"{got}\".\n\nTo pass this configuration to the child module, use the local name \"{other}\" instead.",
+                        "The assigned configuration is for provider \"{expected_type}\", but local name \"{}\" in {parent} represents \"{actual_type}\".\n\nTo pass this configuration to the child module, use the local name \"{other}\" instead.",
                         name.local_name
                     ),
                     child.name_span,
@@ -422,17 +423,17 @@ impl Check<'_, '_> {
                 None => self.error(
                     "Provider type mismatch",
                     format!(
-                        "The local name \"{}\" in {parent} represents provider \"{got}\", but \"{name}\" in {own} represents \"{wanted}\".\n\nEach provider has its own distinct configuration schema and provider types, so this module's \"{name}\" can be assigned only a configuration for {wanted}, which is not required by {own}.",
-                        given.config
+                        "The local name \"{}\" in {parent} represents provider \"{actual_type}\", but \"{name}\" in {module_name} represents \"{expected_type}\".\n\nEach provider has its own distinct configuration schema and provider types, so this module's \"{name}\" can be assigned only a configuration for {expected_type}, which is not required by {module_name}.",
+                        in_parent.config
                     ),
-                    given.name_span,
+                    in_parent.name_span,
                 ),
             }
         }
     }
 
     fn empty_configs(&mut self) {
-        let own = module_text(self.node);
+        let module_name = module_text(self.node);
         let mut by_name: IndexMap<&str, Vec<(&LocalProviderConfig, Span)>> = IndexMap::new();
         for (config, span) in &self.names.empty {
             by_name.entry(&config.local_name).or_default().push((config, *span));
@@ -444,7 +445,7 @@ impl Check<'_, '_> {
                 ProviderAddress::for_display,
             );
             let mut detail = format!(
-                "Earlier versions of Terraform used empty provider blocks (\"proxy provider configurations\") for child modules to declare their need to be passed a provider configuration by their callers. That approach was ambiguous and is now deprecated.\n\nIf you control this module, you can migrate to the new declaration syntax by removing all of the empty provider \"{name}\" blocks and then adding or updating an entry like the following to the required_providers block of {own}:\n    {name} = {{\n      source = \"{source}\"\n"
+                "Earlier versions of Terraform used empty provider blocks (\"proxy provider configurations\") for child modules to declare their need to be passed a provider configuration by their callers. That approach was ambiguous and is now deprecated.\n\nIf you control this module, you can migrate to the new declaration syntax by removing all of the empty provider \"{name}\" blocks and then adding or updating an entry like the following to the required_providers block of {module_name}:\n    {name} = {{\n      source = \"{source}\"\n"
             );
             if configs.iter().any(|(config, _)| config.alias.is_some()) {
                 let mut names: Vec<String> =

@@ -65,16 +65,16 @@ impl Provisioner {
     /// The provisioner's connection arguments. Its own take precedence over those of `around`, the
     /// resource's `connection` block.
     pub fn connection_within(&self, around: Option<&Connection>) -> Option<Arc<Body>> {
-        let (own, around) = match (&self.connection, around) {
-            (Some(own), Some(around)) => (&own.config, &around.config),
+        let (own_config, around) = match (&self.connection, around) {
+            (Some(own_connection), Some(around)) => (&own_connection.config, &around.config),
             (Some(only), None) | (None, Some(only)) => return Some(only.config.clone()),
             (None, None) => return None,
         };
         let mut merged = Body::clone(around);
         merged.composition = Composition::Merged;
-        merged.attributes.retain(|attribute| own.attribute(&attribute.name).is_none());
-        merged.attributes.extend(own.attributes.iter().cloned());
-        merged.blocks.extend(own.blocks.iter().cloned());
+        merged.attributes.retain(|attribute| own_config.attribute(&attribute.name).is_none());
+        merged.attributes.extend(own_config.attributes.iter().cloned());
+        merged.blocks.extend(own_config.blocks.iter().cloned());
         Some(Arc::new(merged))
     }
 }
@@ -142,10 +142,12 @@ impl Decoder<'_> {
                 ),
                 "connection" => {
                     if let Some(first) = &connection {
-                        let place = self.place(first.span);
+                        let location = self.place(first.span);
                         self.error(
                             "Duplicate connection block",
-                            format!("This provisioner already has a connection block at {place}."),
+                            format!(
+                                "This provisioner already has a connection block at {location}."
+                            ),
                             inner_span,
                         );
                         continue;

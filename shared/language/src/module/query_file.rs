@@ -69,15 +69,16 @@ impl Decoder<'_> {
             self.check_identifier(&label.text, "Invalid list block name", label.span);
         }
         let repetition = self.repetition(&mut content);
-        let given = content.take("provider");
-        if given.is_none() {
+        let provider_attribute = content.take("provider");
+        if provider_attribute.is_none() {
             self.error(
                 "Missing \"provider\" attribute",
                 "You must specify a provider attribute when defining a list block.",
                 span,
             );
         }
-        let provider = given.and_then(|a| self.provider_reference(&a.expression, "provider"));
+        let provider =
+            provider_attribute.and_then(|a| self.provider_reference(&a.expression, "provider"));
         let mut argument = |name: &str| content.take(name).map(|a| a.expression);
         let arguments = ListArguments {
             include_resource: argument("include_resource"),

@@ -291,10 +291,10 @@ impl Decoder<'_> {
                 span,
             );
         } else if let Some(first) = *first {
-            let place = self.place(first);
+            let location = self.place(first);
             self.error(
                 "Duplicate connection block",
-                format!("This \"removed\" block already has a connection block at {place}."),
+                format!("This \"removed\" block already has a connection block at {location}."),
                 span,
             );
         }
@@ -437,10 +437,10 @@ impl Decoder<'_> {
                 continue;
             }
             if let Some(first) = &data {
-                let place = self.place(first.span);
+                let location = self.place(first.span);
                 self.error(
                     "Multiple data resource blocks",
-                    format!("This check block already has a data resource defined at {place}."),
+                    format!("This check block already has a data resource defined at {location}."),
                     inner.header_span(),
                 );
                 continue;

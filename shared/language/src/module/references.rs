@@ -378,8 +378,8 @@ impl<'c> Validation<'c, '_> {
             if let Some(condition) = &trigger.condition {
                 self.expression(condition, available.and_self());
             }
-            for named in &trigger.actions {
-                if let TriggeredKey::Computed(key) = &named.key {
+            for triggered in &trigger.actions {
+                if let TriggeredKey::Computed(key) = &triggered.key {
                     self.expression(key, available);
                 }
             }

@@ -249,10 +249,10 @@ impl Decoder<'_> {
                         );
                     }
                     if let Some(first) = lifecycle_span {
-                        let place = self.place(first);
+                        let location = self.place(first);
                         self.error(
                             "Duplicate lifecycle block",
-                            format!("This resource already has a lifecycle block at {place}."),
+                            format!("This resource already has a lifecycle block at {location}."),
                             inner_span,
                         );
                         continue;
@@ -263,10 +263,10 @@ impl Decoder<'_> {
                 }
                 "connection" => {
                     if let Some(first) = &connection {
-                        let place = self.place(first.span);
+                        let location = self.place(first.span);
                         self.error(
                             "Duplicate connection block",
-                            format!("This resource already has a connection block at {place}."),
+                            format!("This resource already has a connection block at {location}."),
                             inner_span,
                         );
                         continue;

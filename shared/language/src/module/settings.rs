@@ -178,10 +178,10 @@ pub(super) struct SettingsBlocks {
 }
 
 impl Decoder<'_> {
-    pub(super) fn terraform_block(&mut self, block: Block, found: &mut SettingsBlocks) {
+    pub(super) fn terraform_block(&mut self, block: Block, blocks: &mut SettingsBlocks) {
         let mut content = self.content(block.body, &TERRAFORM);
         if let Some(attribute) = content.take("required_version") {
-            found.required_version.extend(self.version_requirement(&attribute));
+            blocks.required_version.extend(self.version_requirement(&attribute));
         }
         if let Some(attribute) = content.take("language") {
             self.language_edition(&attribute.expression);
@@ -201,7 +201,7 @@ impl Decoder<'_> {
                         let config = Arc::new(inner.body);
                         let kind = label.text;
                         let kind_span = label.span;
-                        found.backends.push(Backend { kind, kind_span, config, span });
+                        blocks.backends.push(Backend { kind, kind_span, config, span });
                     }
                 }
                 "encryption" => self.error(
@@ -212,10 +212,10 @@ impl Decoder<'_> {
                     format!("Plumbline does not implement OpenTofu's \"encryption\" block; the record store encrypts records instead. Save the decrypted state with \"tofu state pull\", remove this block, and run \"{PLUMB} migrate -state=FILE\"."),
                     inner.type_span,
                 ),
-                "cloud" => found.clouds.push(Cloud { config: Arc::new(inner.body), span }),
+                "cloud" => blocks.clouds.push(Cloud { config: Arc::new(inner.body), span }),
                 "required_providers" => {
                     if let Some(providers) = self.required_providers(inner.body) {
-                        found.required_providers.push((providers, span));
+                        blocks.required_providers.push((providers, span));
                     }
                 }
                 _ => {
@@ -225,7 +225,7 @@ impl Decoder<'_> {
                         self.only_constants(&inner.body);
                         let config = Arc::new(inner.body);
                         let local_name = label.text;
-                        found.provider_metas.push(ProviderMeta { local_name, config, span });
+                        blocks.provider_metas.push(ProviderMeta { local_name, config, span });
                     }
                 }
             }

@@ -204,7 +204,7 @@ impl Decoder<'_> {
     }
 
     fn variable_type(&mut self, expression: &Expression) -> (TypeConstraint, TextForm) {
-        let any = TypeConstraint::any;
+        let any_type = TypeConstraint::any;
         if let Some(quoted) = expression.as_string_literal() {
             let hint = match &**quoted {
                 "string" => Some(""),
@@ -230,7 +230,7 @@ impl Decoder<'_> {
                     expression.span,
                 ),
             }
-            return (any(), TextForm::Literal);
+            return (any_type(), TextForm::Literal);
         }
         let expression = &self.type_expression(expression);
         // Bare `list` and `map` are legacy forms of `list(any)` and `map(any)`.
@@ -243,7 +243,7 @@ impl Decoder<'_> {
         let failed = diagnostics.has_errors();
         self.diagnostics.extend(diagnostics);
         if failed {
-            return (any(), TextForm::Expression);
+            return (any_type(), TextForm::Expression);
         }
         let form =
             if constraint.ty.is_primitive() { TextForm::Literal } else { TextForm::Expression };

@@ -164,12 +164,12 @@ fn visit_children<'e>(
 
 /// Visits a type constraint, in which the names of types are not references.
 fn visit_type<'e>(ty: &'e Expression, bound: Option<&Bound<'_>>, visit: &mut dyn FnMut(Visit<'e>)) {
-    visit_traversals(ty, bound, &mut |found| {
-        if let Visit::Traversal(traversal) = &found
+    visit_traversals(ty, bound, &mut |visited| {
+        if let Visit::Traversal(traversal) = &visited
             && !(traversal.steps.is_empty()
                 && matches!(&*traversal.root, "string" | "number" | "bool" | "any"))
         {
-            visit(found);
+            visit(visited);
         }
     });
 }

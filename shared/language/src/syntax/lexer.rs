@@ -181,17 +181,17 @@ impl<'t> Lexer<'t> {
         if from >= self.no_comment_end_from {
             return None;
         }
-        let found = self.text[from..].windows(2).position(|pair| pair == b"*/");
-        if found.is_none() {
+        let close_offset = self.text[from..].windows(2).position(|pair| pair == b"*/");
+        if close_offset.is_none() {
             self.no_comment_end_from = from;
         }
-        found.map(|length| from + length + 2)
+        close_offset.map(|length| from + length + 2)
     }
 
     fn normal_token(&mut self, first: u8, start: usize) -> Token {
         use TokenKind::*;
         let second = self.byte(start + 1);
-        let one = |kind| (kind, 1);
+        let single_byte = |kind| (kind, 1);
         let (kind, length) = match first {
             b'a'..=b'z' | b'A'..=b'Z' | b'_' => {
                 let end = self.identifier_end(start);
@@ -201,20 +201,20 @@ impl<'t> Lexer<'t> {
                 let end = self.number_end(start);
                 return self.token(Number, start, end);
             }
-            b'\n' => one(Newline),
+            b'\n' => single_byte(Newline),
             b'\r' if second == b'\n' => (Newline, 2),
             b'"' => {
                 self.modes.push(Mode::Quoted);
-                one(OpenQuote)
+                single_byte(OpenQuote)
             }
             b'{' => {
                 self.braces += 1;
-                one(OpenBrace)
+                single_byte(OpenBrace)
             }
             b'}' => {
                 let ends = self.leave_sequence();
                 self.braces -= 1;
-                one(if ends { SequenceEnd } else { CloseBrace })
+                single_byte(if ends { SequenceEnd } else { CloseBrace })
             }
             b'~' if second == b'}' => {
                 self.leave_sequence();
@@ -223,32 +223,32 @@ impl<'t> Lexer<'t> {
             }
             b'<' if second == b'<' => match self.open_heredoc(start) {
                 Some(token) => return token,
-                None => one(Less),
+                None => single_byte(Less),
             },
-            b'[' => one(OpenBracket),
-            b']' => one(CloseBracket),
-            b'(' => one(OpenParen),
-            b')' => one(CloseParen),
+            b'[' => single_byte(OpenBracket),
+            b']' => single_byte(CloseBracket),
+            b'(' => single_byte(OpenParen),
+            b')' => single_byte(CloseParen),
             b'.' if second == b'.' && self.byte(start + 2) == b'.' => (Ellipsis, 3),
-            b'.' => one(Dot),
-            b',' => one(Comma),
-            b'*' => one(Star),
-            b'/' => one(Slash),
-            b'%' => one(Percent),
-            b'+' => one(Plus),
-            b'-' => one(Minus),
-            b'?' => one(Question),
+            b'.' => single_byte(Dot),
+            b',' => single_byte(Comma),
+            b'*' => single_byte(Star),
+            b'/' => single_byte(Slash),
+            b'%' => single_byte(Percent),
+            b'+' => single_byte(Plus),
+            b'-' => single_byte(Minus),
+            b'?' => single_byte(Question),
             b':' if second == b':' => (DoubleColon, 2),
-            b':' => one(Colon),
+            b':' => single_byte(Colon),
             b'=' if second == b'=' => (EqualEqual, 2),
             b'=' if second == b'>' => (FatArrow, 2),
-            b'=' => one(Equal),
+            b'=' => single_byte(Equal),
             b'<' if second == b'=' => (LessOrEqual, 2),
-            b'<' => one(Less),
+            b'<' => single_byte(Less),
             b'>' if second == b'=' => (GreaterOrEqual, 2),
-            b'>' => one(Greater),
+            b'>' => single_byte(Greater),
             b'!' if second == b'=' => (NotEqual, 2),
-            b'!' => one(Not),
+            b'!' => single_byte(Not),
             b'&' if second == b'&' => (And, 2),
             b'|' if second == b'|' => (Or, 2),
             _ => return self.foreign(first, start),

@@ -108,10 +108,10 @@ pub(super) fn unescape<'t>(
     }
     let mut text = String::with_capacity(raw.len());
     let mut rest = raw;
-    while let Some(found) = rest.bytes().position(is_special) {
-        text.push_str(&rest[..found]);
-        let start = raw.len() - rest.len() + found;
-        rest = &rest[found..];
+    while let Some(special_at) = rest.bytes().position(is_special) {
+        text.push_str(&rest[..special_at]);
+        let start = raw.len() - rest.len() + special_at;
+        rest = &rest[special_at..];
         let length = if rest.starts_with("$${") || rest.starts_with("%%{") {
             text.push_str(&rest[1..3]);
             3
@@ -163,10 +163,10 @@ fn backslash(rest: &str, start: usize, text: &mut String, errors: &mut Vec<Escap
             return 1 + other.len_utf8();
         }
     };
-    let given = rest[2..].bytes().take(digits).take_while(u8::is_ascii_hexdigit).count();
-    let length = 2 + given;
+    let digit_count = rest[2..].bytes().take(digits).take_while(u8::is_ascii_hexdigit).count();
+    let length = 2 + digit_count;
     let code = u32::from_str_radix(&rest[2..length], 16).unwrap_or(0);
-    if given < digits {
+    if digit_count < digits {
         let count = if digits == 4 { "four" } else { "eight" };
         refuse(
             format!(

@@ -188,8 +188,8 @@ impl<'t> Parser<'t> {
         };
         if parser.exceeds_limit {
             let detail = "A configuration file must be smaller than 4 GiB. Split this file.";
-            let place = Span::new(file, base, base);
-            parser.diagnostics.push(Diagnostic::error("File too large", detail).at(place));
+            let span = Span::new(file, base, base);
+            parser.diagnostics.push(Diagnostic::error("File too large", detail).at(span));
         }
         parser
     }
@@ -198,9 +198,9 @@ impl<'t> Parser<'t> {
     /// lexical error is missed.
     fn finish(mut self) -> Diagnostics {
         while self.lexer.next().kind != TokenKind::EndOfFile {}
-        let mut all: Diagnostics = self.lexer.diagnostics.into_iter().collect();
-        all.extend(self.diagnostics);
-        all
+        let mut diagnostics: Diagnostics = self.lexer.diagnostics.into_iter().collect();
+        diagnostics.extend(self.diagnostics);
+        diagnostics
     }
 
     // Tokens
@@ -358,12 +358,12 @@ impl<'t> Parser<'t> {
     ) -> R {
         if self.depth >= MAX_NESTING {
             if !self.recovering {
-                let place = self.peek();
+                let token = self.peek();
                 let detail = format!(
                     "Brackets, templates, operators and blocks can be nested at most {MAX_NESTING} \
                      levels deep. Move the inner parts into local values."
                 );
-                self.report("Configuration nested too deeply", detail, place);
+                self.report("Configuration nested too deeply", detail, token);
                 self.exceeds_limit = true;
             }
             self.recovering = true;

@@ -1,8 +1,8 @@
 //! "Did you mean …?"
 
 /// The first candidate that differs from `given` by at most two edits.
-pub fn suggest<'c>(given: &str, candidates: impl IntoIterator<Item = &'c str>) -> Option<&'c str> {
-    candidates.into_iter().find(|candidate| distance(given, candidate) <= 2)
+pub fn suggest<'c>(name: &str, candidates: impl IntoIterator<Item = &'c str>) -> Option<&'c str> {
+    candidates.into_iter().find(|candidate| distance(name, candidate) <= 2)
 }
 
 /// The number of characters to insert, delete or replace.

@@ -34,9 +34,9 @@ impl RootValues {
     /// Merges two sets of values. Those of `others` take precedence.
     #[must_use]
     pub fn overlaid(&self, others: &RootValues) -> RootValues {
-        let mut all = self.clone();
-        all.0.extend(others.0.iter().map(|(name, given)| (name.clone(), given.clone())));
-        all
+        let mut merged = self.clone();
+        merged.0.extend(others.0.iter().map(|(name, given)| (name.clone(), given.clone())));
+        merged
     }
 
     /// Parses the values for a module's variables. Values for undeclared variables are returned
@@ -48,8 +48,9 @@ impl RootValues {
     ) -> (Resolved, BTreeMap<Arc<str>, Value>, Diagnostics) {
         let declared = |name: &Arc<str>| module.variables.contains_key(name);
         let own = self.0.iter().filter(|(name, _)| declared(name));
-        let own = RootValues(own.map(|(name, given)| (name.clone(), given.clone())).collect());
-        let (resolved, mut diagnostics) = own.resolve(module, sources);
+        let declared_values =
+            RootValues(own.map(|(name, given)| (name.clone(), given.clone())).collect());
+        let (resolved, mut diagnostics) = declared_values.resolve(module, sources);
         let others = self.0.iter().filter(|(name, _)| !declared(name));
         let others = others.filter_map(|(name, given)| {
             let value = match &given.content {
@@ -178,8 +179,8 @@ fn untyped_value(text: &str) -> Value {
     let sources = Sources::new();
     let file = sources.add("<value>", text.as_bytes());
     let (expression, mut errors) = parse_expression(&sources, file, text.as_bytes(), 0);
-    let (value, more) = constant(&expression);
-    errors.extend(more);
+    let (value, value_diagnostics) = constant(&expression);
+    errors.extend(value_diagnostics);
     if errors.has_errors() { Value::string(text) } else { value }
 }
 
@@ -277,7 +278,7 @@ fn unsuitable(
     let name = &variable.name;
     let how = match &given.source {
         ValueSource::File(span) | ValueSource::NamedFile(span) | ValueSource::Test(span) => {
-            let place = sources.range(variable.span);
+            let location = sources.range(variable.span);
             if variable.is_secret() {
                 let kind = if variable.sensitive { "sensitive" } else { "ephemeral" };
                 let detail = format!(
@@ -288,7 +289,7 @@ fn unsuitable(
             }
             let verb = if given.value.is_null() { "defined" } else { "declared" };
             let detail = format!(
-                "The given value is not suitable for var.{name} {verb} at {place}: {reason}."
+                "The given value is not suitable for var.{name} {verb} at {location}: {reason}."
             );
             return Box::new(Diagnostic::error(summary, detail).at(*span));
         }

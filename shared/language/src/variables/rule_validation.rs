@@ -35,9 +35,9 @@ pub fn validate_resource_rule(evaluation: &mut Evaluation<'_>, rule: &CheckRule)
 
 /// The extra checks for an output's precondition, in addition to evaluating it as a plan does.
 pub fn validate_output_rule(evaluation: &mut Evaluation<'_>, rule: &CheckRule) {
-    let both = [&rule.condition, &rule.error_message];
-    for expression in both {
-        evaluation.diagnostics.extend(unbound_names(evaluation.scope(), &both, expression));
+    let expressions = [&rule.condition, &rule.error_message];
+    for expression in expressions {
+        evaluation.diagnostics.extend(unbound_names(evaluation.scope(), &expressions, expression));
     }
 }
 
@@ -51,8 +51,8 @@ pub fn validate_check_rule(evaluation: &mut Evaluation<'_>, rule: &CheckRule) {
         .for_each(|name| check.add(name));
     evaluation.diagnostics.extend(check.errors());
     has_valid_message(evaluation, rule, RuleWords::Condition);
-    let both = [&rule.condition, &rule.error_message];
-    evaluation.diagnostics.extend(unbound_names(scope, &both, &rule.error_message));
+    let expressions = [&rule.condition, &rule.error_message];
+    evaluation.diagnostics.extend(unbound_names(scope, &expressions, &rule.error_message));
 }
 
 /// Terraform evaluates a condition even if its references are invalid, which adds "Unknown
@@ -63,15 +63,18 @@ fn unbound_names(
     together: &[&Expression],
     expression: &Expression,
 ) -> Diagnostics {
-    let all = together.iter().flat_map(|one| references_in(one)).flatten().any(|reference| {
-        matches!(
-            reference.subject,
-            Subject::Resource(_) | Subject::ModuleCall(_) | Subject::SelfObject
-        ) && scope.check(&reference).has_errors()
-    });
+    let reports_all =
+        together.iter().flat_map(|expression| references_in(expression)).flatten().any(
+            |reference| {
+                matches!(
+                    reference.subject,
+                    Subject::Resource(_) | Subject::ModuleCall(_) | Subject::SelfObject
+                ) && scope.check(&reference).has_errors()
+            },
+        );
     let mut errors = Diagnostics::new();
     for name in traversals_in(expression) {
-        if all || scope.parse(&name).is_err() && !ALWAYS_BOUND.contains(&&*name.root) {
+        if reports_all || scope.parse(&name).is_err() && !ALWAYS_BOUND.contains(&&*name.root) {
             let detail = format!("There is no variable named {:?}.", name.root);
             errors.push(Diagnostic::error("Unknown variable", detail).at(name.root_span));
         }

@@ -280,20 +280,24 @@ pub fn check_variable(
         reads.append(evaluation.reads);
         // Terraform lets an error message show a sensitive variable. Plumbline hides it, but must
         // not add an error that a module's test does not expect.
-        let only_hides = |found: &Diagnostic| {
+        let only_hides = |diagnostic: &Diagnostic| {
             variable.sensitive
                 && matches!(outcome, RuleOutcome::Fail(_))
-                && found.cause == Some(Cause::Sensitive)
+                && diagnostic.cause == Some(Cause::Sensitive)
         };
-        for found in evaluation.diagnostics {
-            diagnostics.push(if only_hides(&found) { found.as_warning() } else { found });
+        for diagnostic in evaluation.diagnostics {
+            diagnostics.push(if only_hides(&diagnostic) {
+                diagnostic.as_warning()
+            } else {
+                diagnostic
+            });
         }
         if let RuleOutcome::Fail(message) = &outcome {
-            let place = scope.sources().range(rule.span);
+            let location = scope.sources().range(rule.span);
             diagnostics.push(
                 Diagnostic::error(
                     "Invalid value for variable",
-                    format!("{message}\n\nThis was checked by the validation rule at {place}."),
+                    format!("{message}\n\nThis was checked by the validation rule at {location}."),
                 )
                 .at(subject)
                 .with_values(values)

@@ -50,10 +50,10 @@ pub fn values_from_text(
         return Err(ValuesTextError::Syntax(in_one_line(&diagnostics, &sources)));
     }
     if let Some(block) = body.blocks.first() {
-        let place = sources.range(block.type_span);
+        let location = sources.range(block.type_span);
         let others = others(body.blocks.len());
         return Err(ValuesTextError::Content(format!(
-            "{place}: Unexpected {:?} block; Blocks are not allowed here.{others}",
+            "{location}: Unexpected {:?} block; Blocks are not allowed here.{others}",
             &*block.type_name
         )));
     }
@@ -82,17 +82,17 @@ pub fn text_of_values(values: &BTreeMap<Arc<str>, Value>) -> Result<String, Valu
 
 fn in_one_line(diagnostics: &Diagnostics, sources: &Sources) -> String {
     let Some(first) = diagnostics.iter().next() else { return String::new() };
-    let place = match first.subject {
+    let location = match first.subject {
         Some(span) => format!("{}: ", sources.range(span)),
         None => String::new(),
     };
     let others = others(diagnostics.len());
-    format!("{place}{}; {}{others}", first.summary, first.detail)
+    format!("{location}{}; {}{others}", first.summary, first.detail)
 }
 
-fn others(all: usize) -> String {
-    match all {
+fn others(total: usize) -> String {
+    match total {
         0 | 1 => String::new(),
-        more => format!(", and {} other diagnostic(s)", more - 1),
+        count => format!(", and {} other diagnostic(s)", count - 1),
     }
 }

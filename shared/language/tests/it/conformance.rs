@@ -51,22 +51,22 @@ fn cases<T: DeserializeOwned>(file: &str) -> Vec<T> {
 #[test]
 fn expressions_give_what_terraform_prints() {
     let console = EmptyConsole::new();
-    let all: Vec<ExpressionCase> = cases("expressions.jsonl");
+    let all_cases: Vec<ExpressionCase> = cases("expressions.jsonl");
     let mut wrong = String::new();
-    for case in &all {
+    for case in &all_cases {
         let expected = case.result.clone().map_or_else(|| Err(case.errors.clone()), Ok);
-        let found = console.line(&case.expression);
-        if found != expected {
-            wrong.push_str(&format!("{}\n  {expected:?}\n  {found:?}\n", case.expression));
+        let actual = console.line(&case.expression);
+        if actual != expected {
+            wrong.push_str(&format!("{}\n  {expected:?}\n  {actual:?}\n", case.expression));
         }
     }
-    assert!(wrong.is_empty(), "of {}:\n{wrong}", all.len());
+    assert!(wrong.is_empty(), "of {}:\n{wrong}", all_cases.len());
 }
 
 #[test]
 fn files_are_laid_out_as_terraform_does() {
-    let all: Vec<FormattingCase> = cases("formatting.jsonl");
-    for case in &all {
+    let all_cases: Vec<FormattingCase> = cases("formatting.jsonl");
+    for case in &all_cases {
         let sources = Sources::new();
         let file = sources.add("main.tf", case.input.as_bytes());
         let output =
@@ -91,8 +91,8 @@ impl EmptyConsole {
 
     /// The output for a line, or the summaries of its errors.
     fn line(&self, line: &str) -> Result<String, Vec<String>> {
-        let summaries = |found: &Diagnostics| {
-            found
+        let summaries = |diagnostics: &Diagnostics| {
+            diagnostics
                 .iter()
                 .filter(|diagnostic| diagnostic.is_error())
                 .map(|diagnostic| diagnostic.summary.clone())

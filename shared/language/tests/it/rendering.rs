@@ -151,7 +151,7 @@ fn diagnostics_are_sorted_by_place() {
     let sources = Sources::new();
     let root = sources.add("z.tf", "x".as_bytes());
     let nested = sources.add("modules/a/a.tf", "x".as_bytes());
-    let all: Diagnostics = [
+    let diagnostics: Diagnostics = [
         Diagnostic::error("nested", "").at(Span::new(nested, 0, 1)),
         Diagnostic::error("second", "").at(Span::new(root, 1, 1)),
         Diagnostic::error("first", "").at(Span::new(root, 0, 1)),
@@ -161,7 +161,7 @@ fn diagnostics_are_sorted_by_place() {
     .into_iter()
     .collect();
     let order: Vec<_> =
-        all.sorted(&sources).into_iter().map(|diagnostic| diagnostic.summary).collect();
+        diagnostics.sorted(&sources).into_iter().map(|diagnostic| diagnostic.summary).collect();
     assert_eq!(order, ["warning", "nowhere", "first", "second", "nested"]);
 }
 

@@ -35,12 +35,12 @@ fn run(files: &[(&str, &str)], environment: &[(&str, &str)], arguments: &[&str])
             })
             .collect(),
     };
-    let (given, mut diagnostics) = given_values(&files, Path::new(""), &inputs, &sources);
+    let (root_values, mut diagnostics) = given_values(&files, Path::new(""), &inputs, &sources);
     let module: &Module = &configuration.root.module;
     let mut values = BTreeMap::new();
     if !diagnostics.has_errors() {
-        let (resolved, more) = given.resolve(module, &sources);
-        diagnostics.extend(more);
+        let (resolved, resolve_diagnostics) = root_values.resolve(module, &sources);
+        diagnostics.extend(resolve_diagnostics);
         diagnostics.extend(resolved.refuse_missing(module));
         if !diagnostics.has_errors() {
             for variable in module.variables.values() {
@@ -56,8 +56,8 @@ fn run(files: &[(&str, &str)], environment: &[(&str, &str)], arguments: &[&str])
     let messages = diagnostics
         .iter()
         .map(|d| {
-            let place = d.subject.map_or("-".into(), |span| sources.range(span).to_string());
-            format!("{place} {}: {}", d.summary, d.detail)
+            let location = d.subject.map_or("-".into(), |span| sources.range(span).to_string());
+            format!("{location} {}: {}", d.summary, d.detail)
         })
         .collect();
     Run { values, messages }
@@ -271,18 +271,18 @@ fn sensitive_variables_have_marked_values() {
 #[test]
 fn json_is_taken_as_it_is() {
     let main = [("main.tf", "variable \"a\" {}\n")];
-    let given = |text: &str| {
+    let with_json_file = |text: &str| {
         let files = [main[0], ("terraform.tfvars.json", text)];
         let run = run(&files, &[], &[]);
         assert_eq!(run.messages, [""; 0], "{text}");
         run.values["a"].clone()
     };
     // `//` is a comment at the top level, and an ordinary member below it.
-    let value = given("{\"//\": 1, \"//\": 2, \"a\": {\"//\": \"c\", \"x\": \"${b}\"}}");
+    let value = with_json_file("{\"//\": 1, \"//\": 2, \"a\": {\"//\": \"c\", \"x\": \"${b}\"}}");
     let expected = [("//", Value::string("c")), ("x", Value::string("${b}"))];
     assert_eq!(value, Value::object(expected));
     let deep = format!("{{\"a\": {}{}}}", "[".repeat(5_000), "]".repeat(5_000));
-    assert_eq!(given(&deep).extent().depth, 5_000);
+    assert_eq!(with_json_file(&deep).extent().depth, 5_000);
 }
 
 #[test]

@@ -218,7 +218,7 @@ impl BundleFiles {
         }
         let mut files = BTreeMap::new();
         let mut links = BTreeMap::new();
-        let mut left = bounds.bytes;
+        let mut bytes_left = bounds.bytes;
         for at in 0..archive.len() {
             let entry = archive.by_index(at).map_err(damaged)?;
             let Some(path) = bundled_path(entry.name_raw(), ArchiveLayout::Plain, bounds)? else {
@@ -233,7 +233,7 @@ impl BundleFiles {
             let executable = entry.unix_mode().is_some_and(|mode| mode & 0o100 != 0);
             let is_link = entry.is_symlink();
             let mut content = Vec::new();
-            let read = Bounded { inner: entry, left }.read_to_end(&mut content);
+            let read = Bounded { inner: entry, left: bytes_left }.read_to_end(&mut content);
             read.map_err(|error| {
                 if is_exceeded(&error) {
                     BundleError::TooLarge { limit: bounds.bytes, unit: "bytes" }
@@ -241,7 +241,7 @@ impl BundleFiles {
                     BundleError::DamagedZip(error)
                 }
             })?;
-            left = left.saturating_sub(content.len() as u64);
+            bytes_left = bytes_left.saturating_sub(content.len() as u64);
             if is_link {
                 let target = String::from_utf8(content);
                 links.insert(path, target.map_or(Link::Nowhere, Link::Relative));

@@ -33,10 +33,10 @@ impl BundleFiles {
         skips: &dyn Fn(&Path) -> bool,
     ) -> Result<BundleFiles, BundleError> {
         let skips = |path: &Path| skips(path) || self.has_intact_link(folder, path);
-        let found = files_except(folder, Bounds::default(), &skips)?
+        let existing_files = files_except(folder, Bounds::default(), &skips)?
             .into_iter()
             .map(|(path, file)| (path.to_string_lossy().into_owned(), file));
-        let files = found.filter(|(path, file)| self.get(path) != Some(file)).collect();
+        let files = existing_files.filter(|(path, file)| self.get(path) != Some(file)).collect();
         Ok(BundleFiles { files, ..BundleFiles::default() })
     }
 
@@ -129,15 +129,15 @@ fn files_except(
 ) -> Result<Vec<(PathBuf, BundleFile)>, BundleError> {
     let failed =
         |path: &Path, source| BundleError::Files { path: path.display().to_string(), source };
-    let mut found = Vec::new();
+    let mut files = Vec::new();
     let mut bytes = 0_u64;
     let mut entries = 0_u64;
     let mut waiting = vec![PathBuf::new()];
     while let Some(folder) = waiting.pop() {
-        let here = root.join(&folder);
+        let directory = root.join(&folder);
 
-        for entry in fs::read_dir(&here).map_err(|e| failed(&here, e))? {
-            let entry = entry.map_err(|e| failed(&here, e))?;
+        for entry in fs::read_dir(&directory).map_err(|e| failed(&directory, e))? {
+            let entry = entry.map_err(|e| failed(&directory, e))?;
             let at = entry.path();
             if entry.file_name() == ".git" {
                 continue;
@@ -162,7 +162,7 @@ fn files_except(
                 _ => continue,
             };
             if metadata.is_dir() {
-                if !encloses(&entry, &here).map_err(|e| failed(&at, e))? {
+                if !encloses(&entry, &directory).map_err(|e| failed(&at, e))? {
                     waiting.push(path);
                 }
                 continue;
@@ -173,10 +173,10 @@ fn files_except(
             }
             let content = fs::read(&at).map_err(|e| failed(&at, e))?.into();
             let executable = metadata.permissions().mode() & 0o100 != 0;
-            found.push((path, BundleFile { content, executable }));
+            files.push((path, BundleFile { content, executable }));
         }
     }
-    Ok(found)
+    Ok(files)
 }
 
 /// Whether an entry of `folder` is a link to that folder or to one above it, which would recurse

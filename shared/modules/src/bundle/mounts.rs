@@ -53,9 +53,9 @@ fn inside_submodule<'f>(
     find: impl Fn(&str) -> Option<&'f BundleFile>,
 ) -> Option<BundleFile> {
     path.match_indices('/').find_map(|(at, _)| {
-        let whole =
+        let root_mount =
             Mount::from_file(path, find(&path[..at])?).filter(|mount| mount.part.is_empty())?;
-        Some(Mount { part: path[at + 1..].to_owned(), ..whole }.placeholder())
+        Some(Mount { part: path[at + 1..].to_owned(), ..root_mount }.placeholder())
     })
 }
 
@@ -99,8 +99,8 @@ impl BundleFiles {
     #[doc(hidden)]
     pub fn mount(&mut self, mount: &Mount, submodule: &BundleFiles) -> Result<(), BundleError> {
         self.files.remove(&mount.path);
-        let mut found = submodule.below(&mount.part).peekable();
-        if found.peek().is_none() && !mount.part.is_empty() {
+        let mut entries = submodule.below(&mount.part).peekable();
+        if entries.peek().is_none() && !mount.part.is_empty() {
             let nested = inside_submodule(&mount.part, |path| submodule.get(path));
             let placeholder = nested.unwrap_or_else(|| GapKind::BrokenLink.placeholder());
             self.files.insert(mount.path.clone(), placeholder);
@@ -111,7 +111,7 @@ impl BundleFiles {
             }
         }
         let separator = if mount.part.is_empty() { "/" } else { "" };
-        for (path, file) in found {
+        for (path, file) in entries {
             let path = format!("{}{separator}{}", mount.path, &path[mount.part.len()..]);
             self.files.insert(path, mounted(file));
         }

@@ -104,15 +104,16 @@ impl BundleFiles {
             Some((path.clone(), stub.path.to_owned()))
         };
         let origins: BTreeMap<String, String> = self.files.iter().filter_map(origin).collect();
-        let wanted: BTreeSet<&str> = origins.values().map(String::as_str).collect();
+        let origin_paths: BTreeSet<&str> = origins.values().map(String::as_str).collect();
         let tar = &mut MultiGzDecoder::new(archive);
         let mut room = Bounds::default().bytes;
         let mut content = |path: &str, content: &mut dyn Read, size: u64| {
-            wanted.contains(path).then(|| read_within(&mut room, content, size)).transpose()
+            origin_paths.contains(path).then(|| read_within(&mut room, content, size)).transpose()
         };
-        let found = read_entries_with(tar, ArchiveLayout::OneFolder, OUTLINE_BOUNDS, &mut content)?;
+        let entries =
+            read_entries_with(tar, ArchiveLayout::OneFolder, OUTLINE_BOUNDS, &mut content)?;
         for (path, origin) in origins {
-            let Some(file) = found.files.get(&origin) else {
+            let Some(file) = entries.files.get(&origin) else {
                 return Err(BundleError::Path { path: origin, problem: "is missing" });
             };
             self.files.insert(path, file.clone());

@@ -36,13 +36,13 @@ impl BundleFiles {
             for entry in fs::read_dir(folder.join(&prefix))? {
                 let entry = entry?;
                 let location = entry.path();
-                let found = entry.metadata()?;
+                let metadata = entry.metadata()?;
                 let path = entry.file_name().to_str().map(|name| format!("{prefix}{name}"));
-                if found.is_dir() {
+                if metadata.is_dir() {
                     let prefix = path.map(|path| path + "/");
                     match prefix {
                         Some(prefix)
-                            if found.mode() == directory_mode && self.has_below(&prefix) =>
+                            if metadata.mode() == directory_mode && self.has_below(&prefix) =>
                         {
                             unread.push(prefix)
                         }
@@ -50,7 +50,7 @@ impl BundleFiles {
                     }
                     continue;
                 }
-                let fits = |file: &BundleFile| file.fits(&found, directory_mode);
+                let fits = |file: &BundleFile| file.fits(&metadata, directory_mode);
                 match path.filter(|path| self.get(path).is_some_and(fits)) {
                     Some(path) => {
                         kept.insert(path);
@@ -76,11 +76,11 @@ impl BundleFile {
 
     /// Whether a file has this size and mode. A file with a second hard link does not
     /// count, because a write through that link would change it.
-    fn fits(&self, found: &Metadata, allowed_permissions: u32) -> bool {
-        found.is_file()
-            && found.nlink() == 1
-            && found.mode() & 0o7777 == self.mode() & allowed_permissions
-            && found.len() == self.content.len() as u64
+    fn fits(&self, metadata: &Metadata, allowed_permissions: u32) -> bool {
+        metadata.is_file()
+            && metadata.nlink() == 1
+            && metadata.mode() & 0o7777 == self.mode() & allowed_permissions
+            && metadata.len() == self.content.len() as u64
     }
 
     /// Returns whether a file of the same size has this content, and gives it the current time:

@@ -56,9 +56,9 @@ impl<'a> GitHubRevision<'a> {
         let repository = escaped(repository);
         let reference = escaped(reference);
         let token = sources.github_token.as_ref();
-        let given =
+        let token_login =
             token.map(|token| format!("x-access-token:{}", percent_encoded(token.expose().trim())));
-        let user = if url.scheme == "https" { url.user.or(given) } else { given };
+        let user = if url.scheme == "https" { url.user.or(token_login) } else { token_login };
         Ok(GitHubRevision { sources, repository, reference, user })
     }
 
@@ -111,13 +111,13 @@ impl<'a> GitHubRevision<'a> {
             let others = missing.len() - 1;
             return incomplete(format!("it omits {first} and {others} other files"));
         }
-        let mut left = self.sources.bounds.bytes;
+        let mut bytes_left = self.sources.bounds.bytes;
         for entry in &missing {
             let blob = self.blob(entry).await?;
-            let Some(rest) = left.checked_sub(blob.len() as u64) else {
+            let Some(rest) = bytes_left.checked_sub(blob.len() as u64) else {
                 return incomplete(format!("{} exceeds the size limit", entry.path));
             };
-            left = rest;
+            bytes_left = rest;
             files.restore(entry, blob);
         }
         Ok(())

@@ -64,8 +64,8 @@ async fn archives_are_unpacked() {
         assert!(!fixture.path("root/.terraform/modules/a/.terraform").exists(), "{path}");
         assert!(!fixture.path("root/.terraform/modules/.partial").exists(), "{path}");
     }
-    let asked = server.take_visits();
-    assert!(asked.iter().all(|request| !request.path.contains("archive=")), "{asked:?}");
+    let visits = server.take_visits();
+    assert!(visits.iter().all(|request| !request.path.contains("archive=")), "{visits:?}");
 }
 
 #[tokio::test]
@@ -102,8 +102,8 @@ async fn servers_may_name_another_address() {
         fixture.install().await.assert_installed();
         assert_eq!(fixture.read(&format!("root/.terraform/modules/a/{file}")), "# inner", "{path}");
     }
-    let asked = server.take_visits();
-    assert!(asked.iter().any(|request| request.path == "/header?terraform-get=1"), "{asked:?}");
+    let visits = server.take_visits();
+    assert!(visits.iter().any(|request| request.path == "/header?terraform-get=1"), "{visits:?}");
     let cases = [
         ("nothing", "no source URL was returned"),
         ("absent", "bad response code: 404"),
@@ -114,8 +114,8 @@ async fn servers_may_name_another_address() {
     for (path, problem) in cases {
         let outcome = call(&format!("{}/{path}", server.url(""))).install().await;
         outcome.assert_refused("Failed to download module", problem);
-        let place = "Could not download module \"a\" (main.tf:1) source code from";
-        outcome.assert_refused("Failed to download module", place);
+        let prefix = "Could not download module \"a\" (main.tf:1) source code from";
+        outcome.assert_refused("Failed to download module", prefix);
     }
 }
 

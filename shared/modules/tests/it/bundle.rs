@@ -83,8 +83,8 @@ fn paths_that_leave_the_archive_are_refused() {
     }
     let twice = unpacked(&[file("a.tf", "x"), file("a.tf", "y")]);
     assert!(matches!(twice, Err(BundleError::Path { .. })), "{twice:?}");
-    let both = unpacked(&[file("a", "x"), file("a/b.tf", "y")]);
-    assert!(matches!(both, Err(BundleError::Path { .. })), "{both:?}");
+    let conflicting = unpacked(&[file("a", "x"), file("a/b.tf", "y")]);
+    assert!(matches!(conflicting, Err(BundleError::Path { .. })), "{conflicting:?}");
     let device = unpacked(&[entry(EntryType::Char, "null", "", b"")]);
     assert!(matches!(device, Err(BundleError::Path { .. })), "{device:?}");
 }
@@ -165,8 +165,12 @@ fn a_checkout_has_the_links_that_stay_inside_it() {
     entries.extend(cases.map(|(path, text, _)| symlink(path, text)));
     let folder = checked_out(unpacked(&entries).unwrap());
     for (path, _, expected) in cases {
-        let found = folder.path().join(path).read_link().ok();
-        assert_eq!(found.as_deref().and_then(|resolved| resolved.to_str()), expected, "{path}");
+        let link_target = folder.path().join(path).read_link().ok();
+        assert_eq!(
+            link_target.as_deref().and_then(|resolved| resolved.to_str()),
+            expected,
+            "{path}"
+        );
     }
 }
 
@@ -212,8 +216,8 @@ fn a_small_archive_cannot_unpack_to_a_large_one() {
 fn what_is_no_archive_is_refused() {
     let refused = BundleFiles::from_archive(&b"hello"[..], ArchiveLayout::Plain, Bounds::default());
     assert!(matches!(refused, Err(BundleError::Damaged(_))), "{refused:?}");
-    let whole = packed(&[file("a.tf", &"x".repeat(5_000))]);
-    let cut = &whole[..whole.len() / 2];
+    let archive = packed(&[file("a.tf", &"x".repeat(5_000))]);
+    let cut = &archive[..archive.len() / 2];
     let refused = BundleFiles::from_archive(cut, ArchiveLayout::Plain, Bounds::default());
     assert!(matches!(refused, Err(BundleError::Damaged(_))), "{refused:?}");
 }

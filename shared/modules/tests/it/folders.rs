@@ -39,13 +39,13 @@ async fn a_module_that_calls_itself_is_refused() {
 async fn what_is_not_there_is_said_with_its_place() {
     let fixture = Fixture::new("\nmodule \"a\" {\n  source = \"./nope\"\n}\n");
     let outcome = fixture.install().await;
-    let [cause, place] = &*outcome.errors else { panic!("{:?}", outcome.errors) };
+    let [cause, location] = &*outcome.errors else { panic!("{:?}", outcome.errors) };
     assert!(
         cause.starts_with("Unreadable module directory: The path nope cannot be resolved"),
         "{cause}"
     );
     assert_eq!(
-        place,
+        location,
         "Unreadable module directory: The directory nope could not be read for module \"a\" at main.tf:2."
     );
     assert_eq!(outcome.manifest, r#"{"Modules":[{"Key":"","Source":"","Dir":"."}]}"#);

@@ -15,12 +15,12 @@ fn versions(versions: &[&str]) -> String {
 fn registry() -> Site {
     let site = Site::start_plain();
     let at = |address: &str| Page::status(204).with_header("x-terraform-get", address);
-    let all = versions(&["0.9.0", "1.0.0", "1.2.0", "1.10.0", "2.0.0-beta1", "x"]);
+    let all_versions = versions(&["0.9.0", "1.0.0", "1.2.0", "1.10.0", "2.0.0-beta1", "x"]);
     let newest = "{\"location\":\"../../../../../packages/1.10.0.zip\"}";
     let older = tar_gz(&[("top/main.tf", "# 1.2.0"), ("top/modules/x/main.tf", "# x")]);
     let newer = zip(&[("main.tf", "# 1.10.0"), ("modules/x/main.tf", "# x")]);
     let pages = [
-        ("/v1/acme/net/aws/versions", Page::file(all)),
+        ("/v1/acme/net/aws/versions", Page::file(all_versions)),
         ("/v1/acme/none/aws/versions", Page::file(versions(&[]))),
         ("/v1/acme/odd/aws/versions", Page::file("{}")),
         ("/v1/acme/broken/aws/versions", Page::status(500)),
@@ -59,12 +59,12 @@ async fn the_newest_version_that_will_do_is_installed() {
         ("acme/net/aws//modules/x", "", "1.10.0", "a/main.tf", "/modules/x"),
         ("acme/net/aws//modules/x", "1.2.0", "1.2.0", "a/top/main.tf", "/top/modules/x"),
     ];
-    for (source, wanted, version, file, inside) in cases {
-        let fixture = scene_of(source, wanted);
+    for (source, constraint, version, file, inside) in cases {
+        let fixture = scene_of(source, constraint);
         let outcome = fixture.install().await;
         outcome.assert_installed();
         let text = fixture.read(&format!("root/.terraform/modules/{file}"));
-        assert_eq!(text, format!("# {version}"), "{source} {wanted}");
+        assert_eq!(text, format!("# {version}"), "{source} {constraint}");
         let manifest_entry = format!(
             r#"{{"Key":"a","Source":"{HOST}/{source}","Version":"{version}","Dir":".terraform/modules/a{inside}"}}"#
         );

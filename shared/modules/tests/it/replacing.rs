@@ -52,9 +52,9 @@ fn no_change_to_the_folder_survives() {
     files.write_to(&fresh).unwrap();
     files.write_to(&outside).unwrap();
     let link = |path: &str| {
-        let own: PathBuf = root.join(path).components().collect();
-        fs::remove_file(&own).or_else(|_| fs::remove_dir_all(&own)).unwrap();
-        symlink(outside.join(path), own).unwrap();
+        let full_path: PathBuf = root.join(path).components().collect();
+        fs::remove_file(&full_path).or_else(|_| fs::remove_dir_all(&full_path)).unwrap();
+        symlink(outside.join(path), full_path).unwrap();
     };
     let chmod = |path: &str| fs::set_permissions(root.join(path), Permissions::from_mode(0o711));
     let changes: [&dyn Fn(); 12] = [

@@ -116,8 +116,8 @@ impl Fixture {
             manifest: installed.manifest.to_json(),
             may_pass: installed.may_pass,
         };
-        let all = diagnostics.iter().chain(installed.diagnostics.iter());
-        for diagnostic in all.chain(installed.in_files.iter()) {
+        let all_diagnostics = diagnostics.iter().chain(installed.diagnostics.iter());
+        for diagnostic in all_diagnostics.chain(installed.in_files.iter()) {
             let text = format!("{}: {}", diagnostic.summary, diagnostic.detail);
             if diagnostic.is_error() {
                 outcome.errors.push(text);

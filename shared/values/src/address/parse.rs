@@ -47,12 +47,12 @@ impl<'a> Scanner<'a> {
         }
         (end > 0).then(|| &self.rest[..end])
     }
-    fn name(&mut self, what: &str) -> Scan<&'a str> {
+    fn name(&mut self, description: &str) -> Scan<&'a str> {
         let name = self.peek_name().ok_or_else(|| {
             if self.rest.is_empty() {
-                format!("expected {what}")
+                format!("expected {description}")
             } else {
-                format!("expected {what} at {:?}", self.rest)
+                format!("expected {description} at {:?}", self.rest)
             }
         })?;
         self.rest = &self.rest[name.len()..];
@@ -201,7 +201,7 @@ fn code_point(chars: &mut std::str::CharIndices<'_>, digits: u32) -> Scan<char> 
 fn parse<T>(text: &str, read: impl FnOnce(&mut Scanner<'_>) -> Scan<T>) -> Result<T, AddressError> {
     let mut scanner = Scanner::new(text);
     read(&mut scanner)
-        .and_then(|found| scanner.end().map(|()| found))
+        .and_then(|address| scanner.end().map(|()| address))
         .map_err(|reason| AddressError { text: text.into(), reason })
 }
 

@@ -40,30 +40,31 @@ impl ProviderAddress {
         };
         let ty = match part(ty) {
             Ok(ty) => ty,
-            Err(why) => {
-                let detail = format!("Invalid provider type {ty:?} in source {source:?}: {why}");
+            Err(reason) => {
+                let detail = format!("Invalid provider type {ty:?} in source {source:?}: {reason}");
                 return fail(TYPE, detail);
             }
         };
         let namespace = match namespace.unwrap_or("hashicorp") {
             // Terraform's namespace for legacy providers, which have none.
             "-" => "-".to_owned(),
-            given => match part(given) {
+            namespace_text => match part(namespace_text) {
                 Ok(namespace) => namespace,
-                Err(why) => {
-                    let detail =
-                        format!("Invalid provider namespace {given:?} in source {source:?}: {why}");
+                Err(reason) => {
+                    let detail = format!(
+                        "Invalid provider namespace {namespace_text:?} in source {source:?}: {reason}"
+                    );
                     return fail(NAMESPACE, detail);
                 }
             },
         };
         let host = match host {
             None => Self::DEFAULT_HOST.to_owned(),
-            Some(given) => match hostname(given) {
+            Some(host_text) => match hostname(host_text) {
                 Ok(host) => host,
-                Err(why) => {
+                Err(reason) => {
                     let detail = format!(
-                        "Invalid provider source hostname {given:?} in source {source:?}: {why}"
+                        "Invalid provider source hostname {host_text:?} in source {source:?}: {reason}"
                     );
                     return fail(HOST, detail);
                 }
@@ -93,26 +94,26 @@ impl ProviderAddress {
 }
 
 /// Validates a namespace or type and converts it to lower case.
-fn part(given: &str) -> Result<String, &'static str> {
-    if given.contains('.') {
+fn part(text: &str) -> Result<String, &'static str> {
+    if text.contains('.') {
         return Err("dots are not allowed");
     }
-    if given.contains("--") {
+    if text.contains("--") {
         return Err("cannot use multiple consecutive dashes");
     }
-    let allowed = given.chars().all(|c| c.is_alphanumeric() || c == '-');
-    if !allowed || given.starts_with('-') || given.ends_with('-') || given.is_empty() {
+    let allowed = text.chars().all(|c| c.is_alphanumeric() || c == '-');
+    if !allowed || text.starts_with('-') || text.ends_with('-') || text.is_empty() {
         return Err(
             "must contain only letters, digits, and dashes, and may not use leading or trailing dashes",
         );
     }
-    Ok(given.to_lowercase())
+    Ok(text.to_lowercase())
 }
 
 /// Validates a host name, converts it to lower case and drops the default port 443.
-fn hostname(given: &str) -> Result<String, String> {
-    let (name, port) = match given.split_once(':') {
-        None => (given, None),
+fn hostname(text: &str) -> Result<String, String> {
+    let (name, port) = match text.split_once(':') {
+        None => (text, None),
         Some((name, port)) => {
             let digits = port.bytes().all(|b| b.is_ascii_digit());
             let number = port.parse::<u16>().ok().filter(|n| *n > 0 && digits);

@@ -25,8 +25,8 @@ pub fn mismatch_message(got: &Type, want: &Type) -> String {
             "all map elements must have the same type".into()
         }
         (Type::Tuple(items), Type::List(element) | Type::Set(element)) => {
-            let named = items.iter().enumerate().map(|(i, t)| (i.to_string(), t));
-            elements(named, element)
+            let indexed = items.iter().enumerate().map(|(i, t)| (i.to_string(), t));
+            elements(indexed, element)
         }
         (Type::Object(o), Type::Map(element)) => {
             elements(o.attributes.iter().map(|(k, t)| (quoted(k), t)), element)
@@ -71,8 +71,8 @@ fn objects(got: &Type, want: &Type) -> String {
         .collect();
     match missing.as_slice() {
         [] => {}
-        [one] => return format!("attribute {one} is required"),
-        [one, two] => return format!("attributes {one} and {two} are required"),
+        [name] => return format!("attribute {name} is required"),
+        [first, two] => return format!("attributes {first} and {two} are required"),
         [most @ .., last] => {
             return format!("attributes {}, and {last} are required", most.join(", "));
         }

@@ -62,7 +62,7 @@ pub fn unify_with<'a>(
         .collect();
     match distinct.as_slice() {
         [] => None,
-        [one] => Some(Unified::decided((*one).clone())),
+        [only_type] => Some(Unified::decided((*only_type).clone())),
         several => deep(|| unify_distinct(several, safety)),
     }
 }
@@ -108,13 +108,13 @@ fn unify_distinct(types: &[&Type], safety: Safety) -> Option<Unified> {
         }
     }
     if has(Shape::Map) && only(&[Shape::Map, Shape::Object, Shape::Dynamic]) {
-        let found = with_structural(types, Shape::Object, objects_to_map, safety);
-        if let Some(u) = found.filter(|u| shape(&u.ty) == Shape::Map) {
+        let candidate = with_structural(types, Shape::Object, objects_to_map, safety);
+        if let Some(u) = candidate.filter(|u| shape(&u.ty) == Shape::Map) {
             return Some(u);
         }
     } else if has(Shape::List) && only(&[Shape::List, Shape::Tuple, Shape::Dynamic]) {
-        let found = with_structural(types, Shape::Tuple, tuples_to_list, safety);
-        if let Some(u) = found.filter(|u| shape(&u.ty) == Shape::List) {
+        let candidate = with_structural(types, Shape::Tuple, tuples_to_list, safety);
+        if let Some(u) = candidate.filter(|u| shape(&u.ty) == Shape::List) {
             return Some(u);
         }
     } else if has(Shape::Object) && only(&[Shape::Object, Shape::Dynamic]) {
@@ -172,8 +172,8 @@ fn objects(types: &[&Type], safety: Safety) -> Option<Unified> {
 }
 
 fn objects_to_map(types: &[&Type], safety: Safety) -> Option<Unified> {
-    let all = types.iter().filter_map(|t| t.attributes()).flat_map(|a| a.values());
-    let element = unify_with(all, safety)?;
+    let attribute_types = types.iter().filter_map(|t| t.attributes()).flat_map(|a| a.values());
+    let element = unify_with(attribute_types, safety)?;
     all_convert(types, Type::map(element.ty), safety)
 }
 

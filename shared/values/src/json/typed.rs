@@ -34,15 +34,15 @@ fn write(out: &mut String, value: &Value, ty: &Type) -> Result<()> {
     }
     deep(|| match (value.kind(), ty) {
         (_, Type::Dynamic) => {
-            let own = value.ty();
-            if own == Type::Dynamic {
+            let value_type = value.ty();
+            if value_type == Type::Dynamic {
                 out.push_str("null");
                 return Ok(());
             }
             out.push_str("{\"value\":");
-            write(out, value, &own)?;
+            write(out, value, &value_type)?;
             out.push_str(",\"type\":");
-            write_type(out, &own);
+            write_type(out, &value_type);
             out.push('}');
             Ok(())
         }

@@ -372,9 +372,9 @@ impl Reader<'_> {
 
     /// Skips one value of any kind.
     fn skip(&mut self) -> Result<()> {
-        let mut left = 1usize;
-        while left > 0 {
-            left -= 1;
+        let mut remaining = 1usize;
+        while remaining > 0 {
+            remaining -= 1;
             if self.text()?.is_some() || self.extension()?.is_some() || self.integer()?.is_some() {
                 continue;
             }
@@ -382,10 +382,10 @@ impl Reader<'_> {
                 Marker::F32 => self.take(5).map(|_| ())?,
                 Marker::F64 => self.take(9).map(|_| ())?,
                 Marker::FixArray(_) | Marker::Array16 | Marker::Array32 => {
-                    left = left.saturating_add(self.array_len("an array")?);
+                    remaining = remaining.saturating_add(self.array_len("an array")?);
                 }
                 Marker::FixMap(_) | Marker::Map16 | Marker::Map32 => {
-                    left = left.saturating_add(self.map_len("a map")?.saturating_mul(2));
+                    remaining = remaining.saturating_add(self.map_len("a map")?.saturating_mul(2));
                 }
                 _ => self.marker().map(|_| ())?,
             }

@@ -39,10 +39,10 @@ fn length(n: usize) -> Result<u32> {
 fn write(out: &mut Vec<u8>, value: &Value, ty: &Type) -> Result<()> {
     deep(|| match (value.kind(), ty) {
         (_, Type::Dynamic) if value.ty() != Type::Dynamic => {
-            let own = value.ty();
+            let value_type = value.ty();
             io(encode::write_array_len(out, 2))?;
-            io(encode::write_bin(out, crate::json::type_to_json(&own).as_bytes()))?;
-            write(out, value, &own)
+            io(encode::write_bin(out, crate::json::type_to_json(&value_type).as_bytes()))?;
+            write(out, value, &value_type)
         }
         (Kind::Unknown(_, refinement), _) => write_unknown(out, refinement.as_deref()),
         (Kind::Null(_), _) => io(encode::write_nil(out)),

@@ -21,8 +21,9 @@ impl Parts {
 
     /// The quotient, rounded to nearest even at a precision.
     pub(super) fn divide(&self, other: &Parts, precision: u32) -> Parts {
-        let wanted = precision as usize + 2;
-        let shift = (wanted + other.mantissa.bit_len()).saturating_sub(self.mantissa.bit_len());
+        let bits_needed = precision as usize + 2;
+        let shift =
+            (bits_needed + other.mantissa.bit_len()).saturating_sub(self.mantissa.bit_len());
         let (quotient, rest) = (&self.mantissa << shift).div_rem(&other.mantissa);
         Parts {
             negative: self.negative != other.negative,

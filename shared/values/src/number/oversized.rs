@@ -28,8 +28,8 @@ impl Number {
         let text =
             |places| format!("{}e{power}", leading.format(NumberFormat::Fixed, Some(places)));
         // Each decimal place holds more than three bits.
-        let enough = self.precision() as usize / 3;
+        let digit_count = self.precision() as usize / 3;
         let is_exact = |text: &String| Number::parse_wide(text).as_ref() == Some(self);
-        (0..enough).map(text).find(is_exact).unwrap_or_else(|| text(enough))
+        (0..digit_count).map(text).find(is_exact).unwrap_or_else(|| text(digit_count))
     }
 }

@@ -51,19 +51,20 @@ impl Block {
 
     fn coerce(&self, value: &Value, path: &mut Vec<PathStep>) -> Result<Value> {
         let marks = value.marks();
-        let given = match value.kind() {
+        let members = match value.kind() {
             Kind::Null(_) => return Ok(Value::null(self.implied_type()).with_marks(marks)),
             Kind::Unknown(..) => return Ok(Value::unknown(self.implied_type()).with_marks(marks)),
-            Kind::Object(given) => given,
+            Kind::Object(members) => members,
             _ => return fail(path, "an object is required"),
         };
-        let known = |name| self.attributes.contains_key(name) || self.blocks.contains_key(name);
-        if let Some(name) = given.keys().find(|name| !known(*name)) {
+        let is_declared =
+            |name| self.attributes.contains_key(name) || self.blocks.contains_key(name);
+        if let Some(name) = members.keys().find(|name| !is_declared(*name)) {
             return fail(path, format!("unexpected attribute {}", quoted(name)));
         }
         let mut out: Vec<(Arc<str>, Value)> = Vec::new();
         for (name, attribute) in &self.attributes {
-            let value = match given.get(name) {
+            let value = match members.get(name) {
                 Some(v) => convert(v, &attribute.constraint()).map_err(|e| {
                     let mut steps = path.clone();
                     steps.push(PathStep::Attribute(name.clone()));
@@ -78,7 +79,7 @@ impl Block {
             out.push((name.clone(), value));
         }
         for (name, block) in &self.blocks {
-            let value = match given.get(name) {
+            let value = match members.get(name) {
                 None => block.empty_value(),
                 Some(v) => {
                     path.push(PathStep::Attribute(name.clone()));
@@ -99,7 +100,7 @@ impl NestedBlock {
         if let Nesting::Single | Nesting::Group = self.nesting {
             return self.block.coerce(value, path);
         }
-        let what = match self.nesting {
+        let message = match self.nesting {
             Nesting::Map => "must be a map",
             Nesting::Set => "must be a set",
             _ => "must be a list",
@@ -125,7 +126,7 @@ impl NestedBlock {
                 }
                 Ok(self.mapping(items).with_marks(marks))
             }
-            _ => fail(path, what),
+            _ => fail(path, message),
         }
     }
 

@@ -16,10 +16,14 @@ impl Block {
 
     /// Returns the outermost paths in `value` whose attributes satisfy `wanted`. An attribute is
     /// listed even if it is null, but the search does not descend into null or unknown values.
-    pub fn attribute_paths(&self, value: &Value, wanted: &dyn Fn(&Attribute) -> bool) -> Vec<Path> {
-        let mut found = Vec::new();
-        block(self, value, &Path::root(), wanted, &mut found);
-        found
+    pub fn attribute_paths(
+        &self,
+        value: &Value,
+        predicate: &dyn Fn(&Attribute) -> bool,
+    ) -> Vec<Path> {
+        let mut paths = Vec::new();
+        block(self, value, &Path::root(), predicate, &mut paths);
+        paths
     }
 
     /// Marks the attributes of `value` that the schema declares sensitive.
@@ -30,37 +34,38 @@ impl Block {
     }
 
     /// Whether any attribute, at any depth, satisfies `wanted`.
-    pub fn any_attribute(&self, wanted: &dyn Fn(&Attribute) -> bool) -> bool {
-        any(&self.attributes, wanted) || self.blocks.values().any(|b| b.block.any_attribute(wanted))
+    pub fn any_attribute(&self, predicate: &dyn Fn(&Attribute) -> bool) -> bool {
+        any(&self.attributes, predicate)
+            || self.blocks.values().any(|b| b.block.any_attribute(predicate))
     }
 }
 
 type Attributes = BTreeMap<Arc<str>, Attribute>;
 type Wanted<'a> = &'a dyn Fn(&Attribute) -> bool;
 
-fn any(attributes: &Attributes, wanted: Wanted<'_>) -> bool {
+fn any(attributes: &Attributes, predicate: Wanted<'_>) -> bool {
     attributes.values().any(|a| {
-        wanted(a)
+        predicate(a)
             || match &a.ty {
                 AttributeType::Plain(_) => false,
-                AttributeType::Nested(n) => any(&n.attributes, wanted),
+                AttributeType::Nested(n) => any(&n.attributes, predicate),
             }
     })
 }
 
-fn block(schema: &Block, value: &Value, path: &Path, wanted: Wanted<'_>, found: &mut Vec<Path>) {
+fn block(schema: &Block, value: &Value, path: &Path, predicate: Wanted<'_>, paths: &mut Vec<Path>) {
     if value.as_map().is_none() {
         return;
     }
-    attributes(&schema.attributes, value, path, wanted, found);
+    attributes(&schema.attributes, value, path, predicate, paths);
     for (name, nested) in &schema.blocks {
         let NestedBlock { nesting, block: inner, .. } = nested;
-        if !inner.any_attribute(wanted) {
+        if !inner.any_attribute(predicate) {
             continue;
         }
         let Some(child) = value.attribute(name) else { continue };
         let path = path.child(PathStep::Attribute(name.clone()));
-        each(*nesting, &child, &path, &mut |v, p| block(inner, v, p, wanted, found));
+        each(*nesting, &child, &path, &mut |v, p| block(inner, v, p, predicate, paths));
     }
 }
 
@@ -68,25 +73,25 @@ fn attributes(
     schema: &Attributes,
     value: &Value,
     path: &Path,
-    wanted: Wanted<'_>,
-    found: &mut Vec<Path>,
+    predicate: Wanted<'_>,
+    paths: &mut Vec<Path>,
 ) {
     if value.as_map().is_none() {
         return;
     }
     for (name, attribute) in schema {
         let step = PathStep::Attribute(name.clone());
-        if wanted(attribute) {
-            found.push(path.child(step));
+        if predicate(attribute) {
+            paths.push(path.child(step));
             continue;
         }
         let AttributeType::Nested(nested) = &attribute.ty else { continue };
-        if !any(&nested.attributes, wanted) {
+        if !any(&nested.attributes, predicate) {
             continue;
         }
         let Some(child) = value.attribute(name) else { continue };
         each(nested.nesting, &child, &path.child(step), &mut |v, p| {
-            attributes(&nested.attributes, v, p, wanted, found);
+            attributes(&nested.attributes, v, p, predicate, paths);
         });
     }
 }

@@ -50,7 +50,7 @@ impl Extent {
 
     /// The extent of a null, unknown or empty value, which depends only on its type.
     fn of_type(ty: &Type) -> Extent {
-        let with_element = |whole: Extent, part| whole.with_element(deep(|| Extent::of_type(part)));
+        let with_element = |total: Extent, part| total.with_element(deep(|| Extent::of_type(part)));
         let Extent { depth, types, .. } = match ty {
             Type::Dynamic | Type::Bool | Type::Number | Type::String => return Extent::LEAF,
             Type::List(element) | Type::Set(element) | Type::Map(element) => {
@@ -87,18 +87,18 @@ impl Value {
         extents: impl Iterator<Item = Extent>,
     ) -> Extent {
         *elements.extent.get_or_init(|| {
-            let mut whole = Extent::LEAF;
+            let mut total = Extent::LEAF;
             let mut largest_type = None;
             deep(|| {
                 for element in extents {
-                    whole = whole.with_element(element);
+                    total = total.with_element(element);
                     largest_type = largest_type.max(Some(element.types));
                 }
             });
             match (&self.kind, largest_type) {
-                (Kind::Tuple(_) | Kind::Object(_), _) => whole,
+                (Kind::Tuple(_) | Kind::Object(_), _) => total,
                 // A collection's elements share one type, so count it once.
-                (_, Some(types)) => Extent { types: types.saturating_add(1), ..whole },
+                (_, Some(types)) => Extent { types: types.saturating_add(1), ..total },
                 (_, None) => Extent::of_type(&self.ty()),
             }
         })

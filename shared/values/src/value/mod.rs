@@ -287,18 +287,18 @@ impl Value {
         self.mark_all(paths.into_iter().map(|(p, m)| (p.0.as_slice(), m)).collect())
     }
     fn mark_all(&self, paths: Vec<(&[PathStep], Marks)>) -> Value {
-        let mut own = Marks::NONE;
+        let mut own_marks = Marks::NONE;
         let mut below: BTreeMap<&PathStep, Vec<(&[PathStep], Marks)>> = BTreeMap::new();
         for (path, marks) in paths {
             match (path.split_first(), &self.kind) {
                 (None, _) | (_, Kind::Set(..)) => {
-                    own = own | marks;
+                    own_marks = own_marks | marks;
                 }
                 (Some((first, rest)), _) => below.entry(first).or_default().push((rest, marks)),
             }
         }
         if below.is_empty() {
-            return self.clone().with_marks(own);
+            return self.clone().with_marks(own_marks);
         }
         deep(|| {
             self.map_children(&mut |step, v| match below.remove::<PathStep>(&step) {
@@ -306,7 +306,7 @@ impl Value {
                 None => v.clone(),
             })
         })
-        .with_marks(own)
+        .with_marks(own_marks)
     }
 
     /// The value's type. Takes constant time, except for the first call on an object or tuple.
@@ -399,13 +399,13 @@ impl Value {
     /// Returns an object's attribute or a known map's element, which inherits this value's marks.
     /// The attribute of a null or unknown object is a null or unknown of the attribute's type.
     pub fn attribute(&self, name: &str) -> Option<Value> {
-        let found = match &self.kind {
+        let attribute = match &self.kind {
             Kind::Map(_, e) | Kind::Object(e) => e.get(name)?.clone(),
             Kind::Unknown(t, _) => Value::unknown(t.attributes()?.get(name)?.clone()),
             Kind::Null(t) => Value::null(t.attributes()?.get(name)?.clone()),
             _ => return None,
         };
-        Some(found.with_marks(self.marks))
+        Some(attribute.with_marks(self.marks))
     }
     /// Whether the value contains an infinite number, which JSON cannot represent.
     pub fn holds_infinity(&self) -> bool {

@@ -69,12 +69,15 @@ impl Evaluator<'_> {
             return Value::dynamic();
         }
         let mut marks = Marks::NONE;
-        let result = take_arguments(&offered, values, &mut marks).and_then(|known| match known {
-            Some(values) => scope
-                .call_provider_function(name, values)
-                .map_err(|error| Failure { kind: kind(), ..error.into() }),
-            None => Ok(Value::unknown(offered.returns.clone())),
-        });
+        let result =
+            take_arguments(&offered, values, &mut marks).and_then(
+                |known_values| match known_values {
+                    Some(values) => scope
+                        .call_provider_function(name, values)
+                        .map_err(|error| Failure { kind: kind(), ..error.into() }),
+                    None => Ok(Value::unknown(offered.returns.clone())),
+                },
+            );
         match result {
             Ok(value) => self.account_for(value.with_marks(marks), expression.span),
             Err(failure) => self.fail_call(&site, failure),
@@ -89,7 +92,7 @@ fn take_arguments(
     mut values: Vec<Value>,
     marks: &mut Marks,
 ) -> Result<Option<Vec<Value>>, Failure> {
-    let mut known = true;
+    let mut all_known = true;
     for (index, value) in values.iter_mut().enumerate() {
         let Some(parameter) = offered.parameter(index) else { continue };
         *marks = *marks | value.deep_marks();
@@ -97,9 +100,9 @@ fn take_arguments(
         if value.is_null() && !parameter.allow_null {
             return Err(Failure::argument(index, "argument must not be null"));
         }
-        known &= parameter.allow_unknown || value.is_wholly_known();
+        all_known &= parameter.allow_unknown || value.is_wholly_known();
     }
-    Ok(known.then_some(values))
+    Ok(all_known.then_some(values))
 }
 
 fn note(

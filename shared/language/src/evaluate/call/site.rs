@@ -55,7 +55,9 @@ impl Evaluator<'_> {
             let detail = format!("Invalid value for {:?} parameter: {message}.", parameter.name);
             let error = Diagnostic::error("Invalid function argument", detail);
             match argument.and_then(|index| site.arguments.get(index)) {
-                Some(given) => (error.at(given.span()).within(expression.span), given.expression()),
+                Some(argument) => {
+                    (error.at(argument.span()).within(expression.span), argument.expression())
+                }
                 None => (error.at(expression.span), expression),
             }
         } else {

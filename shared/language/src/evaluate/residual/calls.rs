@@ -64,7 +64,7 @@ impl Reducer<'_> {
             }
             ("flatten", [list]) if value.is_known() => Some(Residual::tuple(flattened(list))),
             ("reverse", [list]) => {
-                items(list).map(|all| Residual::tuple(all.into_iter().rev().collect()))
+                items(list).map(|elements| Residual::tuple(elements.into_iter().rev().collect()))
             }
             ("slice", [list, start, end]) => slice(list, &start.value, &end.value),
             ("tolist" | "tomap", [collection]) => Some(collection.clone()),

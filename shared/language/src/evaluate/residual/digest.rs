@@ -97,10 +97,10 @@ impl Digester {
             }
             Kind::Map(_, members) | Kind::Object(members) => {
                 self.collection(Arc::as_ptr(members).addr(), value, || {
-                    let named = members
+                    let member_digests = members
                         .iter()
                         .map(|(name, member)| Digest::new(name, [self.value(member)]));
-                    Digest::new("mapping", named)
+                    Digest::new("mapping", member_digests)
                 })
             }
         }

@@ -30,7 +30,7 @@ impl Reducer<'_> {
     /// The keys and elements of a collection. An unknown collection gives one placeholder pair that
     /// represents all its elements.
     pub(super) fn elements(&self, collection: &Residual) -> Vec<[Residual; 2]> {
-        let Some(all) = elements(&collection.value) else {
+        let Some(entries) = elements(&collection.value) else {
             let operand = std::slice::from_ref(collection);
             return vec![[self.operation("key", operand), self.operation("element", operand)]];
         };
@@ -43,7 +43,7 @@ impl Reducer<'_> {
             let name = key_name(&key).unwrap_or_else(|| position(at));
             [Residual::known(key), collection.member(&name)]
         };
-        all.into_iter().enumerate().map(pair).collect()
+        entries.into_iter().enumerate().map(pair).collect()
     }
 
     fn iterate<const N: usize>(
@@ -81,9 +81,9 @@ impl Reducer<'_> {
         Iterations { results, undecided }
     }
 
-    fn undecided_loop<const N: usize>(&self, name: &str, all: Iterations<N>) -> Residual {
-        let results = Residual::tuple(all.results.into_flattened());
-        self.operation(name, &[results, Residual::tuple(all.undecided)])
+    fn undecided_loop<const N: usize>(&self, name: &str, iterations: Iterations<N>) -> Residual {
+        let results = Residual::tuple(iterations.results.into_flattened());
+        self.operation(name, &[results, Residual::tuple(iterations.undecided)])
     }
 
     pub(super) fn for_tuple(&mut self, node: &ForTuple, locals: Locals<'_>) -> Residual {
@@ -93,11 +93,11 @@ impl Reducer<'_> {
             collection: &node.collection,
             condition: node.condition.as_ref(),
         };
-        let all = self.iterate(&head, [&node.value], locals);
-        if all.undecided.is_empty() {
-            Residual::tuple(all.results.into_flattened())
+        let iterations = self.iterate(&head, [&node.value], locals);
+        if iterations.undecided.is_empty() {
+            Residual::tuple(iterations.results.into_flattened())
         } else {
-            self.undecided_loop("for tuple", all)
+            self.undecided_loop("for tuple", iterations)
         }
     }
 
@@ -108,14 +108,15 @@ impl Reducer<'_> {
             collection: &node.collection,
             condition: node.condition.as_ref(),
         };
-        let all = self.iterate(&head, [&node.key, &node.value], locals);
-        let names = all.results.iter().map(|[key, _]| key_name(&key.value));
-        let names: Option<Vec<_>> = if all.undecided.is_empty() { names.collect() } else { None };
+        let iterations = self.iterate(&head, [&node.key, &node.value], locals);
+        let names = iterations.results.iter().map(|[key, _]| key_name(&key.value));
+        let names: Option<Vec<_>> =
+            if iterations.undecided.is_empty() { names.collect() } else { None };
         let Some(names) = names else {
             let operation = if node.grouping { "for groups" } else { "for object" };
-            return self.undecided_loop(operation, all);
+            return self.undecided_loop(operation, iterations);
         };
-        let members = names.into_iter().zip(all.results.into_iter().map(|[_, value]| value));
+        let members = names.into_iter().zip(iterations.results.into_iter().map(|[_, value]| value));
         if !node.grouping {
             return Residual::object(members.collect());
         }
@@ -134,8 +135,8 @@ impl Reducer<'_> {
             collection: &node.collection,
             condition: None,
         };
-        let all = self.iterate(&head, [&node.body], locals);
-        self.undecided_loop("for text", all)
+        let iterations = self.iterate(&head, [&node.body], locals);
+        self.undecided_loop("for text", iterations)
     }
 
     pub(super) fn splat(&mut self, node: &Splat, locals: Locals<'_>) -> Residual {

@@ -59,9 +59,10 @@ impl Pending {
         if members.is_empty() {
             return Pending::NOTHING;
         }
-        let named = members.iter().map(|(name, member)| Digest::new(name, [member.digest]));
+        let member_digests =
+            members.iter().map(|(name, member)| Digest::new(name, [member.digest]));
         Pending {
-            digest: Digest::new("members", named),
+            digest: Digest::new("members", member_digests),
             members: Some(Arc::new(members)),
             conversions: None,
         }

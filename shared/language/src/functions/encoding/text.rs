@@ -186,14 +186,15 @@ const UNSUPPORTED: &str = "\
     hz-gb-2312";
 
 pub(super) fn is_unsupported(name: &str) -> bool {
-    UNSUPPORTED.split(' ').any(|known| known.eq_ignore_ascii_case(name))
+    UNSUPPORTED.split(' ').any(|unsupported| unsupported.eq_ignore_ascii_case(name))
 }
 
 impl Encoding {
     pub(super) fn named(name: &str) -> Option<Encoding> {
-        let same = |other: &&str| other.eq_ignore_ascii_case(name);
-        let (name, _, kind) =
-            ENCODINGS.iter().find(|(n, names, _)| same(n) || names.iter().any(&same))?;
+        let matches_name = |other: &&str| other.eq_ignore_ascii_case(name);
+        let (name, _, kind) = ENCODINGS
+            .iter()
+            .find(|(n, names, _)| matches_name(n) || names.iter().any(&matches_name))?;
         Some(Encoding { name, kind: *kind })
     }
     pub(super) fn name(self) -> &'static str {
@@ -233,8 +234,8 @@ impl Encoding {
                 encoding.decode_without_bom_handling_and_without_replacement(bytes)?.into_owned()
             }
             Kind::Bytes(limit) => {
-                let known = bytes.iter().all(|b| u32::from(*b) < limit);
-                known.then(|| bytes.iter().map(|b| char::from(*b)).collect::<String>())?
+                let is_in_range = bytes.iter().all(|b| u32::from(*b) < limit);
+                is_in_range.then(|| bytes.iter().map(|b| char::from(*b)).collect::<String>())?
             }
             Kind::Turkish => bytes
                 .iter()

@@ -73,8 +73,8 @@ fn match_type(pattern: &str) -> Result<Type, Failure> {
     let names = program.groups.iter().flatten();
     match (program.groups.len(), names.clone().count()) {
         (0, _) => Ok(Type::String),
-        (all, 0) => Ok(Type::tuple(vec![Type::String; all])),
-        (all, named) if all == named => {
+        (group_count, 0) => Ok(Type::tuple(vec![Type::String; group_count])),
+        (group_count, named_count) if group_count == named_count => {
             Ok(Type::object(names.map(|name| (name.as_str(), Type::String))))
         }
         _ => Err(invalid("cannot mix both named and unnamed capture groups")),
@@ -134,10 +134,10 @@ pub(super) fn replace_all(pattern: &str, text: &str, template: &str) -> Result<S
     let mut out = String::with_capacity(text.len());
     let mut copied = 0;
     let template = LazyCell::new(|| pieces(template));
-    while let Some(found) = search.next_match()? {
-        out.push_str(&text[copied..found.start]);
+    while let Some(matched) = search.next_match()? {
+        out.push_str(&text[copied..matched.start]);
         expand(&program, &search, &template, &mut out)?;
-        copied = found.end;
+        copied = matched.end;
     }
     out.push_str(&text[copied..]);
     Ok(out)

@@ -60,11 +60,11 @@ impl<'a> Search<'a> {
 
     /// Finds the next match. An empty match directly after another match does not count.
     pub(super) fn next_match(&mut self) -> Result<Option<Range<usize>>, Failure> {
-        while let Some(found) = self.leftmost()? {
-            self.start = found.end.max(found.start + 1);
-            if self.previous_end.replace(found.end) != Some(found.end) {
-                self.slots[..2].copy_from_slice(&[Some(found.start), Some(found.end)]);
-                return Ok(Some(found));
+        while let Some(matched) = self.leftmost()? {
+            self.start = matched.end.max(matched.start + 1);
+            if self.previous_end.replace(matched.end) != Some(matched.end) {
+                self.slots[..2].copy_from_slice(&[Some(matched.start), Some(matched.end)]);
+                return Ok(Some(matched));
             }
         }
         Ok(None)

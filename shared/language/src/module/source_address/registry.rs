@@ -54,10 +54,10 @@ impl RegistryModule {
             Some(host) => registry_host(host)?,
             None => DEFAULT_REGISTRY.to_owned(),
         };
-        for (what, part) in [("namespace", namespace), ("module name", name)] {
+        for (part_name, part) in [("namespace", namespace), ("module name", name)] {
             if !is_name(part) {
                 return Err(format!(
-                    "invalid {what} \"{part}\": must be between one and 64 characters, including ASCII letters, digits, dashes, and underscores, where dashes and underscores may not be the prefix or suffix"
+                    "invalid {part_name} \"{part}\": must be between one and 64 characters, including ASCII letters, digits, dashes, and underscores, where dashes and underscores may not be the prefix or suffix"
                 ));
             }
         }
@@ -109,10 +109,10 @@ impl fmt::Display for RegistryModule {
 }
 
 /// Validates and normalizes a host: lower case, and without the port 443.
-fn registry_host(given: &str) -> Result<String, String> {
-    let (name, port) = match given.split_once(':') {
+fn registry_host(text: &str) -> Result<String, String> {
+    let (name, port) = match text.split_once(':') {
         Some((name, port)) => (name, Some(port)),
-        None => (given, None),
+        None => (text, None),
     };
     let valid = |label: &str| {
         !label.is_empty()
@@ -124,7 +124,7 @@ fn registry_host(given: &str) -> Result<String, String> {
     let port_number = port.map(str::parse::<u16>);
     if !name.split('.').all(valid) || matches!(port_number, Some(Err(_))) {
         return Err(format!(
-            "invalid module registry hostname \"{given}\"; internationalized domain names must be given as direct unicode characters, not in punycode"
+            "invalid module registry hostname \"{text}\"; internationalized domain names must be given as direct unicode characters, not in punycode"
         ));
     }
     if !name.contains('.') {

@@ -80,11 +80,11 @@ impl Decoder<'_> {
                 "run" => {
                     let Some(run) = self.run_block(block) else { continue };
                     if let Some(first) = runs.get(&run.name) {
-                        let place = self.place(*first);
+                        let location = self.place(*first);
                         self.error(
                             "Duplicate \"run\" block names",
                             format!(
-                                "This test file already has a run named {} block defined at {place}.",
+                                "This test file already has a run named {} block defined at {location}.",
                                 run.name
                             ),
                             run.span,
@@ -95,8 +95,9 @@ impl Decoder<'_> {
                     file.runs.push(run);
                 }
                 "variables" => {
-                    if let Some(found) = self.variables_block(block, &mut variables, "test file") {
-                        file.variables = found;
+                    if let Some(decoded) = self.variables_block(block, &mut variables, "test file")
+                    {
+                        file.variables = decoded;
                     }
                 }
                 "test" => {
@@ -132,8 +133,8 @@ impl Decoder<'_> {
                     }
                 }
                 "mock_provider" => {
-                    let Some(found) = self.mock_provider(block) else { continue };
-                    let MockBlock { provider, source, known_in_plan } = found;
+                    let Some(mock) = self.mock_provider(block) else { continue };
+                    let MockBlock { provider, source, known_in_plan } = mock;
                     let address = provider.config.address();
                     if self.add_provider(&mut file, provider)
                         && let Some(directory) = source
@@ -144,8 +145,8 @@ impl Decoder<'_> {
                 }
                 name => {
                     let Some(kind) = Kind::from_block_type(name) else { continue };
-                    let found = self.override_block(block, kind, false);
-                    self.add_override(&mut file.overrides, found, kind);
+                    let decoded = self.override_block(block, kind, false);
+                    self.add_override(&mut file.overrides, decoded, kind);
                 }
             }
         }
@@ -158,9 +159,9 @@ impl Decoder<'_> {
     }
 
     fn duplicate_variable(&mut self, declared: &Variable, at: Span) {
-        let place = self.place(declared.span);
+        let location = self.place(declared.span);
         let detail = format!(
-            "This test file already has a variable named {} defined at {place}.",
+            "This test file already has a variable named {} defined at {location}.",
             declared.name
         );
         self.error("Duplicate \"variable\" block names", detail, at);
@@ -178,10 +179,10 @@ impl Decoder<'_> {
     fn add_provider(&mut self, file: &mut TestFile, provider: TestProvider) -> bool {
         let address = provider.config.address();
         if let Some(first) = file.providers.get(&address) {
-            let place = self.place(first.config.name_span);
+            let location = self.place(first.config.name_span);
             self.error(
                 "Duplicate provider block",
-                format!("A provider for {address} is already defined at {place}."),
+                format!("A provider for {address} is already defined at {location}."),
                 provider.config.span,
             );
             return false;
@@ -220,8 +221,9 @@ impl Decoder<'_> {
                     }
                 }
                 "variables" => {
-                    if let Some(found) = self.variables_block(block, &mut variables, "run block") {
-                        run.variables = found;
+                    if let Some(decoded) = self.variables_block(block, &mut variables, "run block")
+                    {
+                        run.variables = decoded;
                     }
                 }
                 "module" => {
@@ -233,8 +235,8 @@ impl Decoder<'_> {
                 }
                 name => {
                     let Some(kind) = Kind::from_block_type(name) else { continue };
-                    let found = self.override_block(block, kind, false);
-                    self.add_override(&mut run.overrides, found, kind);
+                    let decoded = self.override_block(block, kind, false);
+                    self.add_override(&mut run.overrides, decoded, kind);
                 }
             }
         }
@@ -269,10 +271,10 @@ impl Decoder<'_> {
     }
 
     fn repeated(&mut self, name: &str, within: &str, first: Span, at: Span) {
-        let place = self.place(first);
+        let location = self.place(first);
         self.error(
             format!("Multiple \"{name}\" blocks"),
-            format!("This {within} already has a {name} block defined at {place}."),
+            format!("This {within} already has a {name} block defined at {location}."),
             at,
         );
     }

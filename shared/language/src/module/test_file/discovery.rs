@@ -107,8 +107,8 @@ fn parse(
         return None;
     };
     let file = sources.add(Arc::<str>::from(name), text);
-    let (body, more) = parse_file(name, sources, file);
-    diagnostics.extend(more);
+    let (body, parse_diagnostics) = parse_file(name, sources, file);
+    diagnostics.extend(parse_diagnostics);
     Some((file, body))
 }
 
@@ -151,9 +151,9 @@ fn add_mock_data(
         for (ty, values) in data.data {
             mock.data.entry(ty).or_insert(values);
         }
-        for found in data.overrides {
-            if !mock.overrides.iter().any(|known| known.target == found.target) {
-                mock.overrides.push(found);
+        for file_override in data.overrides {
+            if !mock.overrides.iter().any(|existing| existing.target == file_override.target) {
+                mock.overrides.push(file_override);
             }
         }
     }

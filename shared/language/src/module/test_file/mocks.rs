@@ -113,15 +113,15 @@ impl Decoder<'_> {
         }
         let mut alias = None;
         if let Some(attribute) = content.take("alias") {
-            let given = self.literal_string(&attribute.expression).unwrap_or_default();
-            if !is_identifier(&given) {
+            let text = self.literal_string(&attribute.expression).unwrap_or_default();
+            if !is_identifier(&text) {
                 self.error(
                     "Invalid provider configuration alias",
                     format!("An alias must be a valid name. {BAD_IDENTIFIER}"),
                     attribute.expression.span,
                 );
             }
-            alias = Some(given).filter(|alias| !alias.is_empty());
+            alias = Some(text).filter(|alias| !alias.is_empty());
         }
         let known_in_plan = self.override_during(content.take("override_during")).unwrap_or(false);
         let source = content.take("source").and_then(|a| self.literal_string(&a.expression));
@@ -150,8 +150,8 @@ impl Decoder<'_> {
         for block in blocks {
             let name = block.type_name.clone();
             if let Some(kind) = Kind::from_block_type(&name) {
-                let found = self.override_block(block, kind, known_in_plan);
-                self.add_override(&mut mock.overrides, found, kind);
+                let decoded = self.override_block(block, kind, known_in_plan);
+                self.add_override(&mut mock.overrides, decoded, kind);
                 continue;
             }
             let managed = &*name == "mock_resource";
@@ -163,11 +163,11 @@ impl Decoder<'_> {
             let values = self.object(content.take("defaults"), &name, "defaults", header);
             let Some(values) = values else { continue };
             if let Some(first) = places.get(&(managed, label.text.clone())) {
-                let place = self.place(*first);
+                let location = self.place(*first);
                 self.error(
                     format!("Duplicate {name} block"),
                     format!(
-                        "A {name} block for {} has already been defined at {place}.",
+                        "A {name} block for {} has already been defined at {location}.",
                         label.text
                     ),
                     header,
@@ -253,21 +253,23 @@ impl Decoder<'_> {
         found: Option<Override>,
         kind: Kind,
     ) {
-        let Some(found) = found else { return };
-        if let Some(first) = overrides.iter().find(|known| known.target == found.target) {
-            let place = self.place(first.values.span);
+        let Some(new_override) = found else { return };
+        if let Some(first) =
+            overrides.iter().find(|existing| existing.target == new_override.target)
+        {
+            let location = self.place(first.values.span);
             self.error(
                 format!("Duplicate {} block", kind.name()),
                 format!(
-                    "An {} block targeting {} has already been defined at {place}.",
+                    "An {} block targeting {} has already been defined at {location}.",
                     kind.name(),
-                    found.target
+                    new_override.target
                 ),
-                found.values.span,
+                new_override.values.span,
             );
             return;
         }
-        overrides.push(found);
+        overrides.push(new_override);
     }
 
     /// The object of a `defaults`, `values` or `outputs` argument. It is empty if the argument is

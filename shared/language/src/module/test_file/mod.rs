@@ -85,15 +85,16 @@ pub enum Command {
 impl TestFile {
     /// The values of all mocks and overrides in the file.
     pub fn mock_values_mut(&mut self) -> impl Iterator<Item = &mut Values> {
-        let of_mocks =
+        let mock_values =
             self.providers.values_mut().filter_map(|provider| provider.mock.as_mut()).flat_map(
                 |mock| {
-                    let overrides = mock.overrides.iter_mut().map(|found| &mut found.values);
+                    let overrides = mock.overrides.iter_mut().map(|entry| &mut entry.values);
                     mock.resources.values_mut().chain(mock.data.values_mut()).chain(overrides)
                 },
             );
-        let of_runs = self.runs.iter_mut().flat_map(|run| &mut run.overrides);
-        of_mocks.chain(self.overrides.iter_mut().chain(of_runs).map(|found| &mut found.values))
+        let run_overrides = self.runs.iter_mut().flat_map(|run| &mut run.overrides);
+        mock_values
+            .chain(self.overrides.iter_mut().chain(run_overrides).map(|entry| &mut entry.values))
     }
 
     /// The path under which the module manifest lists the modules of this file's runs:

@@ -20,12 +20,12 @@ impl TestFile {
         for run in &self.runs {
             let module = module_of(run);
             for (in_file, in_module, span) in self.providers_passed_to(run, module) {
-                let wanted = module.provider_for_local_name(in_module);
-                let meant = meanings.entry(in_file).or_insert_with(|| wanted.clone());
-                if *meant != wanted && run.module.is_none() {
+                let expected_provider = module.provider_for_local_name(in_module);
+                let meant = meanings.entry(in_file).or_insert_with(|| expected_provider.clone());
+                if *meant != expected_provider && run.module.is_none() {
                     let detail = format!(
                         "The provider {in_file:?} in {} represents \"{meant}\" in an earlier run, \
-                         but {in_module:?} in the root module represents \"{wanted}\". Give each \
+                         but {in_module:?} in the root module represents \"{expected_provider}\". Give each \
                          provider its own name in the test file, and pass it with \"providers\".",
                         self.name
                     );
@@ -63,9 +63,9 @@ impl TestFile {
         let names: HashSet<&Arc<str>> =
             self.providers.keys().map(|local| &local.local_name).collect();
         passed
-            .filter(|(here, _)| names.contains(&here.config.local_name))
-            .map(|(here, there)| {
-                (&here.config.local_name, &there.config.local_name, here.name_span)
+            .filter(|(in_parent, _)| names.contains(&in_parent.config.local_name))
+            .map(|(in_parent, in_child)| {
+                (&in_parent.config.local_name, &in_child.config.local_name, in_parent.name_span)
             })
             .collect()
     }

@@ -90,7 +90,7 @@ impl<'a> UnderTest<'a> {
             root.provider_configs.insert(local.clone(), config);
         }
         let overridden: Vec<(ModulePath, &Override)> =
-            overrides.filter_map(|found| Some((found.target.whole_module()?, found))).collect();
+            overrides.filter_map(|entry| Some((entry.target.whole_module()?, entry))).collect();
         let node = &self.base.root;
         let children = if overridden.is_empty() {
             node.children.clone()
@@ -116,9 +116,11 @@ fn without(children: &Children, overridden: &[(ModulePath, &Override)]) -> Child
 
 /// The module, with a stub in place of itself or of each overridden module beneath it.
 fn with_stubs(node: &Arc<ModuleNode>, overridden: &[(ModulePath, &Override)]) -> Arc<ModuleNode> {
-    let own = overridden.iter().find(|(path, _)| *path == node.path);
-    let (module, children) = match own {
-        Some((_, own)) => (Arc::new(outputs_only_stub(&node.module, own)), Children::new()),
+    let own_override = overridden.iter().find(|(path, _)| *path == node.path);
+    let (module, children) = match own_override {
+        Some((_, module_override)) => {
+            (Arc::new(outputs_only_stub(&node.module, module_override)), Children::new())
+        }
         None if overridden.iter().any(|(path, _)| path.0.starts_with(&node.path.0)) => {
             (node.module.clone(), with_stack(|| without(&node.children, overridden)))
         }
@@ -135,10 +137,10 @@ fn with_stubs(node: &Arc<ModuleNode>, overridden: &[(ModulePath, &Override)]) ->
 
 /// A stub of a module that accepts the same variables and returns the override's outputs. Outputs
 /// that the override does not set are null.
-fn outputs_only_stub(module: &Module, found: &Override) -> Module {
+fn outputs_only_stub(module: &Module, module_override: &Override) -> Module {
     let null = values::Value::dynamic_null();
     let output = |(name, output): (&Arc<str>, &Output)| {
-        let value = found.values.value.attribute(name).unwrap_or_else(|| null.clone());
+        let value = module_override.values.value.attribute(name).unwrap_or_else(|| null.clone());
         // The values of a test file are always known, so this does not fail.
         let expression = written(&value, output.expression.span);
         let expression = expression.unwrap_or_else(|| output.expression.clone());

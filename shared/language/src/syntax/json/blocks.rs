@@ -154,7 +154,7 @@ struct Unpacking<'u> {
 }
 
 impl Unpacking<'_> {
-    fn value(&mut self, value: &Expression, labels: &[&str], given: &mut Vec<Label>) {
+    fn value(&mut self, value: &Expression, labels: &[&str], labels_read: &mut Vec<Label>) {
         let type_name = &self.member.name;
         if let [label, inner @ ..] = labels {
             let members = deep_members(value, Some(label), self.diagnostics);
@@ -168,18 +168,18 @@ impl Unpacking<'_> {
             for member in members {
                 let text = member.name.clone();
                 let span = member.name_span;
-                given.push(Label { text, span, quoted: true });
-                self.value(member.value, inner, given);
-                given.pop();
+                labels_read.push(Label { text, span, quoted: true });
+                self.value(member.value, inner, labels_read);
+                labels_read.pop();
             }
             return;
         }
         match &value.kind {
             ExpressionKind::Literal(Literal::Null) => {}
-            ExpressionKind::Object(_) => self.block(value, value, given),
+            ExpressionKind::Object(_) => self.block(value, value, labels_read),
             ExpressionKind::Tuple(items) => {
                 for item in items.iter() {
-                    self.block(value, item, given);
+                    self.block(value, item, labels_read);
                 }
             }
             _ => {

@@ -173,9 +173,9 @@ impl Parser<'_> {
         Ok(Expression { kind: ExpressionKind::Object(items.into()), span: open.to(close) })
     }
 
-    fn missing_colon(&mut self, found: Token) -> Result<Expression, Refused> {
-        self.recover(found, TokenKind::OpenBrace, TokenKind::CloseBrace);
-        let (summary, detail) = match found.kind {
+    fn missing_colon(&mut self, token: Token) -> Result<Expression, Refused> {
+        self.recover(token, TokenKind::OpenBrace, TokenKind::CloseBrace);
+        let (summary, detail) = match token.kind {
             TokenKind::CloseBrace | TokenKind::Comma => (
                 "Missing object value",
                 "A JSON object attribute must have a value, introduced by a colon.",
@@ -189,7 +189,7 @@ impl Parser<'_> {
                 "A colon must appear between an object property's name and its value.",
             ),
         };
-        self.refuse(summary, detail, found.span)
+        self.refuse(summary, detail, token.span)
     }
 
     fn array(&mut self) -> Result<Expression, Refused> {
@@ -279,10 +279,10 @@ impl Parser<'_> {
                 let at = token.span.start.saturating_add(u32::try_from(at).unwrap_or(u32::MAX));
                 // If the line ends inside the string, the error has an empty span at that point.
                 let end = at.saturating_add(1).min(token.span.end.max(at));
-                let place = Span { start: at, end, ..token.span };
+                let span = Span { start: at, end, ..token.span };
                 let detail = "There is a syntax error in the given JSON string.";
                 let error = Diagnostic::error("Invalid JSON string", detail);
-                self.diagnostics.push(error.at(place).within(token.span));
+                self.diagnostics.push(error.at(span).within(token.span));
                 Err(Refused)
             }
         }

@@ -88,8 +88,8 @@ impl<'t> Scanner<'t> {
         kind
     }
 
-    fn skip(&mut self, wanted: impl Fn(u8) -> bool) {
-        while self.text.get(self.at).is_some_and(|byte| wanted(*byte)) {
+    fn skip(&mut self, predicate: impl Fn(u8) -> bool) {
+        while self.text.get(self.at).is_some_and(|byte| predicate(*byte)) {
             self.at += 1;
         }
     }

@@ -167,13 +167,13 @@ impl Parser<'_> {
                 _ => {
                     self.report_bad_header(name, next);
                     self.recover_after_item();
-                    let place = self.span(name);
+                    let span = self.span(name);
                     return Block {
                         type_name: self.name(name),
-                        type_span: place,
+                        type_span: span,
                         labels,
-                        open_brace_span: place,
-                        close_brace_span: place,
+                        open_brace_span: span,
+                        close_brace_span: span,
                         body: self.empty_body(name),
                     };
                 }
@@ -212,8 +212,8 @@ impl Parser<'_> {
         }
     }
 
-    fn empty_body(&self, place: Token) -> Body {
-        let span = self.span(place);
+    fn empty_body(&self, token: Token) -> Body {
+        let span = self.span(token);
         Body {
             attributes: Vec::new(),
             blocks: Vec::new(),
@@ -241,7 +241,7 @@ impl Parser<'_> {
     /// `{ name = value }`: one attribute and the closing brace on the same line.
     fn single_line_body(&mut self, name: Token, open: Token, before: usize) -> Body {
         let attribute = self.single_line_attribute();
-        let own = self.diagnostics.len();
+        let diagnostic_count = self.diagnostics.len();
         let summary = "Invalid single-argument block definition";
         let next = self.peek();
         match next.kind {
@@ -270,7 +270,7 @@ impl Parser<'_> {
                 self.recover(TokenKind::CloseBrace);
             }
         }
-        self.diagnostics.move_to(own, before);
+        self.diagnostics.move_to(diagnostic_count, before);
         match attribute {
             Some(attribute) => {
                 let span = attribute.span;
@@ -305,9 +305,9 @@ impl Parser<'_> {
                     "A single-line block definition can contain only a single argument. If you meant to define argument {}, use an equals sign to assign it a value. To define a nested block, place it on a line of its own within its parent block.",
                     quote(self.str(name)),
                 );
-                let place = self.span_between(name, next);
+                let span = self.span_between(name, next);
                 let error = Diagnostic::error("Argument definition required", detail);
-                self.diagnostics.push(error.at(place));
+                self.diagnostics.push(error.at(span));
                 None
             }
             _ => {

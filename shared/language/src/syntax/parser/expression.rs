@@ -210,9 +210,9 @@ impl Parser<'_> {
                 self.recover_over(TokenKind::OpenParen);
                 return self.invalid(self.span_between(name, next));
             }
-            let whole = qualified.get_or_insert_with(|| self.str(name).to_owned());
-            whole.push_str("::");
-            whole.push_str(self.str(next));
+            let full_name = qualified.get_or_insert_with(|| self.str(name).to_owned());
+            full_name.push_str("::");
+            full_name.push_str(self.str(next));
             last_name = next;
             open = self.read();
         }
@@ -265,8 +265,8 @@ impl Parser<'_> {
                 }
                 TokenKind::EndOfFile => {
                     let detail = "There is no closing parenthesis for this function call before the end of the file. This may be caused by incorrect parenthesis nesting elsewhere in this file.";
-                    let place = self.span_between(name, open);
-                    self.report_at("Unterminated function call", detail, place);
+                    let span = self.span_between(name, open);
+                    self.report_at("Unterminated function call", detail, span);
                     return (arguments, false, self.recover(TokenKind::CloseParen));
                 }
                 _ => {

@@ -149,12 +149,12 @@ impl Parser<'_> {
 
     pub(super) fn report_escapes(&mut self, token: Token, errors: Vec<EscapeError>) {
         for error in errors {
-            let place = Token {
+            let escape_token = Token {
                 start: token.start + error.start as u32,
                 end: token.start + error.end as u32,
                 ..token
             };
-            self.report("Invalid escape sequence", error.detail, place);
+            self.report("Invalid escape sequence", error.detail, escape_token);
         }
     }
 
@@ -455,9 +455,12 @@ fn branch(mut parts: Vec<TemplatePart>, place: Span) -> Expression {
 /// Joins neighbouring literals.
 fn merge_literals(pieces: &mut Vec<Piece>) {
     pieces.dedup_by(|next, previous| match (next, previous) {
-        (Piece::Literal { text, span }, Piece::Literal { text: all, span: whole }) => {
-            all.push_str(text);
-            *whole = whole.to(*span);
+        (
+            Piece::Literal { text, span },
+            Piece::Literal { text: merged_text, span: merged_span },
+        ) => {
+            merged_text.push_str(text);
+            *merged_span = merged_span.to(*span);
             true
         }
         _ => false,

@@ -235,9 +235,9 @@ fn dynamic_blocks_nest() {
     );
     let scope = Constants::new();
     let found = references_in_body(&scope.parse_body(&text.replace("[1, 2]", "var.list")), &schema);
-    let found: Vec<String> =
+    let references: Vec<String> =
         found.into_iter().map(|reference| reference.unwrap().to_string()).collect();
-    assert_eq!(found, ["var.list"]);
+    assert_eq!(references, ["var.list"]);
 }
 
 #[test]

@@ -161,8 +161,8 @@ fn patterns_of_files_end() {
     let pattern = |part: &str| format!("replace(format(\"%200000s\", \"\"), \" \", \"{part}\")");
     assert!(refused(&format!("fileset(\".\", {})", pattern("{"))).contains("32 nesting levels"));
     let scope = Constants::new();
-    let all = scope.evaluate("fileset(\".\", \"**\")").0;
-    assert_eq!(scope.evaluate(&format!("fileset(\".\", {})", pattern("**/"))).0, all);
+    let all_files = scope.evaluate("fileset(\".\", \"**\")").0;
+    assert_eq!(scope.evaluate(&format!("fileset(\".\", {})", pattern("**/"))).0, all_files);
     let choices = format!("fileset(\".\", \"{}x{}\")", "{*".repeat(30), "}".repeat(30));
     assert!(scope.evaluate(&choices).1.is_empty());
 }

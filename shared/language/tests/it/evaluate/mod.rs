@@ -154,12 +154,12 @@ impl Constants {
         let lines: Vec<String> = errors
             .iter()
             .map(|error| {
-                let place = error
+                let location = error
                     .subject
                     .map(|span| self.sources.range(span).to_string())
                     .unwrap_or_default()
                     .replace("test.tf:", "");
-                format!("{place}: {}: {}", error.summary, error.detail)
+                format!("{location}: {}: {}", error.summary, error.detail)
             })
             .collect();
         lines.join("\n")

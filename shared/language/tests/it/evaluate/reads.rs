@@ -59,10 +59,10 @@ fn parts(text: &str) -> Vec<(String, Vec<String>)> {
     };
     let scope = Constants::new();
     let reads = scope.evaluate_in_parts(text);
-    let mut all = vec![(String::new(), shown(&reads.common))];
+    let mut groups = vec![(String::new(), shown(&reads.common))];
     let attributes = reads.attributes.into_iter().flatten();
-    all.extend(attributes.map(|(name, part)| (name.to_string(), shown(&part))));
-    all
+    groups.extend(attributes.map(|(name, part)| (name.to_string(), shown(&part))));
+    groups
 }
 
 fn assert_parts(text: &str, expected: &[(&str, &[&str])]) {

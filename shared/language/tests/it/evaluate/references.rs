@@ -7,9 +7,9 @@ use super::Constants;
 fn parse(text: &str) -> Result<Reference, String> {
     let scope = Constants::new();
     let expression = scope.parse(text);
-    let mut found = references_in(&expression);
-    assert_eq!(found.len(), 1, "{text}");
-    found.remove(0).map_err(|error| format!("{}: {}", error.summary, error.detail))
+    let mut references = references_in(&expression);
+    assert_eq!(references.len(), 1, "{text}");
+    references.remove(0).map_err(|error| format!("{}: {}", error.summary, error.detail))
 }
 
 #[test]
@@ -96,8 +96,8 @@ fn refused_references() {
 fn bound_names_are_no_references() {
     let scope = Constants::new();
     let names = |text: &str| {
-        let found = references_in(&scope.parse(text));
-        found.into_iter().map(|found| found.unwrap().to_string()).collect::<Vec<_>>()
+        let references = references_in(&scope.parse(text));
+        references.into_iter().map(|reference| reference.unwrap().to_string()).collect::<Vec<_>>()
     };
     assert_eq!(names("[for x in var.x : x.a + var.y if x.b]"), ["var.x", "var.y"]);
     assert_eq!(names("{ for k, v in var.m : k => { for w in v : w => k } }"), ["var.m"]);

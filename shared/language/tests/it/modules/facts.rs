@@ -75,10 +75,10 @@ fn check(table: &str) {
             diagnostics.extend(validate_module_arguments(&configuration));
             diagnostics.extend(validate_references(&configuration));
         }
-        let mut found: Vec<String> = diagnostics.iter().map(|d| show(d, &sources)).collect();
-        found.sort();
-        let missing = case.expected.iter().filter(|line| !found.contains(line));
-        let extra = found.iter().filter(|line| !case.expected.contains(line));
+        let mut actual: Vec<String> = diagnostics.iter().map(|d| show(d, &sources)).collect();
+        actual.sort();
+        let missing = case.expected.iter().filter(|line| !actual.contains(line));
+        let extra = actual.iter().filter(|line| !case.expected.contains(line));
         let difference: String = missing
             .map(|line| format!("  - {line}\n"))
             .chain(extra.map(|line| format!("  + {line}\n")))

@@ -53,8 +53,8 @@ fn addresses_have_terraforms_normal_forms() {
         ("C:/foo/bar", "C:/foo/bar"),
         ("GIT::https://h/x", "GIT::https://h/x"),
     ];
-    for (given, expected) in cases {
-        assert_eq!(normal(given), expected, "{given}");
+    for (source, expected) in cases {
+        assert_eq!(normal(source), expected, "{source}");
     }
 }
 

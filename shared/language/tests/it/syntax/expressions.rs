@@ -171,13 +171,13 @@ fn traversals_read_back_as_written() {
         let (found, errors) = traversal(text, false);
         assert_eq!(errors, [""; 0], "{text}");
         assert_eq!(
-            found.map(|found| found.to_string()).unwrap_or_default(),
+            found.map(|parsed| parsed.to_string()).unwrap_or_default(),
             text.replace("$$", "$")
         );
     }
     let (found, errors) = traversal("a[*].b", true);
     assert_eq!(
-        (found.map(|found| found.to_string()).unwrap_or_default(), errors),
+        (found.map(|parsed| parsed.to_string()).unwrap_or_default(), errors),
         ("a[*].b".into(), vec![])
     );
     assert_eq!(traversal("a[*]", false).1, ["Attribute name required @ 2-3"]);

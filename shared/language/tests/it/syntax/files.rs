@@ -57,8 +57,8 @@ fn the_first_of_two_attributes_counts() {
     assert_eq!(found, ["Attribute redefined @ 6-7"]);
     assert_eq!(parsed.attributes.len(), 1);
     let many: String = (0..100).map(|at| format!("a{} = 1\n", at % 60)).collect();
-    let (parsed, found) = body(many);
-    assert_eq!((parsed.attributes.len(), found.len()), (60, 40));
+    let (parsed, diagnostics) = body(many);
+    assert_eq!((parsed.attributes.len(), diagnostics.len()), (60, 40));
 }
 
 #[test]

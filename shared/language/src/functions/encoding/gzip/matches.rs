@@ -52,9 +52,11 @@ impl Iterator for Tokens<'_> {
         let literal = Token::Literal(*self.text.get(at)?);
         let token = self
             .longest_match(at)
-            .filter(|here| {
-                here.length() >= GOOD
-                    || self.longest_match(at + 1).is_none_or(|next| next.length() <= here.length())
+            .filter(|candidate| {
+                candidate.length() >= GOOD
+                    || self
+                        .longest_match(at + 1)
+                        .is_none_or(|next| next.length() <= candidate.length())
             })
             .unwrap_or(literal);
         self.position += token.length();
@@ -77,13 +79,14 @@ impl Tokens<'_> {
             self.older[position % WINDOW] = std::mem::replace(&mut self.newest[hash], position + 1);
         }
         self.chained = at;
-        let wanted = &self.text[at..self.text.len().min(at + MAX_MATCH_LENGTH)];
+        let lookahead = &self.text[at..self.text.len().min(at + MAX_MATCH_LENGTH)];
         let earlier = |position: &usize| self.older[position % WINDOW].checked_sub(1);
         let chain = std::iter::successors(self.newest[hash].checked_sub(1), earlier);
         let horizon = self.horizon(at);
         let mut best: Option<Token> = None;
         for from in chain.take_while(|from| *from >= horizon).take(CANDIDATES) {
-            let length = wanted.iter().zip(&self.text[from..]).take_while(|(a, b)| a == b).count();
+            let length =
+                lookahead.iter().zip(&self.text[from..]).take_while(|(a, b)| a == b).count();
             let distance = at - from;
             let worthwhile =
                 length > MIN_MATCH_LENGTH || (length == MIN_MATCH_LENGTH && distance <= NEAR);

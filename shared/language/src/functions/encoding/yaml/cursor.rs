@@ -148,8 +148,8 @@ impl<'t> Cursor<'t> {
         self.locate(Failure::other(problem))
     }
 
-    pub(super) fn expected(&self, what: &str) -> Failure {
-        self.error(&format!("expected {what}"))
+    pub(super) fn expected(&self, description: &str) -> Failure {
+        self.error(&format!("expected {description}"))
     }
 
     pub(super) fn tab_error(&self) -> Failure {

@@ -190,9 +190,9 @@ fn timestamp(text: &str) -> Option<String> {
 /// Splits a text into three numbers. The second and third may have at most two digits.
 fn numbers(text: &str, separator: char) -> Option<[&str; 3]> {
     let mut parts = text.split(separator);
-    let found = [parts.next()?, parts.next()?, parts.next()?];
-    let [_, second, third] = found;
+    let numbers = [parts.next()?, parts.next()?, parts.next()?];
+    let [_, second, third] = numbers;
     let valid =
-        found.iter().all(|part| is_digits(part, 10)) && second.len() <= 2 && third.len() <= 2;
-    (valid && parts.next().is_none()).then_some(found)
+        numbers.iter().all(|part| is_digits(part, 10)) && second.len() <= 2 && third.len() <= 2;
+    (valid && parts.next().is_none()).then_some(numbers)
 }
