@@ -87,14 +87,14 @@ fn states_of_both_sets() -> Map<String, Value> {
 
 /// All states, including those inside `Map` states.
 fn all_states() -> Map<String, Value> {
-    let mut all = states();
+    let mut collected = states();
     for state in states().values() {
         let inner = state["ItemProcessor"]["States"].as_object().cloned().unwrap_or_default();
         for (name, state) in inner {
-            assert!(all.insert(name.clone(), state).is_none(), "there are two states {name}");
+            assert!(collected.insert(name.clone(), state).is_none(), "there are two states {name}");
         }
     }
-    all
+    collected
 }
 
 fn next(state: &Value) -> BTreeSet<String> {
@@ -110,17 +110,17 @@ fn next(state: &Value) -> BTreeSet<String> {
 }
 
 /// The states that are reachable from `from` without passing through any of `without`.
-fn reached(states: &Map<String, Value>, from: &str, without: &[&str]) -> BTreeSet<String> {
-    let mut found = BTreeSet::new();
+fn reached(states: &Map<String, Value>, from: &str, excluded: &[&str]) -> BTreeSet<String> {
+    let mut visited = BTreeSet::new();
     let mut open = vec![from.to_owned()];
     while let Some(name) = open.pop() {
-        if without.contains(&name.as_str()) || !found.insert(name.clone()) {
+        if excluded.contains(&name.as_str()) || !visited.insert(name.clone()) {
             continue;
         }
         let state = states.get(&name).unwrap_or_else(|| panic!("there is no state {name}"));
         open.extend(next(state));
     }
-    found
+    visited
 }
 
 fn is_end(state: &Value) -> bool {
@@ -145,14 +145,14 @@ fn run(mode: Mode) -> RunReference {
 #[test]
 fn every_state_is_reached_and_every_way_out_leads_through_the_report() {
     let states = states();
-    let all: BTreeSet<String> = states.keys().cloned().collect();
-    assert_eq!(reached(&states, "Begin", &[]), all);
+    let names: BTreeSet<String> = states.keys().cloned().collect();
+    assert_eq!(reached(&states, "Begin", &[]), names);
     for name in reached(&states, "Begin", &REPORTS) {
         assert!(!is_end(&states[&name]), "{name} ends without a report");
         let onwards = reached(&states, &name, &[]);
         assert!(REPORTS.iter().any(|report| onwards.contains(*report)), "{name} is never reported");
     }
-    for name in &all {
+    for name in &names {
         let ends = reached(&states, name, &[]).iter().any(|name| is_end(&states[name]));
         assert!(ends, "{name} never ends");
     }
@@ -197,17 +197,17 @@ fn a_sweep_looks_at_a_few_estates_at_a_time_and_at_all_of_them() {
     }
 }
 
-fn strings<'v>(value: &'v Value, found: &mut Vec<(&'v str, &'v str)>) {
+fn strings<'v>(value: &'v Value, pairs: &mut Vec<(&'v str, &'v str)>) {
     match value {
         Value::Object(fields) => {
             for (name, value) in fields {
                 match value.as_str() {
-                    Some(text) => found.push((name, text)),
-                    None => strings(value, found),
+                    Some(text) => pairs.push((name, text)),
+                    None => strings(value, pairs),
                 }
             }
         }
-        Value::Array(items) => items.iter().for_each(|item| strings(item, found)),
+        Value::Array(items) => items.iter().for_each(|item| strings(item, pairs)),
         _ => {}
     }
 }
@@ -215,33 +215,33 @@ fn strings<'v>(value: &'v Value, found: &mut Vec<(&'v str, &'v str)>) {
 #[test]
 fn payloads_carry_references_alone() {
     for (name, state) in all_states() {
-        let mut found = Vec::new();
+        let mut pairs = Vec::new();
         for part in ["Parameters", "ResultSelector", "ItemSelector", "ItemReader"] {
-            strings(&state[part], &mut found);
+            strings(&state[part], &mut pairs);
         }
         if let Some(path) = state["TimestampPath"].as_str() {
-            found.push(("TimestampPath", path));
+            pairs.push(("TimestampPath", path));
         }
-        for (field, text) in found {
+        for (field, text) in pairs {
             if field.ends_with(".$") || text.starts_with('$') && !text.starts_with("${") {
                 let delivers = ["Report", "Reply", "WaitForHost", "Deliver"].contains(&&*name);
                 // CodeBuild writes this message, before any code of a repository has run.
                 let is_refusal = name.ends_with("BuildRefused") && text == "$.error.Cause";
                 // It keeps only what `Report` has selected.
                 let keeps_report = name == "Overtaken" && text == "$.told";
-                let known = SELECTORS.contains(&text)
+                let is_known = SELECTORS.contains(&text)
                     || keeps_report
                     || is_refusal
                     || delivers && DELIVERY_SELECTORS.contains(&text);
-                assert!(known, "{name} hands on {text}");
+                assert!(is_known, "{name} hands on {text}");
             }
         }
         // A state's output is a function's whole response, and never the text of an error.
         for path in ["OutputPath", "ResultPath", "InputPath"] {
             let text = state[path].as_str();
-            let known = [None, Some("$.Payload"), Some("$.step"), Some("$.told")];
+            let known_paths = [None, Some("$.Payload"), Some("$.step"), Some("$.told")];
             let delivers = name == "Deliver" && text == Some("$.told.host");
-            assert!(known.contains(&text) || delivers, "{name}: {text:?}");
+            assert!(known_paths.contains(&text) || delivers, "{name}: {text:?}");
         }
     }
 }
@@ -459,16 +459,16 @@ fn a_function_that_runs_providers_cannot_redirect_its_execution() {
 #[test]
 fn a_protected_run_takes_the_same_steps_and_meets_no_standard_worker() {
     let standard = states();
-    let all = states_of_both_sets();
+    let all_states = states_of_both_sets();
     let assert_has_no_worker = |name: &str| {
-        let text = all[name].to_string();
+        let text = all_states[name].to_string();
         assert!(!workers().any(|worker| text.contains(&format!("${{{worker}"))), "{name}");
     };
-    reached(&all, "Begin", &SELECTIONS).iter().for_each(|name| assert_has_no_worker(name));
+    reached(&all_states, "Begin", &SELECTIONS).iter().for_each(|name| assert_has_no_worker(name));
     for selection in SELECTIONS {
-        for name in reached(&all, &format!("Protected{selection}"), &SELECTIONS) {
+        for name in reached(&all_states, &format!("Protected{selection}"), &SELECTIONS) {
             assert_has_no_worker(&name);
-            let text = all[&name].to_string().replace("Protected", "");
+            let text = all_states[&name].to_string().replace("Protected", "");
             let mut copy: Value = serde_json::from_str(&text).unwrap();
             let mut original = standard[name.trim_start_matches("Protected")].clone();
             copy["Comment"].take();

@@ -28,8 +28,8 @@ variables.token = { secret = "{env}" }
 [estates.network]
 "#;
 
-fn parse(more: &str) -> Result<Deployment, DeploymentError> {
-    Deployment::parse(&format!("{BASE}{more}"))
+fn parse(extra_settings: &str) -> Result<Deployment, DeploymentError> {
+    Deployment::parse(&format!("{BASE}{extra_settings}"))
 }
 
 #[test]
@@ -53,8 +53,8 @@ fn an_estate_gets_the_most_specific_of_its_settings() {
 
 #[test]
 fn a_pattern_matches_only_estates_that_the_file_names() {
-    let more = "[principals.ada]\nestates = ['app-*']\nactions = ['plan']\n[[stages]]\nname = 'last'\nestates = ['*-prod']\n";
-    let deployment = parse(more).unwrap();
+    let extra_settings = "[principals.ada]\nestates = ['app-*']\nactions = ['plan']\n[[stages]]\nname = 'last'\nestates = ['*-prod']\n";
+    let deployment = parse(extra_settings).unwrap();
     let name = |text| EstateName::new(text).unwrap();
     let may_plan = |estate| deployment.principals["ada"].may(Action::Plan, &name(estate));
     assert_eq!(["app-dev", "network", "app-new"].map(may_plan), [true, false, false]);
@@ -64,7 +64,7 @@ fn a_pattern_matches_only_estates_that_the_file_names() {
 
 #[test]
 fn mistakes_in_patterns_and_step_variables_are_refused() {
-    for (more, says) in [
+    for (extra_settings, says) in [
         ("[estates.'db-{env}']", "list the environments"),
         ("[estates.'{env}-dev']\nenvironments = ['app']", "defined twice"),
         ("[estates.'db-{env}']\nenvironments = ['a']\nbrunch = 'x'", "brunch"),
@@ -75,15 +75,15 @@ fn mistakes_in_patterns_and_step_variables_are_refused() {
         ("apply.variables.key = 'x'", "also set plan.variables.key"),
         ("plan.variables.token = 1", "expected a string"),
     ] {
-        let error = parse(more).unwrap_err().to_string();
-        assert!(error.contains(says), "{more}: {error}");
+        let error = parse(extra_settings).unwrap_err().to_string();
+        assert!(error.contains(says), "{extra_settings}: {error}");
     }
 }
 
 #[test]
 fn defaults_get_the_environment_of_each_estate() {
-    let more = "branch = 'main'\n[[estate_defaults]]\nestates = ['*']\nbranch = '{env}'";
-    let estates = parse(more).unwrap().estates;
+    let extra_settings = "branch = 'main'\n[[estate_defaults]]\nestates = ['*']\nbranch = '{env}'";
+    let estates = parse(extra_settings).unwrap().estates;
     assert_eq!(
         Vec::from_iter(estates.values().map(|estate| &*estate.branch)),
         ["dev", "prod", "main"]

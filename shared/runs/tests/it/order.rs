@@ -315,9 +315,12 @@ async fn an_upstream_run_that_does_not_succeed_blocks_until_one_does() {
         fixture.end(&network, status, &[]).await;
         assert!(fixture.was_woken(&service));
         assert_eq!(fixture.check(&service).await, blocked());
-        let why = fixture.explanation(&service).await;
+        let explanation = fixture.explanation(&service).await;
         let ending = run_model::plain_status::PlainStatus::with_code(status, None).to_string();
-        assert!(why.contains(network.run.as_str()) && why.contains(&ending), "{why}");
+        assert!(
+            explanation.contains(network.run.as_str()) && explanation.contains(&ending),
+            "{explanation}"
+        );
         fixture.end_with_code(&service, Failed, "blocked").await;
 
         let fix = fixture.admitted("network", "c2").await;

@@ -9,9 +9,9 @@ fn a_text_is_parsed_again_only_if_it_has_changed_or_is_invalid() {
     let cache = ParseCache::<u8>::new();
     let mut parsed = Vec::new();
     for text in ["1", "1", "2", "x", "x", "2", "1"] {
-        let number = cache.get_or_parse(text, |given| {
+        let number = cache.get_or_parse(text, |input| {
             parsed.push(text);
-            given.parse::<u8>()
+            input.parse::<u8>()
         });
         assert_eq!(number, text.parse::<u8>());
     }
@@ -28,7 +28,7 @@ fn an_environment_is_found_by_its_files_although_plumb_toml_is_unchanged() {
         std::fs::create_dir_all(&directory).unwrap();
         std::fs::write(directory.join("main.tf"), "").unwrap();
         let name = format!("app-{environment}");
-        let found = find_estate(root.path().to_owned(), &EstateName::new(&name).unwrap());
-        assert_eq!(found.unwrap().directory, directory);
+        let lookup = find_estate(root.path().to_owned(), &EstateName::new(&name).unwrap());
+        assert_eq!(lookup.unwrap().directory, directory);
     }
 }

@@ -8,12 +8,12 @@ use std::ffi::OsString;
 use tempfile::TempDir;
 
 /// An estate whose policy is this script.
-fn governed(script: &str, more: &str) -> (TempDir, Scene) {
+fn governed(script: &str, extra_settings: &str) -> (TempDir, Scene) {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("policy.sh");
     std::fs::write(&path, script).unwrap();
     let deployment = format!(
-        "[repositories.\"github.com/acme/infra\"]\n[estates.network]\nrepository = \"github.com/acme/infra\"\n[estates.network.policy]\ncommand = [\"/bin/sh\", {path:?}]\n{more}"
+        "[repositories.\"github.com/acme/infra\"]\n[estates.network]\nrepository = \"github.com/acme/infra\"\n[estates.network.policy]\ncommand = [\"/bin/sh\", {path:?}]\n{extra_settings}"
     );
     let mut scene = scene(&deployment);
     let inherited =
@@ -53,7 +53,7 @@ async fn an_objection_of_a_mandatory_policy_ends_the_run_before_anybody_is_asked
 
 #[tokio::test]
 async fn an_advisory_policy_is_a_line_and_one_that_agrees_another() {
-    for (script, more, says) in [
+    for (script, extra_settings, says) in [
         ("echo 'too many'; exit 2", "enforcement = \"advisory\"\n", "too many"),
         (
             "exec sleep 60",
@@ -64,17 +64,20 @@ async fn an_advisory_policy_is_a_line_and_one_that_agrees_another() {
         // A policy that does not read its input can still pass.
         ("exit 0", "", "/bin/sh passed"),
     ] {
-        let (_folder, scene) = governed(script, more);
+        let (_folder, scene) = governed(script, extra_settings);
         let run = scene.begin("r1", Mode::Deploy).await;
         let run = success(scene.fetch(&run, FILES).await);
         let Answer::ApprovalRequired { run } = scene.plan(&run).await else { panic!("{script}") };
         let report = scene.report(&run, Outcome::Waiting, None).await;
         assert_eq!(report.status, Status::WaitingForApproval);
-        let told = report.text.split_whitespace().collect::<Vec<_>>().join(" ");
-        assert!(told.contains(says), "{script}: {}", report.text);
-        if !more.is_empty() {
-            let told = comment(&report);
-            assert!(told.contains("Validation warnings") && told.contains(says), "{told}");
+        let report_text = report.text.split_whitespace().collect::<Vec<_>>().join(" ");
+        assert!(report_text.contains(says), "{script}: {}", report.text);
+        if !extra_settings.is_empty() {
+            let comment_text = comment(&report);
+            assert!(
+                comment_text.contains("Validation warnings") && comment_text.contains(says),
+                "{comment_text}"
+            );
         }
     }
 }

@@ -98,8 +98,8 @@ impl Https for Host {
 
 impl Host {
     fn requests(&self) -> Vec<String> {
-        let asked = std::mem::take(&mut *self.asked.lock().unwrap());
-        asked.into_iter().map(|(method, address, _)| format!("{method} {address}")).collect()
+        let requests = std::mem::take(&mut *self.asked.lock().unwrap());
+        requests.into_iter().map(|(method, address, _)| format!("{method} {address}")).collect()
     }
 }
 
@@ -176,8 +176,8 @@ async fn what_a_request_brought_to_its_branch_is_told_in_the_requests_comment() 
     ] {
         let host = Arc::new(Host { comments: "[]", requests, ..Host::default() });
         let github = GitHub::new(host.clone(), "github.com/acme/infra", None, None);
-        let told = pushed(mode, "github.com/acme/infra");
-        HostNotifier(Arc::new(github)).notify(&told).await.unwrap();
+        let report = pushed(mode, "github.com/acme/infra");
+        HostNotifier(Arc::new(github)).notify(&report).await.unwrap();
         let text = host.asked.lock().unwrap().last().unwrap().2.clone();
         assert_eq!(host.requests().last(), Some(&last), "{mode} {requests}");
         let link = "(https://api.example/runs/r1?estate=network)";
@@ -187,12 +187,12 @@ async fn what_a_request_brought_to_its_branch_is_told_in_the_requests_comment() 
         {"iid": 9, "state": "merged", "target_branch": "main"}]"#;
     let host = Arc::new(Host { comments: "[]", requests, ..Host::default() });
     let gitlab = GitLab::new(host.clone(), "gitlab.com/acme/infra", None, None);
-    let told = pushed(Mode::Deploy, "gitlab.com/acme/infra");
-    HostNotifier(Arc::new(gitlab)).notify(&told).await.unwrap();
+    let report = pushed(Mode::Deploy, "gitlab.com/acme/infra");
+    HostNotifier(Arc::new(gitlab)).notify(&report).await.unwrap();
     let root = "https://gitlab.com/api/v4/projects/acme%2Finfra";
-    let asked = host.requests();
-    assert_eq!(asked[2], format!("GET {root}/repository/commits/1a2b3c/merge_requests"));
-    assert_eq!(asked.last(), Some(&format!("POST {root}/merge_requests/9/notes")));
+    let requests = host.requests();
+    assert_eq!(requests[2], format!("GET {root}/repository/commits/1a2b3c/merge_requests"));
+    assert_eq!(requests.last(), Some(&format!("POST {root}/merge_requests/9/notes")));
 }
 
 #[tokio::test]
@@ -225,8 +225,8 @@ async fn what_is_sent_elsewhere_is_signed_and_holds_no_text() {
         secret: Secret::new("key"),
     };
     webhook.notify(&report(Status::Applied, "canary-77")).await.unwrap();
-    let asked = host.asked.lock().unwrap();
-    let (_, _, body) = &asked[0];
+    let requests = host.asked.lock().unwrap();
+    let (_, _, body) = &requests[0];
     assert!(body.contains("\"status\":\"applied\"") && !body.contains("canary"), "{body}");
     assert_eq!(format!("{:?}", Secret::new("key")), "Secret(…)");
 }
@@ -273,8 +273,8 @@ fn sweep(estates: usize) -> SweepReport {
 fn a_sweep_names_what_differs_first_and_fits_into_a_message() {
     let small = sweep(6);
     assert_eq!((small.estates, small.drifted, small.not_checked, small.left_out), (6, 2, 2, 0));
-    let named: Vec<&str> = small.looks.iter().map(|look| look.estate.as_str()).collect();
-    assert_eq!(named, ["estate-00002", "estate-00005", "estate-00001", "estate-00004"]);
+    let estates: Vec<&str> = small.looks.iter().map(|look| look.estate.as_str()).collect();
+    assert_eq!(estates, ["estate-00002", "estate-00005", "estate-00001", "estate-00004"]);
     let large = sweep(30_000);
     assert_eq!((large.drifted, large.not_checked), (10_000, 10_000));
     assert_eq!(large.left_out + large.looks.len(), 20_000);
@@ -310,10 +310,10 @@ async fn a_token_that_may_not_read_pull_requests_tells_of_a_push_by_its_status()
     let notifier = HostNotifier(Arc::new(github));
     let commit = Some(Commit { pull_request: None, ..commit("github.com/acme/infra") });
     let pushed = Report { mode: Mode::Deploy, commit, ..report(Status::Applied, "") };
-    for (requests_left, told) in [("4999", true), ("0", false)] {
+    for (requests_left, is_delivered) in [("4999", true), ("0", false)] {
         let refusal = Page::status(403).with_header("x-ratelimit-remaining", requests_left);
         site.put("/repos/acme/infra/commits/1a2b3c/pulls", refusal);
-        assert_eq!(notifier.notify(&pushed).await.is_ok(), told);
+        assert_eq!(notifier.notify(&pushed).await.is_ok(), is_delivered);
     }
 }
 
@@ -325,9 +325,9 @@ async fn an_untouched_estate_gets_a_status_and_no_new_comment() {
         let github = GitHub::new(host.clone(), "github.com/acme/infra", None, None);
         let untouched = Report { code: Some(UNTOUCHED.into()), ..report(Status::NothingToDo, "") };
         HostNotifier(Arc::new(github)).notify(&untouched).await.unwrap();
-        let asked = host.asked.lock().unwrap();
+        let requests = host.asked.lock().unwrap();
         assert_eq!(
-            asked.iter().map(|(method, ..)| &**method).collect::<Vec<_>>().join(" "),
+            requests.iter().map(|(method, ..)| &**method).collect::<Vec<_>>().join(" "),
             methods
         );
     }

@@ -180,11 +180,11 @@ async fn decide(
     states: &RunStates,
     state: &RunState,
     decision: Decision,
-    who: &Principal,
+    principal: &Principal,
 ) -> Result<(), ApprovalError> {
     let deployment = Deployment::parse(DEPLOYMENT).unwrap();
     let state = states.verify(state.clone().into()).await?;
-    approval::check(states, &deployment, &state, decision, who, DIGEST).await.map(drop)
+    approval::check(states, &deployment, &state, decision, principal, DIGEST).await.map(drop)
 }
 
 #[tokio::test]
@@ -200,13 +200,13 @@ async fn an_author_does_not_approve_a_change_of_their_own() {
     let refused = decide(&states, &state, Decision::Approved, &unmapped).await;
     assert!(matches!(refused, Err(ApprovalError::UnmappedApprover { .. })));
 
-    let mut own = state.clone();
-    own.author = Author::Principal(ada());
-    let refused = decide(&states, &own, Decision::Approved, &ada()).await;
+    let mut own_state = state.clone();
+    own_state.author = Author::Principal(ada());
+    let refused = decide(&states, &own_state, Decision::Approved, &ada()).await;
     assert!(matches!(refused, Err(ApprovalError::OwnChange { .. })));
     // An estate's settings can allow authors to approve.
-    own.estate = estate("service");
-    assert!(decide(&states, &own, Decision::Approved, &ada()).await.is_ok());
+    own_state.estate = estate("service");
+    assert!(decide(&states, &own_state, Decision::Approved, &ada()).await.is_ok());
 }
 
 #[tokio::test]
@@ -268,17 +268,18 @@ async fn the_first_decision_counts() {
     let (states, _) = states();
     let state = waiting(&states, "network", Author::Login("grace".into())).await;
     let eve = Principal::from_stored("eve");
-    let record = |decision, who| {
+    let record = |decision, principal| {
         let states = states.clone();
         let state = state.clone();
         async move {
-            approval::record(&states, &state.estate, &state.run, &plan(), decision, &who).await
+            approval::record(&states, &state.estate, &state.run, &plan(), decision, &principal)
+                .await
         }
     };
     let first = record(Decision::Approved, ada()).await.unwrap();
     assert_eq!(record(Decision::Approved, ada()).await.unwrap(), first, "a repeated request");
-    for (decision, who) in [(Decision::Declined, ada()), (Decision::Approved, eve)] {
-        let refused = record(decision, who).await;
+    for (decision, principal) in [(Decision::Declined, ada()), (Decision::Approved, eve)] {
+        let refused = record(decision, principal).await;
         assert!(matches!(refused, Err(ApprovalError::Decided(_))), "{refused:?}");
     }
 }

@@ -20,7 +20,7 @@ In a pipe, `plumb runs list` joins their words with underscores. Scripts should 
 /// The details that a run with this status can have.
 fn details(status: Status) -> Vec<StatusDetail<'static>> {
     let none = StatusDetail::default();
-    let awaiting = |what| StatusDetail { awaited: Some(what), ..none };
+    let awaiting = |awaited| StatusDetail { awaited: Some(awaited), ..none };
     let coded = |code| StatusDetail { code: Some(code), ..none };
     match status {
         Status::Fetched => vec![none, awaiting("ESTATE"), awaiting("stage STAGE")],

@@ -249,7 +249,7 @@ impl Scene {
         outcome: Outcome,
         code: Option<&str>,
     ) -> Report {
-        let told = Arc::new(Mutex::new(Vec::new()));
+        let reports = Arc::new(Mutex::new(Vec::new()));
         let invocation = ReportInvocation {
             run: run.clone(),
             outcome,
@@ -258,7 +258,7 @@ impl Scene {
         };
         let notifiers = async |_state: Run| {
             vec![
-                Ok(Box::new(Listener(told.clone())) as Box<dyn Notifier>),
+                Ok(Box::new(Listener(reports.clone())) as Box<dyn Notifier>),
                 Err(NotifyError { to: "nobody".into(), problem: "is not there".into() }),
             ]
         };
@@ -267,7 +267,7 @@ impl Scene {
             .unwrap();
         assert_eq!(reported.failures.len(), 1, "who is not told is no reason to fail");
         self.note(reported.answer);
-        told.lock().unwrap().pop().unwrap()
+        reports.lock().unwrap().pop().unwrap()
     }
 
     pub(crate) async fn state(&self, run: &RunReference) -> RunState {

@@ -42,8 +42,8 @@ async fn a_run_that_gave_way_to_a_newer_push_ends_at_its_next_step_and_says_so()
     let report = scene.report(&run, Outcome::Failed, Some(&code)).await;
     assert_eq!(report.status, Status::Superseded);
     assert!(report.text.contains("newer push") && report.text.contains("r2"), "{}", report.text);
-    let told = report.details.as_deref().unwrap();
-    assert!(told.facts.iter().any(|fact| fact.name == "Superseded by run"), "{told:?}");
+    let details = report.details.as_deref().unwrap();
+    assert!(details.facts.iter().any(|fact| fact.name == "Superseded by run"), "{details:?}");
 }
 
 #[tokio::test]
@@ -57,9 +57,10 @@ async fn nobody_is_asked_to_approve_what_gave_way_to_a_newer_push() {
     let outcome = Outcome::Waiting;
     let task_token = Some("token".to_owned());
     let invocation = ReportInvocation { run: run.clone(), outcome, code: None, task_token };
-    let told = async |_state: Run| Vec::<Result<Box<dyn Notifier>, NotifyError>>::new();
-    let asked = run_control::report::report(&scene.environment, invocation, None, told).await;
-    let error = asked.unwrap_err();
+    let notifiers = async |_state: Run| Vec::<Result<Box<dyn Notifier>, NotifyError>>::new();
+    let response =
+        run_control::report::report(&scene.environment, invocation, None, notifiers).await;
+    let error = response.unwrap_err();
     assert!(matches!(error, StepError::Superseded { .. }), "{error}");
     assert_eq!(scene.state(&run).await.task_token, None);
     let report = scene.report(&run, Outcome::Superseded, None).await;
@@ -82,10 +83,11 @@ async fn a_run_that_begins_a_day_late_changes_nothing_and_says_how_to_go_on() {
         // Only the first step checks the run's age.
         let report = scene.report(&run, Outcome::Failed, Some(&code)).await;
         assert_eq!((report.status, report.code.as_deref()), (Status::Failed, Some("late")));
-        let told = comment(&report);
+        let comment_text = comment(&report);
         assert!(
-            told.contains("plumb -estate=network submit") && told.contains("nothing was changed"),
-            "{told}"
+            comment_text.contains("plumb -estate=network submit")
+                && comment_text.contains("nothing was changed"),
+            "{comment_text}"
         );
         let again = run_worker::plan::plan(&scene.environment, Invocation { run }).await.unwrap();
         assert!(matches!(again, Answer::Failed { .. }), "{again:?}");

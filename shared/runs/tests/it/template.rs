@@ -81,7 +81,7 @@ fn statements(document: &Value) -> impl Iterator<Item = &Value> {
 impl Role {
     fn from_template(template: &Value, name: &str) -> Role {
         let role = &template["Resources"][format!("{name}Role")]["Properties"];
-        let own = role["Policies"].as_array().unwrap().iter();
+        let inline_policies = role["Policies"].as_array().unwrap().iter();
         // Add the separate `AWS::IAM::Policy` resources that are attached to the role.
         let others = template["Resources"]
             .as_object()
@@ -92,7 +92,7 @@ impl Role {
             .map(|policy| &policy["Properties"])
             .filter(|policy| texts(&policy["Roles"]).contains(&format!("{name}Role")));
         let mut allowed = Vec::new();
-        for policy in own.chain(others) {
+        for policy in inline_policies.chain(others) {
             for statement in statements(&policy["PolicyDocument"]) {
                 if statement["Effect"] != "Allow" {
                     continue;
@@ -143,9 +143,10 @@ fn no_role_is_wider_than_it_must_be() {
         ("Validate", "PlanPolicyArn"),
         ("Apply", "ApplyPolicyArn"),
     ] {
-        let given = template["Resources"][format!("{name}Role")]["Properties"]["ManagedPolicyArns"]
-            .to_string();
-        assert!(given.contains(policy), "{name}: {given}");
+        let managed_policies =
+            template["Resources"][format!("{name}Role")]["Properties"]["ManagedPolicyArns"]
+                .to_string();
+        assert!(managed_policies.contains(policy), "{name}: {managed_policies}");
     }
     for name in ["Api", "Fetch", "Report"] {
         assert!(
@@ -238,11 +239,11 @@ fn every_request_has_a_route_and_all_but_webhooks_are_authorised() {
             routes.insert(key, open);
         }
     }
-    let known: BTreeMap<String, bool> = ROUTES
+    let known_routes: BTreeMap<String, bool> = ROUTES
         .iter()
         .map(|(method, path)| (format!("{method} {path}"), path.starts_with("/webhooks/")))
         .collect();
-    assert_eq!(routes, known);
+    assert_eq!(routes, known_routes);
 }
 
 #[test]
@@ -270,23 +271,26 @@ fn the_definition_is_given_every_function_that_it_names() {
     let definition = std::fs::read_to_string(path).unwrap().replace("\":\"", "\": \"");
     let template = template();
     let given = template["Resources"]["Run"]["Properties"]["DefinitionSubstitutions"].clone();
-    let mut given = given.as_object().unwrap().clone();
+    let mut substitutions = given.as_object().unwrap().clone();
     // The definition itself names the bucket with a drift scan's list of runs, so no input can
     // choose another.
-    assert_eq!(texts(&given.remove("Bucket").unwrap()), ["Bucket"]);
+    assert_eq!(texts(&substitutions.remove("Bucket").unwrap()), ["Bucket"]);
     assert!(definition.contains("\"Bucket\": \"${Bucket}\""));
     let both_sets = workers().flat_map(|name| [name.to_owned(), format!("Protected{name}")]);
     for name in both_sets.map(|name| format!("{name}LongRunner")) {
         assert!(definition.contains(&format!("\"ProjectName\": \"${{{name}}}\"")), "{name}");
-        assert_eq!(given.remove(&name).unwrap(), template["Resources"][name]["Properties"]["Name"]);
+        assert_eq!(
+            substitutions.remove(&name).unwrap(),
+            template["Resources"][name]["Properties"]["Name"]
+        );
     }
     for name in functions().filter(|name| *name != "Api") {
         let name = format!("{name}Function");
         assert!(definition.contains(&format!("${{{name}}}")), "{name}");
-        assert_eq!(texts(&given[&name]), [format!("{name}.Arn")]);
+        assert_eq!(texts(&substitutions[&name]), [format!("{name}.Arn")]);
     }
     assert_eq!(
-        given.len(),
+        substitutions.len(),
         definition
             .split("\"FunctionName\": \"${")
             .skip(1)
@@ -302,8 +306,8 @@ fn the_definition_is_given_every_function_that_it_names() {
         .filter(|(action, _)| action == "lambda:InvokeFunction")
         .map(|(_, function)| function.clone())
         .collect();
-    let known: BTreeSet<_> = given.keys().map(|name| format!("{name}.Arn")).collect();
-    assert_eq!(called, known);
+    let known_arns: BTreeSet<_> = substitutions.keys().map(|name| format!("{name}.Arn")).collect();
+    assert_eq!(called, known_arns);
 }
 
 #[test]
@@ -317,10 +321,10 @@ fn a_sweep_may_start_runs_of_its_own_state_machine_and_read_its_list() {
         "arn:${AWS::Partition}:states:${AWS::Region}:${AWS::AccountId}:execution:${Run.Name}";
     let states = of("states:");
     for (action, resource) in &states {
-        let own = resource == "Run" && action == "states:StartExecution";
+        let starts_itself = resource == "Run" && action == "states:StartExecution";
         let theirs =
             resource.strip_prefix(executions).is_some_and(|rest| [":*", "/*"].contains(&rest));
-        assert!(own || theirs, "{action} on {resource}");
+        assert!(starts_itself || theirs, "{action} on {resource}");
     }
     assert_eq!(states.len(), 5);
     let list = ("s3:GetObject".to_owned(), "${Bucket.Arn}/runs/~drift/*".to_owned());

@@ -8,9 +8,9 @@ use run_model::trial::{
     Sufficiency, judge_roles,
 };
 
-fn probe(place: StepLocation, purpose: Purpose, result: Assumption) -> Probe {
+fn probe(location: StepLocation, purpose: Purpose, result: Assumption) -> Probe {
     Probe {
-        place,
+        place: location,
         can_hand_over: false,
         build_timeout: BuildTimeout::AsRequested,
         has_records_in_cluster: false,

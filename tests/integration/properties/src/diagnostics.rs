@@ -18,13 +18,13 @@ pub(crate) fn can_be_shown(diagnostics: &Diagnostics, sources: &Sources) {
 /// Asserts that each of a parser's diagnostics has a span that starts within the source text.
 pub(crate) fn have_places(diagnostics: &Diagnostics, sources: &Sources) {
     for diagnostic in diagnostics {
-        let Some(place) = diagnostic.subject else {
+        let Some(subject) = diagnostic.subject else {
             panic!("an error of syntax without a place: {}", diagnostic.summary)
         };
-        let length = sources.text(place.file).len();
+        let length = sources.text(subject.file).len();
         assert!(
-            place.start <= place.end && place.start as usize <= length,
-            "{} at {place:?} in a text of {length} bytes",
+            subject.start <= subject.end && subject.start as usize <= length,
+            "{} at {subject:?} in a text of {length} bytes",
             diagnostic.summary
         );
     }

@@ -21,8 +21,8 @@ struct Meaning {
 }
 
 impl Meaning {
-    fn write(&mut self, what: impl std::fmt::Display) {
-        let Ok(()) = write!(self.text, "{what}") else { unreachable!("a text takes everything") };
+    fn write(&mut self, item: impl std::fmt::Display) {
+        let Ok(()) = write!(self.text, "{item}") else { unreachable!("a text takes everything") };
     }
 
     /// `within` lists the types of the enclosing blocks.

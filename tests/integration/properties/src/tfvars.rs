@@ -94,15 +94,15 @@ fn are_taken_or_refused(files: &Memory, inputs: &VariableInputs) {
         load(files, Path::new("."), sources.clone(), LoadOptions::default());
     assert!(errors.is_empty(), "{errors:?}");
     let module = &configuration.root.module;
-    let (given, mut diagnostics) = given_values(files, Path::new(""), inputs, &sources);
-    let (resolved, more) = given.resolve(module, &sources);
-    diagnostics.extend(more);
+    let (given_inputs, mut diagnostics) = given_values(files, Path::new(""), inputs, &sources);
+    let (resolved, resolve_diagnostics) = given_inputs.resolve(module, &sources);
+    diagnostics.extend(resolve_diagnostics);
     diagnostics.extend(resolved.refuse_missing(module));
     for variable in module.variables.values() {
         match final_value(variable, resolved.values.get(&variable.name), &sources) {
             Ok(value) => {
-                let of_its_type = variable.constraint.apply(&value);
-                assert!(of_its_type.is_ok(), "var.{}: {value:?}", variable.name);
+                let converted = variable.constraint.apply(&value);
+                assert!(converted.is_ok(), "var.{}: {value:?}", variable.name);
             }
             Err(refused) => diagnostics.push(*refused),
         }

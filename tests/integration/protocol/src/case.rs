@@ -124,8 +124,8 @@ pub struct Case {
 impl Case {
     /// The other address of a renamed record's object.
     pub(crate) fn namesake(&self, record: u8) -> Option<u8> {
-        let both = self.renamed.filter(|both| both.contains(&record))?;
-        both.into_iter().find(|other| *other != record)
+        let pair = self.renamed.filter(|pair| pair.contains(&record))?;
+        pair.into_iter().find(|other| *other != record)
     }
 
     pub(crate) fn initial(&self) -> State {

@@ -127,9 +127,9 @@ impl Model {
                 });
             }
         }
-        for (place, _) in state.delayed.iter().enumerate().filter(|(_, write)| write.is_some()) {
-            push(Event::Arrives(place as u8), &|next| {
-                let Some(write) = next.delayed[place].take() else { return Ok(()) };
+        for (slot, _) in state.delayed.iter().enumerate().filter(|(_, write)| write.is_some()) {
+            push(Event::Arrives(slot as u8), &|next| {
+                let Some(write) = next.delayed[slot].take() else { return Ok(()) };
                 self.land(next, &write).map(|_| ())
             });
         }
@@ -181,15 +181,15 @@ impl Model {
         for record in 0..RECORDS {
             // Settling an interrupted change alters the record, so the probe may have to plan
             // again.
-            let mut got = false;
+            let mut is_claimed = false;
             for _ in 0..3 {
                 let doubted = state.records[record].doubt;
                 if self.probe(&mut state, record)? || doubted {
-                    got = true;
+                    is_claimed = true;
                     break;
                 }
             }
-            if !got && !state.records[record].doubt {
+            if !is_claimed && !state.records[record].doubt {
                 return Err(Invariant::ClaimedForever);
             }
         }
@@ -210,8 +210,10 @@ impl Model {
         };
         // Far more steps than any takeover needs. A probe that exceeds them is in an endless loop.
         for _ in 0..200 {
-            for invocation in
-                state.invocations.iter_mut().filter(|one| one.status != Status::Running)
+            for invocation in state
+                .invocations
+                .iter_mut()
+                .filter(|invocation| invocation.status != Status::Running)
             {
                 invocation.lease = false;
             }
@@ -219,10 +221,11 @@ impl Model {
             let Some(&answer) = answers.first() else { break };
             self.take(state, index, answer)?;
         }
-        let got = state.invocations[index].status == Status::Ended(crate::state::Ending::Claimed);
+        let is_claimed =
+            state.invocations[index].status == Status::Ended(crate::state::Ending::Claimed);
         state.transactions[plan].phase = Phase::Rejected;
         state.invocations[index] = Invocation::UNBORN;
-        Ok(got)
+        Ok(is_claimed)
     }
 
     /// Describes a transition for a trace.

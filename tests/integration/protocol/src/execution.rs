@@ -29,8 +29,8 @@ impl Model {
         member: u8,
     ) -> Result<(), Invariant> {
         let member = self.member(state, index, member);
-        let known = state.invocations[index].known[member.record as usize];
-        let Some(claim) = self.own(state, index, &known) else {
+        let known_record = state.invocations[index].known[member.record as usize];
+        let Some(claim) = self.own(state, index, &known_record) else {
             state.invocations[index].position = Position::Step;
             return Ok(());
         };
@@ -55,8 +55,15 @@ impl Model {
                     return self.advance(state, index);
                 } else if member.action.calls().is_empty() {
                     let plan = state.invocations[index].plan;
-                    let result = after_step(self, state, plan, &member, known);
-                    self.send_record(state, index, Purpose::Result, member.record, known, result);
+                    let result = after_step(self, state, plan, &member, known_record);
+                    self.send_record(
+                        state,
+                        index,
+                        Purpose::Result,
+                        member.record,
+                        known_record,
+                        result,
+                    );
                 } else {
                     let creates = member.action.calls()[claim.step as usize] == Call::Create;
                     let has_key =
@@ -64,8 +71,15 @@ impl Model {
                     let mark =
                         if has_key { ClaimState::ApplyingWithKey } else { ClaimState::Applying };
                     let marked = Claim { state: mark, attempt, ..claim };
-                    let marked = Record { claim: Some(marked), ..known };
-                    self.send_record(state, index, Purpose::Mark, member.record, known, marked);
+                    let marked = Record { claim: Some(marked), ..known_record };
+                    self.send_record(
+                        state,
+                        index,
+                        Purpose::Mark,
+                        member.record,
+                        known_record,
+                        marked,
+                    );
                 }
                 Ok(())
             }
@@ -74,9 +88,16 @@ impl Model {
 
     /// Marks a change as failed. The claim stays until the transaction ends, so that a later
     /// attempt sees the failure.
-    fn write_off(&self, state: &mut State, index: usize, key: u8, known: Record) {
-        let claim = known.claim.map(|claim| Claim { state: ClaimState::Failed, ..claim });
-        self.send_record(state, index, Purpose::Result, key, known, Record { claim, ..known });
+    fn write_off(&self, state: &mut State, index: usize, key: u8, known_record: Record) {
+        let claim = known_record.claim.map(|claim| Claim { state: ClaimState::Failed, ..claim });
+        self.send_record(
+            state,
+            index,
+            Purpose::Result,
+            key,
+            known_record,
+            Record { claim, ..known_record },
+        );
     }
 
     pub(crate) fn step_member_is_record_alone(&self, state: &State, index: usize) -> bool {
@@ -167,17 +188,17 @@ impl Model {
         if state.invocations[index].status != Status::Running {
             return Ok(());
         }
-        let known = state.invocations[index].known[key as usize];
+        let known_record = state.invocations[index].known[key as usize];
         if took_effect && end == CallEnd::Normal {
-            let result = after_step(self, state, plan, &member, known);
-            self.send_record(state, index, Purpose::Result, key, known, result);
-        } else if known.has_key()
+            let result = after_step(self, state, plan, &member, known_record);
+            self.send_record(state, index, Purpose::Result, key, known_record, result);
+        } else if known_record.has_key()
             && holder_of_name(state, key).is_some()
             && !self.without(Mutation::TrustFailedCreate)
         {
-            state.invocations[index].position = Position::SettleByReading { seen: known };
+            state.invocations[index].position = Position::SettleByReading { seen: known_record };
         } else {
-            self.write_off(state, index, key, known);
+            self.write_off(state, index, key, known_record);
         }
         Ok(())
     }

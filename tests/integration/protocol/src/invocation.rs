@@ -91,8 +91,8 @@ impl Model {
                 }
                 Answer::Delayed => {
                     state.faults.delayed_writes -= 1;
-                    if let Some(place) = state.delayed.iter_mut().find(|place| place.is_none()) {
-                        *place = Some(write);
+                    if let Some(slot) = state.delayed.iter_mut().find(|slot| slot.is_none()) {
+                        *slot = Some(write);
                     }
                     state.invocations[index].position = Position::ReadBack(write);
                 }

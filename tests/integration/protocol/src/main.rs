@@ -8,13 +8,13 @@ use protocol::{Case, Model, Mutation, cases, large_cases};
 
 fn main() {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
-    let all: Vec<Case> = cases().into_iter().chain(large_cases()).collect();
+    let all_cases: Vec<Case> = cases().into_iter().chain(large_cases()).collect();
     let chosen: Vec<&Case> = match arguments.first() {
-        Some(name) if name != "all" => all.iter().filter(|case| case.name == name).collect(),
-        Some(_) => all.iter().collect(),
+        Some(name) if name != "all" => all_cases.iter().filter(|case| case.name == name).collect(),
+        Some(_) => all_cases.iter().collect(),
         None => {
             println!("protocol all | CASE [MUTATION [LIMIT]]\n\ncases:");
-            all.iter().for_each(|case| println!("  {:<20} {}", case.name, case.about));
+            all_cases.iter().for_each(|case| println!("  {:<20} {}", case.name, case.about));
             println!("\nmutations:");
             Mutation::ALL.iter().for_each(|mutation| println!("  {mutation:?}"));
             return;
@@ -23,9 +23,11 @@ fn main() {
     let mutations: Vec<Option<Mutation>> = match arguments.get(1).map(String::as_str) {
         None | Some("none") => vec![None],
         Some("each") => Mutation::ALL.map(Some).to_vec(),
-        Some(name) => {
-            Mutation::ALL.into_iter().filter(|one| format!("{one:?}") == name).map(Some).collect()
-        }
+        Some(name) => Mutation::ALL
+            .into_iter()
+            .filter(|mutation| format!("{mutation:?}") == name)
+            .map(Some)
+            .collect(),
     };
     let limit = arguments.get(2).and_then(|limit| limit.parse().ok()).unwrap_or(u64::MAX);
     for case in chosen {

@@ -21,7 +21,7 @@ impl Model {
     ) -> Result<(), Invariant> {
         let Some(claim) = seen.claim else { return Ok(()) };
         let rival = state.transactions[claim.plan as usize];
-        let own = state.invocations[index].plan;
+        let own_plan = state.invocations[index].plan;
         match rival.phase {
             Phase::Absent | Phase::Done | Phase::Waiting | Phase::Rejected => {
                 self.rival_ended(state, index, seen)
@@ -40,7 +40,7 @@ impl Model {
                         Body::Transaction(claim.plan, rival),
                         body,
                     );
-                } else if rival.phase == Phase::Claiming && own < claim.plan {
+                } else if rival.phase == Phase::Claiming && own_plan < claim.plan {
                     state.invocations[index].position = Position::Wait { seen, rival };
                 } else {
                     self.give_up(state, index, Phase::Waiting);
@@ -115,8 +115,8 @@ impl Model {
         match action {
             Some(Action::MoveTo(target)) => {
                 let other = state.records[target as usize];
-                let begins = other.claim.is_some_and(|found| {
-                    found.plan == claim.plan && found.state == ClaimState::Claimed
+                let begins = other.claim.is_some_and(|other_claim| {
+                    other_claim.plan == claim.plan && other_claim.state == ClaimState::Claimed
                 });
                 if other.moved_from == Some((key, seen.revision)) {
                     self.send_record(state, index, Purpose::Settle, key, seen, void(seen));
@@ -165,8 +165,8 @@ impl Model {
         let Some(claim) = seen.claim else { return };
         let key = self.record_of(state, index);
         let Some(&member) = self.plans[claim.plan as usize].member(key) else { return };
-        let own = claim.plan == state.invocations[index].plan;
-        let attempt = if own { state.invocations[index].attempt } else { claim.attempt };
+        let is_own = claim.plan == state.invocations[index].plan;
+        let attempt = if is_own { state.invocations[index].attempt } else { claim.attempt };
         let call = member.action.calls().get(claim.step as usize).copied();
         let last = claim.step as usize + 1 >= member.action.calls().len();
         let todo = Claim { state: ClaimState::Claimed, attempt, ..claim };
@@ -213,7 +213,7 @@ impl Model {
             }
             None => {}
         }
-        if !own {
+        if !is_own {
             record.claim = None;
         }
         self.send_record(state, index, Purpose::Settle, key, seen, record);

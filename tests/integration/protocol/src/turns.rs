@@ -182,14 +182,15 @@ impl TurnModel {
     }
 
     fn next(&self, state: &mut State, index: usize) -> Position {
-        let own = &mut state.invocations[index];
-        let may_call = own.lease == Lease::Valid || self.has(TurnMutation::CallWithoutLease);
-        let next_call = if may_call { self.invocations[index].get(own.calls_made) } else { None };
+        let invocation = &mut state.invocations[index];
+        let may_call = invocation.lease == Lease::Valid || self.has(TurnMutation::CallWithoutLease);
+        let next_call =
+            if may_call { self.invocations[index].get(invocation.calls_made) } else { None };
         let Some(call) = next_call else {
-            own.lease = Lease::Ended;
+            invocation.lease = Lease::Ended;
             return Position::Gone;
         };
-        let mut missing = call.iter().copied().filter(|parent| own.held[*parent].is_none());
+        let mut missing = call.iter().copied().filter(|parent| invocation.held[*parent].is_none());
         let parent = match self.mutation {
             Some(TurnMutation::NoTurns) => None,
             Some(TurnMutation::AnyOrder) => missing.next(),
@@ -204,8 +205,8 @@ impl TurnModel {
 
     /// Makes an invocation's next request. Returns its new position, or `None` if it is blocked.
     fn request(&self, state: &mut State, index: usize) -> Option<Position> {
-        let own = state.invocations[index];
-        Some(match own.position {
+        let invocation = state.invocations[index];
+        Some(match invocation.position {
             Position::Next => self.next(state, index),
             Position::ReadHolder { parent, seen } => {
                 let may_renew =
@@ -228,7 +229,7 @@ impl TurnModel {
             }
             Position::Write { parent, expected } => {
                 if state.turns[parent] == expected {
-                    let turn = Turn { holder: index, write_id: own.writes, expires: false };
+                    let turn = Turn { holder: index, write_id: invocation.writes, expires: false };
                     state.turns[parent] = Some(turn);
                     state.invocations[index].held[parent] = Some(turn);
                     state.invocations[index].writes += 1;
@@ -240,11 +241,11 @@ impl TurnModel {
                 Position::Release { then_wait_for: None }
             }
             Position::Release { then_wait_for } => {
-                match own.held.iter().position(Option::is_some) {
+                match invocation.held.iter().position(Option::is_some) {
                     Some(parent) => {
                         let turn = state.invocations[index].held[parent].take()?;
                         self.release(state, parent, turn);
-                        own.position
+                        invocation.position
                     }
                     None => {
                         then_wait_for.map_or(Position::Next, |parent| Position::Wait { parent })
@@ -254,7 +255,7 @@ impl TurnModel {
             Position::Wait { parent } => {
                 let is_free = state.turns[parent]
                     .is_none_or(|turn| self.may_take(state, index, parent, turn));
-                if !is_free && own.lease == Lease::Valid {
+                if !is_free && invocation.lease == Lease::Valid {
                     return None;
                 }
                 Position::Next
@@ -266,42 +267,44 @@ impl TurnModel {
     /// The state after an event, or `None` if it cannot happen now.
     fn after(&self, before: &State, index: usize, event: Event) -> Option<State> {
         let mut state = before.clone();
-        let own = &mut state.invocations[index];
+        let invocation = &mut state.invocations[index];
         let faults = &mut state.faults;
         let in_flight = std::array::from_fn(|parent| self.edits(before, index, parent));
-        match (event, own.position) {
+        match (event, invocation.position) {
             (Event::Request, _) => {
                 state.invocations[index].position = self.request(&mut state, index)?;
             }
             (Event::LateEffect, _) => {
-                *own.unanswered.iter_mut().find(|unanswered| **unanswered)? = false
+                *invocation.unanswered.iter_mut().find(|unanswered| **unanswered)? = false
             }
-            (Event::Expiry, Position::Gone) if own.lease == Lease::Valid => {
-                own.lease = Lease::Expired;
+            (Event::Expiry, Position::Gone) if invocation.lease == Lease::Valid => {
+                invocation.lease = Lease::Expired;
             }
             (_, Position::Gone) => return None,
-            (Event::Expiry, _) if own.lease == Lease::Valid => {
+            (Event::Expiry, _) if invocation.lease == Lease::Valid => {
                 faults.expiries = faults.expiries.checked_sub(1)?;
-                own.lease = Lease::Expired;
+                invocation.lease = Lease::Expired;
             }
-            (Event::Renewal, _) if own.lease == Lease::Expired => own.lease = Lease::Valid,
+            (Event::Renewal, _) if invocation.lease == Lease::Expired => {
+                invocation.lease = Lease::Valid
+            }
             (Event::Crash, _) => {
                 faults.crashes = faults.crashes.checked_sub(1)?;
                 let gone = Invocation { position: Position::Gone, ..Invocation::default() };
-                *own = Invocation { lease: own.lease, unanswered: in_flight, ..gone };
+                *invocation = Invocation { lease: invocation.lease, unanswered: in_flight, ..gone };
             }
             (Event::NoResponse, Position::Await) => {
                 faults.unanswered_calls = faults.unanswered_calls.checked_sub(1)?;
-                own.unanswered = in_flight;
-                own.calls_made += 1;
-                own.position = Position::Release { then_wait_for: None };
+                invocation.unanswered = in_flight;
+                invocation.calls_made += 1;
+                invocation.position = Position::Release { then_wait_for: None };
                 if self.has(TurnMutation::KeepUnanswered) {
-                    own.held = [None; PARENTS];
+                    invocation.held = [None; PARENTS];
                 }
             }
             (Event::FailedRelease, Position::Release { .. }) => {
                 faults.failed_releases = faults.failed_releases.checked_sub(1)?;
-                own.held.iter_mut().find_map(Option::take)?;
+                invocation.held.iter_mut().find_map(Option::take)?;
             }
             (Event::Cleanup, Position::Wait { .. })
                 if !self.has(TurnMutation::NoCleanup)

@@ -34,13 +34,14 @@ pub(crate) fn check(scenario: &Scenario) -> Vec<String> {
     let world = &mut scenario.scheduler.lock().world;
     let ownership = &world.things.ownership;
     let reached = &mut world.things.reached;
-    let found: Vec<_> = ownership.objects.iter().filter(|(_, object)| !object.reported).collect();
-    if found.is_empty() {
+    let unreported: Vec<_> =
+        ownership.objects.iter().filter(|(_, object)| !object.reported).collect();
+    if unreported.is_empty() {
         return Vec::new();
     }
     let history = History::read(&world.storage.history, &plans);
     let mut broken = Vec::new();
-    for (id, object) in found {
+    for (id, object) in unreported {
         if history.tainted.contains(id) {
             broken.push(format!("FoundTainted: {id} was tainted, and no create has reported it"));
         }
@@ -82,7 +83,8 @@ fn judge(
     if differences.is_empty() {
         return Ok(Some(Situation::LookalikeAdopted));
     }
-    let used = object.first_change.as_ref().map_or("a record holds", |(_, how)| how);
+    let used =
+        object.first_change.as_ref().map_or("a record holds", |(_, description)| description);
     Err(format!(
         "NotOurs: {used} {id}, which a stranger created and no person adopted. It differs from the planned one by {differences:?}"
     ))
@@ -109,7 +111,7 @@ fn doubts_about(ownership: &Ownership, object: &Provenance, history: &History) -
 
 impl History {
     fn read(writes: &[Written], plans: &[MadePlan]) -> Self {
-        let plan = |id: &Json| plans.iter().find(|made| *id == made.saved.id.to_string());
+        let plan = |id: &Json| plans.iter().find(|plan| *id == plan.saved.id.to_string());
         let mut history = Self::default();
         let mut previous = BTreeMap::<&Key, Json>::new();
         for written in writes.iter().filter(|written| holds_objects(&written.key)) {
@@ -123,16 +125,18 @@ impl History {
                 }
                 history.recordings.entry(id.to_owned()).or_insert_with(|| Recording {
                     at: written.at,
-                    claimant: plan(&before["claim"]["transaction"]).map(|made| made.number),
-                    writer: plan(&body["written_by"]["transaction"]).map(|made| made.number),
+                    claimant: plan(&before["claim"]["transaction"]).map(|plan| plan.number),
+                    writer: plan(&body["written_by"]["transaction"]).map(|plan| plan.number),
                 });
             }
             if before["doubt"].is_null()
-                && let Some(made) = plan(&body["doubt"]["transaction"])
-                && let Some((_, label)) =
-                    made.labels.iter().find(|(address, _)| body["address"] == address.to_string())
+                && let Some(doubted_plan) = plan(&body["doubt"]["transaction"])
+                && let Some((_, label)) = doubted_plan
+                    .labels
+                    .iter()
+                    .find(|(address, _)| body["address"] == address.to_string())
             {
-                history.doubts.push((written.at, made.number, label.clone()));
+                history.doubts.push((written.at, doubted_plan.number, label.clone()));
             }
             previous.insert(&written.key, body);
         }

@@ -49,15 +49,15 @@ impl Configuration {
     pub fn rolled(dice: &mut Dice, focus: Focus) -> Self {
         let names = dice.happens(500) || focus == Focus::Names;
         let create_first = !names && dice.happens(500);
-        let mut made = Self { focus, names, create_first, ..Self::default() };
+        let mut configuration = Self { focus, names, create_first, ..Self::default() };
         let size = match focus {
             Focus::Contention | Focus::Names => 1,
             Focus::Everything | Focus::Creates | Focus::Links => 2 + dice.below(3),
         };
         for _ in 0..size {
-            made.add(dice);
+            configuration.add(dice);
         }
-        made
+        configuration
     }
 
     /// A copy with one to three random changes.
@@ -126,7 +126,8 @@ impl Configuration {
             NAMES.into_iter().filter(|name| !self.blocks.contains_key(*name)).collect();
         let Some(name) = dice.pick(&free).map(ToString::to_string) else { return };
         self.moved.remove(&name);
-        let named = self.names && dice.happens(if self.focus == Focus::Names { 850 } else { 500 });
+        let is_named =
+            self.names && dice.happens(if self.focus == Focus::Names { 850 } else { 500 });
         self.labels += 1;
         // Configurations that are derived from the same one may generate the same label.
         let label = format!("{name}{}", self.labels);
@@ -138,7 +139,7 @@ impl Configuration {
         let linked = if self.focus == Focus::Links { 900 } else { 400 };
         let link = if dice.happens(linked) { self.earlier(dice, &name) } else { None };
         let create_before_destroy = self.create_first;
-        let block = Block { named, label, value, place: 0, link, create_before_destroy };
+        let block = Block { named: is_named, label, value, place: 0, link, create_before_destroy };
         if dice.happens(500) {
             let attributes = ["value", "stamp"];
             let attribute = dice.pick(&attributes).copied().unwrap_or("value");
@@ -195,8 +196,8 @@ impl Configuration {
     }
 
     fn reference(&self, name: &str) -> String {
-        let named = self.blocks.get(name).is_some_and(|block| block.named);
-        format!("{}.{name}", if named { NAMED } else { THING })
+        let is_named = self.blocks.get(name).is_some_and(|block| block.named);
+        format!("{}.{name}", if is_named { NAMED } else { THING })
     }
 
     /// The configuration as HCL.

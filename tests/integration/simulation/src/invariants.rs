@@ -173,12 +173,12 @@ fn unserializable(scenario: &Scenario) -> Vec<String> {
     let mut before = BTreeMap::<PlanId, BTreeSet<PlanId>>::new();
     let Some(keys) = keys() else { return Vec::new() };
     let decided = decided(scenario);
-    for made in plans.iter().filter(|made| changing.contains(&made.saved.id)) {
-        let plan = &made.saved.id;
-        for (address, member) in made.saved.recorded_members() {
+    for made_plan in plans.iter().filter(|made_plan| changing.contains(&made_plan.saved.id)) {
+        let plan = &made_plan.saved.id;
+        for (address, member) in made_plan.saved.recorded_members() {
             let Ok(key) = keys.instance(address) else { continue };
             let Some(record_history) = histories.get(&key) else { continue };
-            let decided = decided.get(plan).copied().unwrap_or(made.made_at);
+            let decided = decided.get(plan).copied().unwrap_or(made_plan.made_at);
             // Readers treat the source of a move as absent even before its record is cleared.
             let version = if member.revision.0.is_empty() {
                 Version::default()
@@ -187,7 +187,7 @@ fn unserializable(scenario: &Scenario) -> Vec<String> {
             };
             let Some(epoch) = record_history.epoch_of(&version, decided) else { continue };
             // Later states that are the same in all that the plan read explain its reads too.
-            let is_as_read = |epoch: &Epoch| epoch.is_as_read(&made.saved, address);
+            let is_as_read = |epoch: &Epoch| epoch.is_as_read(&made_plan.saved, address);
             let later = record_history.epochs.iter().enumerate().skip(epoch + 1);
             let at_decision = later.take_while(|(_, later)| later.begun <= decided).last();
             let last_read =
@@ -208,8 +208,8 @@ fn unserializable(scenario: &Scenario) -> Vec<String> {
         }
     }
     let number = |id: &PlanId| {
-        let made = plans.iter().find(|made| made.saved.id == *id);
-        made.map_or_else(|| "?".to_owned(), |made| made.number.to_string())
+        let made = plans.iter().find(|made_plan| made_plan.saved.id == *id);
+        made.map_or_else(|| "?".to_owned(), |made_plan| made_plan.number.to_string())
     };
     match cycle(&before) {
         None => Vec::new(),
@@ -227,9 +227,9 @@ fn unserializable(scenario: &Scenario) -> Vec<String> {
 fn decided(scenario: &Scenario) -> BTreeMap<PlanId, usize> {
     let inner = scenario.scheduler.lock();
     let mut decided = BTreeMap::new();
-    for (place, written) in inner.world.storage.history.iter().enumerate() {
+    for (position, written) in inner.world.storage.history.iter().enumerate() {
         if let Some(transaction) = transaction(written).filter(|t| t.phase == Phase::Executing) {
-            decided.entry(transaction.plan).or_insert(place);
+            decided.entry(transaction.plan).or_insert(position);
         }
     }
     decided
@@ -260,7 +260,7 @@ fn histories(scenario: &Scenario) -> BTreeMap<Key, RecordHistory> {
     let mut histories = BTreeMap::<Key, RecordHistory>::new();
     let mut moved_away = BTreeSet::new();
     let mut last = BTreeMap::<Key, InstanceBody>::new();
-    for (place, written) in inner.world.storage.history.iter().enumerate() {
+    for (position, written) in inner.world.storage.history.iter().enumerate() {
         if !written.key.as_str().contains("/r/i/") {
             continue;
         }
@@ -302,7 +302,7 @@ fn histories(scenario: &Scenario) -> BTreeMap<Key, RecordHistory> {
                 .map(|object| object.values.get())
                 .and_then(|json| serde_json::from_str(json).ok());
             let attributes = attributes.unwrap_or_default();
-            record_history.epochs.push(Epoch { writer, begun: place, absent, attributes });
+            record_history.epochs.push(Epoch { writer, begun: position, absent, attributes });
         }
         let epoch = record_history.epochs.len() - 1;
         record_history.by_version.insert(written.version.as_str().to_owned(), epoch);
@@ -316,7 +316,7 @@ fn histories(scenario: &Scenario) -> BTreeMap<Key, RecordHistory> {
             moved_away.insert(std::mem::take(&mut source.revision));
             record_history.epochs.push(Epoch {
                 writer: body.written_by.transaction,
-                begun: place,
+                begun: position,
                 absent: true,
                 attributes: serde_json::Value::Null,
             });

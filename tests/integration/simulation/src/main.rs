@@ -7,7 +7,7 @@ use std::time::Instant;
 
 fn main() -> std::io::Result<()> {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
-    let number = |place: usize| arguments.get(place).and_then(|text| text.parse::<u64>().ok());
+    let number = |index: usize| arguments.get(index).and_then(|text| text.parse::<u64>().ok());
     let named = arguments.last().and_then(|text| {
         Breakage::ALL.into_iter().find(|breakage| format!("{breakage:?}") == *text)
     });

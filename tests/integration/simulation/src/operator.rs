@@ -36,13 +36,13 @@ impl Scenario {
                 }
                 true
             }
-            Ended::With(Err(why)) => {
-                self.note(format_args!("{name} fails: {why}"));
+            Ended::With(Err(reason)) => {
+                self.note(format_args!("{name} fails: {reason}"));
                 false
             }
             Ended::Killed => false,
-            Ended::Panicked(why) => {
-                self.violated(format!("Panicked: {name}: {why}"));
+            Ended::Panicked(reason) => {
+                self.violated(format!("Panicked: {name}: {reason}"));
                 false
             }
         }
@@ -65,8 +65,8 @@ impl Scenario {
         for stray in &reading.strays {
             let ids = self.stray_ids(&stray.key);
             let recorded = recorded_ids(&reading);
-            let here = reading.state.instances.get(&stray.address);
-            let occupied = here.is_some_and(|state| state.current.is_some());
+            let instance = reading.state.instances.get(&stray.address);
+            let occupied = instance.is_some_and(|state| state.current.is_some());
             let open: Vec<String> = {
                 let inner = self.scheduler.lock();
                 let exists = |id: &String| inner.world.things.all.contains_key(id);
@@ -105,10 +105,10 @@ impl Scenario {
         for (address, facts) in &reading.records {
             let Some(doubt) = &facts.doubt else { continue };
             let open = self.unrecorded(&reading, &doubt.transaction, address);
-            let here = reading.state.instances.get(address);
-            let occupied = here.is_some_and(|state| state.current.is_some());
-            let wanted = self.wanted_from_stranger(&reading, &doubt.transaction, address);
-            match (open.first().or(wanted.as_ref()), occupied) {
+            let instance = reading.state.instances.get(address);
+            let occupied = instance.is_some_and(|state| state.current.is_some());
+            let stranger_id = self.wanted_from_stranger(&reading, &doubt.transaction, address);
+            match (open.first().or(stranger_id.as_ref()), occupied) {
                 (Some(id), false) => {
                     let now = self.scheduler.now();
                     self.scheduler.lock().world.things.ownership.adopted_by_person(id, now);
@@ -191,17 +191,19 @@ impl Scenario {
     ) -> Vec<String> {
         let recorded = recorded_ids(reading);
         let plans = self.plans();
-        let Some(made) = plans.iter().find(|made| made.saved.id == *plan) else {
+        let Some(made_plan) = plans.iter().find(|made_plan| made_plan.saved.id == *plan) else {
             return Vec::new();
         };
-        let label = made.labels.get(address);
+        let label = made_plan.labels.get(address);
         let inner = self.scheduler.lock();
         inner
             .world
             .things
             .all
             .values()
-            .filter(|thing| thing.made_by == Some(made.number) && Some(&thing.facts.label) == label)
+            .filter(|thing| {
+                thing.made_by == Some(made_plan.number) && Some(&thing.facts.label) == label
+            })
             .map(|thing| thing.facts.id.clone())
             .filter(|id| !recorded.contains(id))
             .collect()
@@ -216,9 +218,11 @@ impl Scenario {
         address: &ResourceInstance,
     ) -> Option<String> {
         let plans = self.plans();
-        let made = plans.iter().find(|made| made.saved.id == *plan && made.number % 2 == 0)?;
+        let made_plan = plans
+            .iter()
+            .find(|made_plan| made_plan.saved.id == *plan && made_plan.number % 2 == 0)?;
         let inner = self.scheduler.lock();
-        let thing = inner.world.things.named(made.labels.get(address)?)?;
+        let thing = inner.world.things.named(made_plan.labels.get(address)?)?;
         let is_wanted = thing.made_by.is_none() && thing.ty == *address.resource.ty;
         let id = &thing.facts.id;
         (is_wanted && !recorded_ids(reading).contains(id)).then(|| id.clone())

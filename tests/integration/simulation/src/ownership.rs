@@ -100,9 +100,9 @@ impl Ownership {
         }
     }
 
-    pub(crate) fn changed(&mut self, id: &str, at: Duration, how: impl FnOnce() -> String) {
+    pub(crate) fn changed(&mut self, id: &str, at: Duration, describe: impl FnOnce() -> String) {
         if let Some(object) = self.objects.get_mut(id) {
-            object.first_change.get_or_insert_with(|| (at, how()));
+            object.first_change.get_or_insert_with(|| (at, describe()));
         }
     }
 
@@ -167,6 +167,9 @@ impl Ownership {
             (self.named_type.is_slow, Difference::SlowType),
             (at > intent.at + ADOPTION_WINDOW, Difference::LateResume),
         ];
-        checks.into_iter().filter_map(|(differs, how)| differs.then_some(how)).collect()
+        checks
+            .into_iter()
+            .filter_map(|(differs, description)| differs.then_some(description))
+            .collect()
     }
 }

@@ -188,11 +188,13 @@ impl SimulatedProvider {
 
     async fn read_cloud<T: Send + 'static>(
         &self,
-        what: String,
+        description: String,
         read: impl Fn(&mut World) -> (T, String) + Send + 'static,
     ) -> Result<T, ProviderError> {
         let lost = Err(self.died("ReadResource"));
-        self.scheduler.ask(self.process, Kind::Read, what, read, |found, _| Ok(found), lost).await
+        self.scheduler
+            .ask(self.process, Kind::Read, description, read, |result, _| Ok(result), lost)
+            .await
     }
 
     async fn upgrade_state(self: Arc<Self>, request: UpgradeResourceStateRequest) -> Reply<Value> {
@@ -287,7 +289,7 @@ impl SimulatedProvider {
             planned: facts(&request.planned_state),
             token: meta.and_then(|meta| text(meta, TOKEN)),
         };
-        let what = match (&change.prior, &change.planned) {
+        let description = match (&change.prior, &change.planned) {
             (None, Some(planned)) => format!("CREATE {}", planned.label),
             (Some(prior), Some(_)) => format!("UPDATE {} ({})", prior.id, prior.label),
             (Some(prior), None) => format!("DELETE {} ({})", prior.id, prior.label),
@@ -306,7 +308,7 @@ impl SimulatedProvider {
         let perform = move |world: &mut World| {
             let outcome = world.change(&change, sent);
             let words = match (&outcome.id, outcome.refused, world.slow_until) {
-                (id, Some(why), _) => format!("{why} {}", id.as_deref().unwrap_or_default()),
+                (id, Some(reason), _) => format!("{reason} {}", id.as_deref().unwrap_or_default()),
                 (Some(id), None, Some(until)) => format!("{id} until {}", until.as_secs_f64()),
                 (id, None, _) => id.clone().unwrap_or_else(|| "gone".to_owned()),
             };
@@ -315,7 +317,7 @@ impl SimulatedProvider {
         let answer = move |outcome, world: &mut World| Ok(pending.respond(outcome, world));
         let lost = Err(self.died("ApplyResourceChange"));
         let answered =
-            self.scheduler.ask(self.process, Kind::Call, what, perform, answer, lost).await;
+            self.scheduler.ask(self.process, Kind::Call, description, perform, answer, lost).await;
         let response = answered.as_ref().ok().and_then(|answer| answer.value.as_ref());
         let state = response.and_then(|response| response.new_state.as_ref());
         if let Some(stamp) = state.and_then(|state| text(state, "stamp")) {
@@ -341,9 +343,9 @@ impl SimulatedProvider {
         let intent = self.plan.zip(self.creates().get(&name).map(|create| create.facts.clone()));
         let ty = request.ty.to_string();
         let id = request.id.to_string();
-        let what = format!("import {id}{}", label.as_deref().unwrap_or_default());
+        let description = format!("import {id}{}", label.as_deref().unwrap_or_default());
         let found = self
-            .read_cloud(what, move |world| {
+            .read_cloud(description, move |world| {
                 let things = &world.things;
                 let thing = match (&token, &label) {
                     (Some(token), _) => things.by_token(token),
@@ -427,7 +429,7 @@ impl PendingApply {
             private: request.planned_private,
             legacy_type_system: false,
         };
-        let diagnostic = refused.map(|why| ProviderDiagnostic::error(why, ""));
+        let diagnostic = refused.map(|reason| ProviderDiagnostic::error(reason, ""));
         Response::with(response, diagnostic.into_iter().collect())
     }
 }

@@ -19,16 +19,16 @@ impl Scenario {
     /// until nothing is left to do.
     pub(crate) async fn recover(&self, configuration: &Configuration, dice: &mut Dice) {
         let terms = &self.process_config.terms;
-        let all = terms.lease + terms.margin + 4 * terms.skew + 60;
-        self.scheduler.sleep(OUTSIDE, seconds(all.unsigned_abs())).await;
+        let wait_seconds = terms.lease + terms.margin + 4 * terms.skew + 60;
+        self.scheduler.sleep(OUTSIDE, seconds(wait_seconds.unsigned_abs())).await;
         let mut last_plan = String::new();
         for round in 1..=ROUNDS {
             self.decide(configuration, &format!("recovery {round} decides"), false).await;
-            let Some(made) = self.plan(configuration, false).await else { continue };
-            let clean = made.saved.plan.changes.is_empty();
-            last_plan = summary(&made.saved);
+            let Some(made_plan) = self.plan(configuration, false).await else { continue };
+            let clean = made_plan.saved.plan.changes.is_empty();
+            last_plan = summary(&made_plan.saved);
             let name = format!("recovery {round} applies");
-            self.apply(&made, &name, false, dice).await;
+            self.apply(&made_plan, &name, false, dice).await;
             // A stray or doubt cannot be resolved while a dead transaction still claims its record.
             if clean && !self.resume_unfinished(round, dice).await && !self.anything_open().await {
                 return;
@@ -47,9 +47,11 @@ impl Scenario {
         };
         let Some((reading, _)) = self.read_with_claims().await else { return true };
         let before = under_way(reading);
-        for made in self.plans().iter().filter(|made| before.contains(&made.saved.id)) {
-            let name = format!("recovery {round} goes on with {}", made.number);
-            self.apply(made, &name, false, dice).await;
+        for made_plan in
+            self.plans().iter().filter(|made_plan| before.contains(&made_plan.saved.id))
+        {
+            let name = format!("recovery {round} goes on with {}", made_plan.number);
+            self.apply(made_plan, &name, false, dice).await;
         }
         // A postponed transaction stays listed until its plan expires, but holds no claim.
         match self.read_with_claims().await {

@@ -105,15 +105,15 @@ impl Scenario {
         self.violations.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
-    pub(crate) fn violated(&self, what: String) {
-        self.note(format_args!("VIOLATION {what}"));
-        self.violations.lock().unwrap_or_else(PoisonError::into_inner).push(what);
+    pub(crate) fn violated(&self, violation: String) {
+        self.note(format_args!("VIOLATION {violation}"));
+        self.violations.lock().unwrap_or_else(PoisonError::into_inner).push(violation);
     }
 
-    pub(crate) fn note(&self, what: std::fmt::Arguments<'_>) {
+    pub(crate) fn note(&self, line: std::fmt::Arguments<'_>) {
         let mut inner = self.scheduler.lock();
         let now = inner.world.now;
-        inner.trace.note(now, what);
+        inner.trace.note(now, line);
     }
 
     pub(crate) async fn pause(&self, dice: &mut Dice, most: Duration) {
@@ -140,21 +140,25 @@ impl Scenario {
         }
         let work = move |process| async move { scenario.make_plan(process, number, files).await };
         match self.scheduler.run(name.clone(), may_fail, work).await {
-            Ended::With(Ok(made)) => {
-                self.note(format_args!("{name} is {}: {}", made.saved.id, summary(&made.saved)));
-                let changes = made.changes.clone();
+            Ended::With(Ok(made_plan)) => {
+                self.note(format_args!(
+                    "{name} is {}: {}",
+                    made_plan.saved.id,
+                    summary(&made_plan.saved)
+                ));
+                let changes = made_plan.changes.clone();
                 self.scheduler.lock().world.things.changed_by.insert(number, changes);
-                self.show_to_strangers(&made.saved);
-                self.plans.lock().unwrap_or_else(PoisonError::into_inner).push(made.clone());
-                Some(made)
+                self.show_to_strangers(&made_plan.saved);
+                self.plans.lock().unwrap_or_else(PoisonError::into_inner).push(made_plan.clone());
+                Some(made_plan)
             }
-            Ended::With(Err(why)) => {
-                self.note(format_args!("{name} fails: {why}"));
+            Ended::With(Err(reason)) => {
+                self.note(format_args!("{name} fails: {reason}"));
                 None
             }
             Ended::Killed => None,
-            Ended::Panicked(why) => {
-                self.violated(format!("Panicked: {name}: {why}"));
+            Ended::Panicked(reason) => {
+                self.violated(format!("Panicked: {name}: {reason}"));
                 None
             }
         }
@@ -231,7 +235,7 @@ impl Scenario {
     /// Applies a plan in one invocation.
     pub(crate) async fn apply(
         &self,
-        made: &MadePlan,
+        made_plan: &MadePlan,
         name: &str,
         may_fail: bool,
         dice: &mut Dice,
@@ -240,9 +244,9 @@ impl Scenario {
         let rolled_slice = dice.happens(400).then(|| seconds(8) + dice.time(seconds(40)));
         let slice = if may_fail { rolled_slice } else { None };
         let interrupted = if may_fail { Interrupts::rolled(dice, self.focus) } else { None };
-        let run = RunId::from_stored(format!("run-{}-{:04x}", made.number, dice.below(65536)));
+        let run = RunId::from_stored(format!("run-{}-{:04x}", made_plan.number, dice.below(65536)));
         let scenario = self.clone();
-        let plan = made.clone();
+        let plan = made_plan.clone();
         let work = move |process| async move {
             scenario.apply_in(process, plan, run, slice, interrupted).await
         };
@@ -252,8 +256,8 @@ impl Scenario {
                 invoked
             }
             Ended::Killed => Invoked::Killed,
-            Ended::Panicked(why) => {
-                self.violated(format!("Panicked: {name}: {why}"));
+            Ended::Panicked(reason) => {
+                self.violated(format!("Panicked: {name}: {reason}"));
                 Invoked::Over
             }
         }
@@ -262,12 +266,12 @@ impl Scenario {
     async fn apply_in(
         self,
         process: ProcessId,
-        made: MadePlan,
+        made_plan: MadePlan,
         run: RunId,
         slice: Option<Duration>,
         interrupted: Option<Interrupts>,
     ) -> (Invoked, String) {
-        let number = Some(made.number);
+        let number = Some(made_plan.number);
         let context = match new_context(
             &self.scheduler,
             process,
@@ -291,9 +295,9 @@ impl Scenario {
             handover: seconds(20),
         };
         let request = ApplyRequest {
-            plan: PlanToApply::Saved { bytes: &made.bytes, verifier: &key },
+            plan: PlanToApply::Saved { bytes: &made_plan.bytes, verifier: &key },
             run,
-            principal: Principal::from_stored(format!("p{}", made.number)),
+            principal: Principal::from_stored(format!("p{}", made_plan.number)),
             approved_by: None,
             deadline,
             ephemeral: Variables::new(),
@@ -370,24 +374,29 @@ impl Scenario {
                 break;
             }
         }
-        let Some(made) = made else { return };
+        let Some(made_plan) = made else { return };
         self.pause(dice, self.focus.pause(seconds(60))).await;
         for attempt in 1..=6 {
-            let name = format!("apply {}.{attempt}", made.number);
+            let name = format!("apply {}.{attempt}", made_plan.number);
             let invoked = if dice.happens(150) {
-                let mut left = dice.fork();
+                let mut first_dice = dice.fork();
                 let mut right = dice.fork();
-                let one = format!("{name}a");
+                let first_name = format!("{name}a");
                 let other = format!("{name}b");
                 let twin = async {
                     let after = right.time(seconds(10));
                     self.scheduler.sleep(OUTSIDE, after).await;
-                    self.apply(&made, &other, true, &mut right).await
+                    self.apply(&made_plan, &other, true, &mut right).await
                 };
-                let (one, other) = tokio::join!(self.apply(&made, &one, true, &mut left), twin);
-                if one == Invoked::Over || other == Invoked::Over { Invoked::Over } else { one }
+                let (first_outcome, other) =
+                    tokio::join!(self.apply(&made_plan, &first_name, true, &mut first_dice), twin);
+                if first_outcome == Invoked::Over || other == Invoked::Over {
+                    Invoked::Over
+                } else {
+                    first_outcome
+                }
             } else {
-                self.apply(&made, &name, true, dice).await
+                self.apply(&made_plan, &name, true, dice).await
             };
             if invoked == Invoked::Killed {
                 self.stay_away(dice).await;
@@ -410,8 +419,8 @@ impl Scenario {
             dice.happens(800).then(|| std::mem::replace(&mut inner.faults, none))
         };
         if let Some(faults) = faults {
-            if let Some(made) = self.plan(&base, false).await {
-                self.apply(&made, "first apply", false, &mut dice).await;
+            if let Some(made_plan) = self.plan(&base, false).await {
+                self.apply(&made_plan, "first apply", false, &mut dice).await;
             }
             self.scheduler.lock().faults = faults;
         }

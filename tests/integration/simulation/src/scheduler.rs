@@ -120,7 +120,7 @@ impl Scheduler {
         &self,
         process: ProcessId,
         kind: Kind,
-        what: String,
+        description: String,
         perform: impl FnMut(&mut World) -> (E, String) + Send + 'static,
         answer: impl FnOnce(E, &mut World) -> T + Send + 'static,
         lost: T,
@@ -133,7 +133,7 @@ impl Scheduler {
             inner.requests.push(Request {
                 process,
                 kind,
-                what,
+                what: description,
                 stage: Stage::Sent,
                 not_before: now,
                 lands_by,
@@ -521,8 +521,8 @@ impl Inner {
             Kind::Call if dice.happens(faults.call_dies) => {
                 request.exchange.lose();
                 request.stage = Stage::Forgotten;
-                let left = request.lands_by.saturating_sub(now);
-                request.not_before = now + dice.time(left);
+                let time_left = request.lands_by.saturating_sub(now);
+                request.not_before = now + dice.time(time_left);
                 let arrives = dice.happens(600);
                 self.trace_request(index, "the provider dies");
                 if !arrives {
@@ -531,8 +531,8 @@ impl Inner {
             }
             Kind::Call if !request.delayed && dice.happens(faults.call_delayed) => {
                 request.delayed = true;
-                let left = request.lands_by.saturating_sub(now);
-                request.not_before = now + dice.time(left);
+                let time_left = request.lands_by.saturating_sub(now);
+                request.not_before = now + dice.time(time_left);
             }
             Kind::Call => self.perform(index),
         }

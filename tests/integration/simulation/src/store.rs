@@ -27,16 +27,16 @@ impl SimulatedStore {
 
     async fn read<T: Send + 'static>(
         &self,
-        what: String,
+        description: String,
         read: impl Fn(&mut World) -> (T, String) + Send + 'static,
     ) -> Result<T, StoreError> {
         let lost = StoreError::Service {
             service: "simulated store".into(),
-            operation: what.clone(),
+            operation: description.clone(),
             source: "503 Slow Down".into(),
         };
-        let answer = |found, _: &mut World| Ok(found);
-        self.scheduler.ask(self.process, Kind::Read, what, read, answer, Err(lost)).await
+        let answer = |result, _: &mut World| Ok(result);
+        self.scheduler.ask(self.process, Kind::Read, description, read, answer, Err(lost)).await
     }
 }
 
@@ -86,11 +86,11 @@ fn words(body: &[u8]) -> String {
 #[async_trait]
 impl RecordStore for SimulatedStore {
     async fn get(&self, key: &Key) -> Result<Option<Record>, StoreError> {
-        let wanted = key.clone();
+        let owned_key = key.clone();
         self.read(format!("get {key}"), move |world| {
-            let found = world.storage.records.get(&wanted).cloned();
-            let words = version(found.as_ref());
-            (found, words)
+            let record = world.storage.records.get(&owned_key).cloned();
+            let words = version(record.as_ref());
+            (record, words)
         })
         .await
     }
@@ -103,7 +103,7 @@ impl RecordStore for SimulatedStore {
     ) -> Result<Version, StoreError> {
         let words =
             if self.scheduler.lock().trace.is_kept() { words(&body) } else { String::new() };
-        let what = format!("put {key} from {expected}: {words}");
+        let description = format!("put {key} from {expected}: {words}");
         let lost = StoreError::Unanswered { key: key.clone(), source: None };
         let key = key.clone();
         let expected = expected.clone();
@@ -115,7 +115,9 @@ impl RecordStore for SimulatedStore {
             };
             (put, words)
         };
-        self.scheduler.ask(self.process, Kind::Write, what, put, |put, _| put, Err(lost)).await
+        self.scheduler
+            .ask(self.process, Kind::Write, description, put, |put, _| put, Err(lost))
+            .await
     }
 
     async fn put_if_absent(&self, key: &Key, body: Bytes) -> Result<Version, StoreError> {
@@ -123,7 +125,7 @@ impl RecordStore for SimulatedStore {
     }
 
     async fn delete(&self, key: &Key, expected: &Version) -> Result<(), StoreError> {
-        let what = format!("delete {key} from {expected}");
+        let description = format!("delete {key} from {expected}");
         let lost = StoreError::Unanswered { key: key.clone(), source: None };
         let key = key.clone();
         let expected = expected.clone();
@@ -133,34 +135,34 @@ impl RecordStore for SimulatedStore {
             (deleted, words.to_owned())
         };
         self.scheduler
-            .ask(self.process, Kind::Write, what, delete, |deleted, _| deleted, Err(lost))
+            .ask(self.process, Kind::Write, description, delete, |deleted, _| deleted, Err(lost))
             .await
     }
 
     async fn list(&self, prefix: &str) -> Result<Vec<Entry>, StoreError> {
-        let wanted = prefix.to_owned();
+        let owned_prefix = prefix.to_owned();
         self.read(format!("list {prefix}"), move |world| {
-            let found = world.storage.list(&wanted);
-            let words = found.len().to_string();
-            (found, words)
+            let entries = world.storage.list(&owned_prefix);
+            let words = entries.len().to_string();
+            (entries, words)
         })
         .await
     }
 
     async fn get_all(&self, prefix: &str) -> Result<Vec<(Key, Record)>, StoreError> {
         if self.bulk_read == BulkRead::OneByOne {
-            let mut all = Vec::new();
+            let mut records = Vec::new();
             for entry in RecordStore::list(self, prefix).await? {
                 let found = RecordStore::get(self, &entry.key).await?;
-                all.extend(found.map(|record| (entry.key, record)));
+                records.extend(found.map(|record| (entry.key, record)));
             }
-            return Ok(all);
+            return Ok(records);
         }
-        let wanted = prefix.to_owned();
+        let owned_prefix = prefix.to_owned();
         self.read(format!("get all {prefix}"), move |world| {
-            let found = world.storage.get_all(&wanted);
-            let words = found.len().to_string();
-            (found, words)
+            let records = world.storage.get_all(&owned_prefix);
+            let words = records.len().to_string();
+            (records, words)
         })
         .await
     }
@@ -181,20 +183,22 @@ impl RecordStore for SimulatedStore {
 #[async_trait]
 impl ArtifactStore for SimulatedStore {
     async fn put(&self, key: &Key, content: Bytes, _mode: PutMode) -> Result<(), StoreError> {
-        let what = format!("put artifact {key}");
+        let description = format!("put artifact {key}");
         let lost = StoreError::Unanswered { key: key.clone(), source: None };
         let key = key.clone();
         let put = move |world: &mut World| {
             world.storage.artifacts.insert(key.clone(), content.clone());
             ((), "done".to_owned())
         };
-        self.scheduler.ask(self.process, Kind::Write, what, put, |(), _| Ok(()), Err(lost)).await
+        self.scheduler
+            .ask(self.process, Kind::Write, description, put, |(), _| Ok(()), Err(lost))
+            .await
     }
 
     async fn get(&self, key: &Key) -> Result<Option<Bytes>, StoreError> {
-        let wanted = key.clone();
+        let owned_key = key.clone();
         self.read(format!("get artifact {key}"), move |world| {
-            (world.storage.artifacts.get(&wanted).cloned(), String::new())
+            (world.storage.artifacts.get(&owned_key).cloned(), String::new())
         })
         .await
     }

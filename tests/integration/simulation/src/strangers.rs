@@ -92,8 +92,8 @@ impl Strangers {
                 things.delete_by_hand(&id);
                 lines.push(format!("a stranger deletes {id}"));
             }
-            let made = things.create_foreign(facts, at);
-            lines.push(format!("a stranger has created {made:?} at {} s", at.as_secs_f64()));
+            let created = things.create_foreign(facts, at);
+            lines.push(format!("a stranger has created {created:?} at {} s", at.as_secs_f64()));
         }
         lines
     }

@@ -93,8 +93,8 @@ impl Things {
         format!("s{}", self.stamps)
     }
 
-    fn violated(&mut self, what: String) {
-        self.violations.push(what);
+    fn violated(&mut self, violation: String) {
+        self.violations.push(violation);
     }
 
     /// The object that was created with this request token.
@@ -155,11 +155,11 @@ impl Things {
         extent: Extent,
         now: Duration,
     ) -> Outcome {
-        let refused = |why| Outcome { id: None, refused: Some(why) };
+        let refused = |reason| Outcome { id: None, refused: Some(reason) };
         if let Some(token) = &change.token
-            && let Some(made) = self.by_token(token)
+            && let Some(existing) = self.by_token(token)
         {
-            return Outcome { id: Some(made.facts.id.clone()), refused: None };
+            return Outcome { id: Some(existing.facts.id.clone()), refused: None };
         }
         if extent == Extent::Nowhere {
             return refused("refused");
@@ -259,14 +259,14 @@ impl Things {
         }
         let old = thing.facts.stamp.clone();
         self.check_state(change, prior, &old, "deletes");
-        let own = change.plan.and_then(|plan| self.changed_by.get(&plan));
+        let own_changes = change.plan.and_then(|plan| self.changed_by.get(&plan));
         let dangling: Vec<String> = self
             .all
             .values()
             .filter(|other| other.facts.link.as_ref() == Some(&id))
             // No plan can know what another user's object refers to.
             .filter(|other| other.made_by.is_some() || self.ownership.was_changed(&other.facts.id))
-            .filter(|other| !own.is_some_and(|labels| labels.contains(&other.facts.label)))
+            .filter(|other| !own_changes.is_some_and(|labels| labels.contains(&other.facts.label)))
             .map(|other| other.facts.id.clone())
             .collect();
         for other in dangling {
@@ -300,13 +300,13 @@ impl Things {
 
     /// Checks that the caller's prior state includes the last change that any provider made to the
     /// object.
-    fn check_state(&mut self, change: &Change, prior: &Facts, stamp: &str, what: &str) {
+    fn check_state(&mut self, change: &Change, prior: &Facts, stamp: &str, operation: &str) {
         if prior.stamp != stamp {
             let plan = change.plan;
             let id = &prior.id;
-            let known = &prior.stamp;
+            let known_stamp = &prior.stamp;
             self.violated(format!(
-                "SameState: plan {plan:?} {what} {id} as of {known}, and it is {stamp}: somebody has changed it since"
+                "SameState: plan {plan:?} {operation} {id} as of {known_stamp}, and it is {stamp}: somebody has changed it since"
             ));
         }
     }

@@ -20,10 +20,10 @@ impl Trace {
     }
 
     /// Logs an event at this time.
-    pub fn note(&mut self, now: Duration, what: fmt::Arguments<'_>) {
+    pub fn note(&mut self, now: Duration, event: fmt::Arguments<'_>) {
         self.line.clear();
         // Writing to a `String` cannot fail.
-        let _ = write!(self.line, "{:>9.3}  {what}", now.as_secs_f64());
+        let _ = write!(self.line, "{:>9.3}  {event}", now.as_secs_f64());
         for byte in self.line.bytes() {
             self.fingerprint = (self.fingerprint ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3);
         }

@@ -117,8 +117,8 @@ impl World {
             if self.dice.happens(500) { Extent::Half } else { Extent::Nowhere }
         } else if self.dice.happens(self.call_slow) {
             // A slow change still finishes within the time limit of its call.
-            let left = (sent + self.longest_call).saturating_sub(self.now);
-            let until = self.now + self.dice.time(left);
+            let time_left = (sent + self.longest_call).saturating_sub(self.now);
+            let until = self.now + self.dice.time(time_left);
             self.slow_until = Some(until);
             Extent::Slowly(until)
         } else {

@@ -37,15 +37,16 @@ impl Scene {
         retry
     }
 
-    async fn approval_by(&self, who: &str, run: &str) -> ApiResponse {
+    async fn approval_by(&self, user: &str, run: &str) -> ApiResponse {
         let plan = json!({"estate": "network", "plan_digest": DIGEST});
-        self.post(who, &format!("/runs/{run}/approve"), plan).await
+        self.post(user, &format!("/runs/{run}/approve"), plan).await
     }
 
     async fn recorded_approver(&self, run: &str) -> Option<String> {
         let states = self.environment.run_states().await.unwrap();
-        let found = approval::find(&states, &reference("network"), &RunId::from_stored(run)).await;
-        found.unwrap().map(|approval| approval.approver().to_string())
+        let recorded =
+            approval::find(&states, &reference("network"), &RunId::from_stored(run)).await;
+        recorded.unwrap().map(|approval| approval.approver().to_string())
     }
 
     async fn add_approver(&self, name: &str, logins: &[&str]) {
@@ -106,8 +107,8 @@ async fn if_every_approver_is_an_author_two_people_approve_together() {
     scene.add_approver("ada-laptop", &["ada"]).await;
     let run = scene.push_by(&["ada", "grace"]).await;
     scene.wait(&run, "network").await;
-    for who in [ADA, ADA, "ada-laptop"] {
-        let response = scene.approval_by(who, &run).await;
+    for user in [ADA, ADA, "ada-laptop"] {
+        let response = scene.approval_by(user, &run).await;
         assert!(response.status == 403 && response.body.contains("recorded"), "{response:?}");
         assert_eq!(scene.recorded_approver(&run).await, None);
     }
@@ -122,8 +123,8 @@ async fn authors_cannot_approve_together_if_someone_else_can() {
     scene.add_approver("lin", &["lin"]).await;
     let run = scene.push_by(&["ada", "grace"]).await;
     scene.wait(&run, "network").await;
-    for who in [ADA, GRACE, ADA] {
-        assert_eq!(scene.approval_by(who, &run).await.status, 403);
+    for user in [ADA, GRACE, ADA] {
+        assert_eq!(scene.approval_by(user, &run).await.status, 403);
     }
     assert_eq!(scene.approval_by("lin", &run).await.status, 202);
 }
@@ -134,7 +135,7 @@ async fn an_approver_without_logins_does_not_keep_two_authors_from_finishing() {
     scene.add_approver("robot", &[]).await;
     let run = scene.push_by(&["ada", "grace"]).await;
     scene.wait(&run, "network").await;
-    for (who, status) in [("robot", 403), (ADA, 403), ("robot", 403), (GRACE, 202)] {
-        assert_eq!(scene.approval_by(who, &run).await.status, status, "{who}");
+    for (user, status) in [("robot", 403), (ADA, 403), ("robot", 403), (GRACE, 202)] {
+        assert_eq!(scene.approval_by(user, &run).await.status, status, "{user}");
     }
 }

@@ -14,15 +14,21 @@ const FORM: &str = "application/x-www-form-urlencoded";
 const OWN: (&str, &str) = ("sec-fetch-site", "same-origin");
 
 /// A POST request as a browser sends it, for a form or a script.
-fn post(who: &str, path: &str, content: &str, body: &str, more: &[(&str, &str)]) -> ApiRequest {
+fn post(
+    user: &str,
+    path: &str,
+    content: &str,
+    body: &str,
+    extra_headers: &[(&str, &str)],
+) -> ApiRequest {
     let headers = [("host", "api.example"), ("accept", HTML), ("content-type", content)];
-    let headers = headers.iter().chain(more).filter(|(_, value)| !value.is_empty());
+    let headers = headers.iter().chain(extra_headers).filter(|(_, value)| !value.is_empty());
     ApiRequest {
         method: "POST".into(),
         path: path.into(),
         headers: headers.map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect(),
         body: Bytes::from(body.to_owned()),
-        principal: Some(Principal::from_stored(who)),
+        principal: Some(Principal::from_stored(user)),
         ..ApiRequest::default()
     }
 }
@@ -40,19 +46,19 @@ async fn waiting() -> (Scene, String) {
     (scene, run)
 }
 
-async fn page(scene: &Scene, who: &str, run: &str) -> ApiResponse {
-    scene.page(who, &format!("/runs/{run}"), Some("network")).await
+async fn page(scene: &Scene, user: &str, run: &str) -> ApiResponse {
+    scene.page(user, &format!("/runs/{run}"), Some("network")).await
 }
 
 fn header<'r>(response: &'r [(&'static str, String)], name: &str) -> Option<&'r str> {
-    response.iter().find(|(own, _)| *own == name).map(|(_, value)| value.as_str())
+    response.iter().find(|(header_name, _)| *header_name == name).map(|(_, value)| value.as_str())
 }
 
 #[track_caller]
-fn assert_told(response: &ApiResponse, status: u16, why: &str) {
+fn assert_told(response: &ApiResponse, status: u16, reason: &str) {
     assert_eq!(response.status, status, "{}", response.body);
     assert_eq!(response.content_type, "text/html; charset=utf-8");
-    assert!(response.body.contains(why), "{why}: {}", response.body);
+    assert!(response.body.contains(reason), "{reason}: {}", response.body);
     assert!(!response.body.contains("<form"), "{}", response.body);
 }
 
@@ -211,13 +217,13 @@ async fn what_comes_from_here_or_from_a_program_is_taken() {
         // Another site cannot send this, because a browser would need a CORS preflight.
         ("application/json", bearer, &[("sec-fetch-site", "cross-site")], None, 202),
     ];
-    for (content, authentication, more, api, status) in cases {
+    for (content, authentication, extra_headers, api, status) in cases {
         let (scene, run) = waiting().await;
         let body = if content == FORM { form(DIGEST) } else { json.clone() };
-        let request = post(GRACE, &format!("/runs/{run}/approve"), content, &body, more);
+        let request = post(GRACE, &format!("/runs/{run}/approve"), content, &body, extra_headers);
         let request = ApiRequest { authentication, address: api, ..request };
         let response = scene.answer(&request).await;
-        assert_eq!(response.status, status, "{content} {more:?}: {response:?}");
+        assert_eq!(response.status, status, "{content} {extra_headers:?}: {response:?}");
         assert_eq!(scene.take_requests(), [format!("succeed token-of-{run}")]);
     }
 }
@@ -226,8 +232,8 @@ async fn what_comes_from_here_or_from_a_program_is_taken() {
 async fn each_refusal_is_a_page_to_read() {
     let (scene, run) = waiting().await;
     let path = format!("/runs/{run}/approve");
-    let answer = |who: &str, body: String| {
-        let request = post(who, &path, FORM, &body, &[OWN]);
+    let answer = |user: &str, body: String| {
+        let request = post(user, &path, FORM, &body, &[OWN]);
         let scene = &scene;
         async move { scene.answer(&request).await }
     };
@@ -236,14 +242,14 @@ async fn each_refusal_is_a_page_to_read() {
     let other = answer(GRACE, form("0123")).await;
     assert_told(&other, 409, "has digest");
     assert!(other.body.contains(&format!("<a href=\"../{run}?estate=network\">")));
-    for (body, why) in [
+    for (body, reason) in [
         ("estate=network", "missing form field &quot;plan_digest&quot;"),
         ("plan_digest=0", "missing form field &quot;estate&quot;"),
         ("estate=network&estate=network&plan_digest=0", "duplicate form field &quot;estate&quot;"),
         ("estate=network&plan_digest=0&force=1", "unknown form field &quot;force&quot;"),
         ("", "missing form field"),
     ] {
-        assert_told(&answer(GRACE, body.to_owned()).await, 400, why);
+        assert_told(&answer(GRACE, body.to_owned()).await, 400, reason);
     }
     let cancel = post(ADA, &format!("/runs/{run}/cancel"), FORM, "estate=network&force=1", &[OWN]);
     assert_told(&scene.answer(&cancel).await, 400, "invalid request");
@@ -300,7 +306,7 @@ async fn an_author_is_offered_only_to_reject() {
         assert!(!shown.contains(offer), "{offer}: {shown}");
     }
     for (user, is_refused) in [(ADA, true), (GRACE, false), (READER, false)] {
-        let found = super::body(&scene.get(Some(user), &format!("/runs/{run}"), None).await);
-        assert_eq!(found["approval_refusal"].is_string(), is_refused, "{user}");
+        let run_json = super::body(&scene.get(Some(user), &format!("/runs/{run}"), None).await);
+        assert_eq!(run_json["approval_refusal"].is_string(), is_refused, "{user}");
     }
 }

@@ -108,7 +108,7 @@ async fn a_command_ignores_letter_case() {
 #[tokio::test]
 async fn no_other_comment_starts_a_run() {
     let (scene, _) = planned().await;
-    let with = |path: &str, value: Value| {
+    let comment_with = |path: &str, value: Value| {
         let mut payload = comment(1, "ada", "plumb plan");
         *payload.pointer_mut(path).unwrap() = value;
         payload
@@ -129,15 +129,15 @@ async fn no_other_comment_starts_a_run() {
         says(""),
         // Plumbline's own comment, which quotes a configuration.
         says("<!-- plumbline estate=network -->\nplumb plan\n"),
-        with("/comment/user/type", json!("Bot")),
-        with("/comment/body", Value::Null),
-        with("/comment/user", Value::Null),
-        with("/action", json!("edited")),
-        with("/action", json!("deleted")),
-        with("/issue/state", json!("closed")),
-        with("/issue/pull_request", Value::Null),
+        comment_with("/comment/user/type", json!("Bot")),
+        comment_with("/comment/body", Value::Null),
+        comment_with("/comment/user", Value::Null),
+        comment_with("/action", json!("edited")),
+        comment_with("/action", json!("deleted")),
+        comment_with("/issue/state", json!("closed")),
+        comment_with("/issue/pull_request", Value::Null),
         // A pull request that was never planned.
-        with("/issue/number", json!(8)),
+        comment_with("/issue/number", json!(8)),
     ] {
         let response = commented(&scene, &payload).await;
         assert_eq!(response.status, 200, "{payload}: {response:?}");

@@ -18,13 +18,13 @@ impl Scene {
         states.change(&reference("network"), &RunId::from_stored(run), change).await.unwrap();
     }
 
-    async fn control(&self, who: &str, run: &str, verb: &str) -> ApiResponse {
-        self.post(who, &format!("/runs/{run}/{verb}"), json!({"estate": "network"})).await
+    async fn control(&self, user: &str, run: &str, verb: &str) -> ApiResponse {
+        self.post(user, &format!("/runs/{run}/{verb}"), json!({"estate": "network"})).await
     }
 
     /// The verbs of the buttons on a run's page.
-    async fn buttons(&self, who: &str, run: &str) -> Vec<&'static str> {
-        let page = self.page(who, &format!("/runs/{run}"), Some("network")).await.body;
+    async fn buttons(&self, user: &str, run: &str) -> Vec<&'static str> {
+        let page = self.page(user, &format!("/runs/{run}"), Some("network")).await.body;
         let has = |verb: &&str| page.contains(&format!("action=\"../runs/{run}/{verb}\""));
         let buttons: Vec<_> = ["cancel", "stop", "retry"].into_iter().filter(has).collect();
         assert!(buttons.is_empty() || page.contains("form-action 'self'"));
@@ -39,9 +39,9 @@ async fn a_stop_marks_an_apply_and_cancels_any_other_run() {
     assert_eq!(scene.buttons(ADA, &run).await, ["cancel"]);
     scene.edit(&run, |state| state.status = Status::Applying).await;
     assert_eq!(scene.buttons(ADA, &run).await, ["stop"]);
-    for who in [GRACE, READER] {
-        assert!(scene.buttons(who, &run).await.is_empty());
-        assert_eq!(scene.control(who, &run, "stop").await.status, 403);
+    for user in [GRACE, READER] {
+        assert!(scene.buttons(user, &run).await.is_empty());
+        assert_eq!(scene.control(user, &run, "stop").await.status, 403);
     }
     for _ in 0..2 {
         assert_eq!(body(&scene.control(ADA, &run, "stop").await)["decision"], "stopping");

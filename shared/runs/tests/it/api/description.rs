@@ -84,14 +84,14 @@ pub(crate) fn check_response(request: &ApiRequest, response: &ApiResponse) {
         }
         _ => &DESCRIPTION["components"]["responses"]["Refused"],
     };
-    let what = format!("{} {}: {}", request.method, request.path, response.status);
+    let context = format!("{} {}: {}", request.method, request.path, response.status);
     let reference = &described["content"]["application/json"]["schema"]["$ref"];
     let body = bodies()
         .into_iter()
         .find(|body| *reference == body.reference)
-        .unwrap_or_else(|| panic!("{what} has no schema"));
+        .unwrap_or_else(|| panic!("{context} has no schema"));
     let sent: Value = serde_json::from_str(&response.body).unwrap();
-    assert_eq!((body.round_trip)(&response.body).expect(&what), sent, "{what}");
+    assert_eq!((body.round_trip)(&response.body).expect(&context), sent, "{context}");
 }
 
 /// Keeps a description the same wherever its doc comment breaks its lines.

@@ -122,38 +122,38 @@ impl Scene {
                 .unwrap();
         }
         let states = self.environment.run_states().await.unwrap();
-        let found = states.drift_transitions(&run.estate, &run.run).await.unwrap();
-        let all = found
+        let transitions = states.drift_transitions(&run.estate, &run.run).await.unwrap();
+        let labels = transitions
             .new
             .iter()
             .map(|finding| format!("+{}", finding.address))
-            .chain(found.resolved.iter().map(|finding| format!("-{}", finding.address)));
-        (self.state(run.run.as_str(), "network").await.status, all.collect())
+            .chain(transitions.resolved.iter().map(|finding| format!("-{}", finding.address)));
+        (self.state(run.run.as_str(), "network").await.status, labels.collect())
     }
 
     async fn finds(&self, findings: &[Finding]) -> (Status, String) {
         self.reported(&self.checked(findings, None).await).await
     }
 
-    async fn acknowledge(&self, who: &str, finding: &Finding, rest: Value) -> ApiResponse {
+    async fn acknowledge(&self, user: &str, finding: &Finding, rest: Value) -> ApiResponse {
         let mut request = json!({"fingerprint": finding.fingerprint, "reason": "Known", "days": 1});
         request.as_object_mut().unwrap().extend(rest.as_object().unwrap().clone());
-        self.post(who, &format!("/estates/network/findings/{}/acknowledge", finding.id), request)
+        self.post(user, &format!("/estates/network/findings/{}/acknowledge", finding.id), request)
             .await
     }
 
     /// The findings in the report on all estates, which has to agree with the estate's own.
     async fn shown_findings(&self) -> Value {
-        let all = body(&self.get(Some(GRACE), "/drift", None).await);
-        let listed = all["estates"]
+        let overview = body(&self.get(Some(GRACE), "/drift", None).await);
+        let listed = overview["estates"]
             .as_array()
             .unwrap()
             .iter()
             .find(|estate| estate["estate"] == "network")
             .unwrap();
-        let own = body(&self.get(Some(GRACE), "/estates/network/drift", None).await);
-        assert_eq!(listed["findings"], own["findings"]);
-        own["findings"].clone()
+        let estate_drift = body(&self.get(Some(GRACE), "/estates/network/drift", None).await);
+        assert_eq!(listed["findings"], estate_drift["findings"]);
+        estate_drift["findings"].clone()
     }
 }
 
@@ -198,8 +198,8 @@ async fn a_targeted_or_late_check_leaves_other_findings_alone() {
 async fn a_long_check_does_not_undo_one_that_began_later() {
     let scene = configured().await;
     scene.finds(&[changed("a.a", "1"), changed("c.c", "1")]).await;
-    let found = [changed("b.b", "1"), changed("c.c", "2")];
-    let targeted = scene.checked(&found, Some(&["a.a", "b.b", "c.c"])).await;
+    let findings = [changed("b.b", "1"), changed("c.c", "2")];
+    let targeted = scene.checked(&findings, Some(&["a.a", "b.b", "c.c"])).await;
     assert_eq!(scene.reported(&targeted).await, attention("+b.b+c.c-a.a"));
 
     let outdated = [changed("a.a", "1"), changed("c.c", "1"), changed("d.d", "1")];
@@ -239,12 +239,12 @@ async fn damaged_findings_are_replaced_but_a_damaged_journal_is_not() {
 async fn the_page_says_why_buttons_are_missing() {
     let scene = configured().await;
     scene.finds(&[changed("a.a", "1")]).await;
-    for (who, says, has_button) in [
+    for (user, says, has_button) in [
         (GRACE, "on this estate: plan, target, refresh, acknowledge.", false),
         ("oncall", "on this estate: target, refresh.", true),
     ] {
-        let page = scene.page(who, "/drift", None).await.body;
-        assert_eq!(page.matches(says).count(), 1, "{who}: {page}");
+        let page = scene.page(user, "/drift", None).await.body;
+        assert_eq!(page.matches(says).count(), 1, "{user}: {page}");
         assert_eq!(page.contains(">Acknowledge<"), has_button);
     }
 }
@@ -284,9 +284,9 @@ async fn an_acknowledgement_lasts_until_it_expires_or_the_value_changes() {
 #[tokio::test]
 async fn acknowledging_needs_the_permission_the_current_value_a_reason_and_an_expiry() {
     let scene = configured().await;
-    let found = [changed("a.a", "1")];
-    scene.finds(&found).await;
-    for (who, rest, status) in [
+    let findings = [changed("a.a", "1")];
+    scene.finds(&findings).await;
+    for (user, rest, status) in [
         (GRACE, json!({}), 403),
         ("oncall", json!({"fingerprint": "0"}), 409),
         ("oncall", json!({"reason": " "}), 400),
@@ -294,10 +294,14 @@ async fn acknowledging_needs_the_permission_the_current_value_a_reason_and_an_ex
         ("oncall", json!({"days": 0}), 400),
         ("oncall", json!({"days": i64::MAX}), 400),
     ] {
-        assert_eq!(scene.acknowledge(who, &found[0], rest.clone()).await.status, status, "{rest}");
+        assert_eq!(
+            scene.acknowledge(user, &findings[0], rest.clone()).await.status,
+            status,
+            "{rest}"
+        );
     }
     assert_eq!(scene.acknowledge("oncall", &changed("b.b", "1"), json!({})).await.status, 409);
-    assert_eq!(scene.finds(&found).await, attention(""));
+    assert_eq!(scene.finds(&findings).await, attention(""));
 }
 
 #[tokio::test]

@@ -53,8 +53,8 @@ fn fields(text: &[u8]) -> BTreeMap<String, String> {
     url::form_urlencoded::parse(text).into_owned().collect()
 }
 
-fn header(response: &ApiResponse, wanted: &str) -> Option<String> {
-    response.headers().into_iter().rfind(|(name, _)| *name == wanted).map(|(_, value)| value)
+fn header(response: &ApiResponse, header_name: &str) -> Option<String> {
+    response.headers().into_iter().rfind(|(name, _)| *name == header_name).map(|(_, value)| value)
 }
 
 /// What a browser sends back for the last cookie that a response sets.

@@ -244,10 +244,12 @@ async fn drift_in_a_thousand_estates_fits_into_a_response() {
 #[tokio::test]
 async fn the_history_of_an_object_is_kept_from_scan_to_scan() {
     let fleet = fleet(10).await;
-    let both = fleet.drifted(&["a.x", "a.y"], 5).await;
-    let one = fleet.drifted(&["a.x"], 7).await;
+    let two_findings = fleet.drifted(&["a.x", "a.y"], 5).await;
+    let one_finding = fleet.drifted(&["a.x"], 7).await;
     let mut report = Value::Null;
-    for (day, part) in [None, Some(&both), Some(&one), Some(&one)].into_iter().enumerate() {
+    for (day, part) in
+        [None, Some(&two_findings), Some(&one_finding), Some(&one_finding)].into_iter().enumerate()
+    {
         for estate in &fleet.estates {
             fleet.check(estate, &format!("{estate}-{day}"), part).await;
         }
@@ -260,8 +262,8 @@ async fn the_history_of_an_object_is_kept_from_scan_to_scan() {
     assert!(object["change"]["rows"].to_string().contains("\"xxxxxxx\""), "{object}");
     assert_eq!(estate["recovered"], json!(["a.y"]));
     assert_eq!(estate["looks"][0]["link"], "https://api.example/runs/e0003-3?estate=e0003");
-    let own = body(&fleet.get(ADA, "/drift", JSON).await.0);
-    assert_eq!(own["estates"], json!([report["estates"][0]]), "the cache has all estates");
+    let overview = body(&fleet.get(ADA, "/drift", JSON).await.0);
+    assert_eq!(overview["estates"], json!([report["estates"][0]]), "the cache has all estates");
 }
 
 #[tokio::test]
@@ -359,14 +361,14 @@ async fn a_long_text_is_shortened_and_can_be_read_in_parts() {
     let shortened = run["text"].as_str().unwrap();
     assert!(shortened.starts_with("start\n") && shortened.ends_with("Plan: 1 to add.\n"));
     assert!(shortened.contains("bytes are omitted here"));
-    let mut whole = String::new();
+    let mut whole_text = String::new();
     let mut next = run["text_next_offset"].as_u64();
     while let Some(offset) = next {
         let part = body(&fleet.get(GRACE, &format!("/runs/r1?text_offset={offset}"), JSON).await.0);
-        whole.push_str(part["text"].as_str().unwrap());
+        whole_text.push_str(part["text"].as_str().unwrap());
         next = part["text_next_offset"].as_u64();
     }
-    assert!(whole == text + "\n", "the parts differ from the text");
+    assert!(whole_text == text + "\n", "the parts differ from the text");
     for offset in ["x", "-1", "99999999", "12"] {
         let (response, _) = fleet.get(GRACE, &format!("/runs/r1?text_offset={offset}"), JSON).await;
         assert_eq!(response.status, 400, "{offset}");
@@ -398,9 +400,9 @@ async fn a_scan_of_a_thousand_estates_reads_the_runs_of_a_hundred() {
     let calls = fleet.store.account().calls;
     let listed = calls.iter().filter(|c| c.method == Method::List && c.target.contains("/recent/"));
     assert_eq!(listed.count(), 100);
-    let own = 5 * 1_000;
+    let estate_requests = 5 * 1_000;
     let recovery = 100 * 4;
-    assert!(calls.len() <= own + recovery + 20, "{}", calls.len());
+    assert!(calls.len() <= estate_requests + recovery + 20, "{}", calls.len());
 }
 
 #[tokio::test]
@@ -505,7 +507,7 @@ async fn a_search_reads_only_the_catalogs_that_may_match() {
     assert_eq!((&found["resources"][0]["estate"], requests), (&json!("e0700"), 5));
 
     publish("e0900", "logs").await;
-    let (found, requests) = search("arn:aws:s3:::logs").await;
-    assert_eq!(found["resources"][0]["estate"], "e0900", "an exact match is never left out");
-    assert_eq!((&found["more_estates"], requests), (&json!(950), 3 + 50 * 3));
+    let (results, requests) = search("arn:aws:s3:::logs").await;
+    assert_eq!(results["resources"][0]["estate"], "e0900", "an exact match is never left out");
+    assert_eq!((&results["more_estates"], requests), (&json!(950), 3 + 50 * 3));
 }

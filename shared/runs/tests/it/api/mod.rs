@@ -102,8 +102,8 @@ impl Executions for RecordedRequests {
             self.0.lock().unwrap().push("start runs".to_owned());
             return Ok(());
         }
-        let named = input.get("drift").map_or(&input["run"]["run"], |sweep| &sweep["id"]);
-        assert_eq!(named, name);
+        let id = input.get("drift").map_or(&input["run"]["run"], |sweep| &sweep["id"]);
+        assert_eq!(id, name);
         self.0.lock().unwrap().push(format!("start {name}"));
         Ok(())
     }
@@ -180,34 +180,34 @@ impl Scene {
         response
     }
 
-    fn request(&self, who: &str, path: &str, body: Value) -> ApiRequest {
+    fn request(&self, user: &str, path: &str, body: Value) -> ApiRequest {
         ApiRequest {
             method: "POST".into(),
             path: path.into(),
             body: Bytes::from(body.to_string()),
-            principal: Some(Principal::from_stored(who)),
+            principal: Some(Principal::from_stored(user)),
             ..ApiRequest::default()
         }
     }
 
-    async fn post(&self, who: &str, path: &str, body: Value) -> ApiResponse {
-        self.answer(&self.request(who, path, body)).await
+    async fn post(&self, user: &str, path: &str, body: Value) -> ApiResponse {
+        self.answer(&self.request(user, path, body)).await
     }
 
-    async fn get(&self, who: Option<&str>, path: &str, estate: Option<&str>) -> ApiResponse {
+    async fn get(&self, user: Option<&str>, path: &str, estate: Option<&str>) -> ApiResponse {
         let query = estate.map(|estate| ("estate".to_owned(), estate.to_owned()));
         let request = ApiRequest {
             method: "GET".into(),
             path: path.into(),
             query: query.into_iter().collect(),
-            principal: who.map(Principal::from_stored),
+            principal: user.map(Principal::from_stored),
             ..ApiRequest::default()
         };
         self.answer(&request).await
     }
 
     /// Requests a page as a browser does.
-    async fn page(&self, who: &str, path: &str, estate: Option<&str>) -> ApiResponse {
+    async fn page(&self, user: &str, path: &str, estate: Option<&str>) -> ApiResponse {
         let header = |name: &str, value: &str| (name.to_owned(), value.to_owned());
         let query = estate.map(|estate| ("estate".to_owned(), estate.to_owned()));
         let request = ApiRequest {
@@ -216,7 +216,7 @@ impl Scene {
             query: query.into_iter().collect(),
             headers: [header("accept", "text/html,*/*;q=0.8"), header("host", "api.example")]
                 .into(),
-            principal: Some(Principal::from_stored(who)),
+            principal: Some(Principal::from_stored(user)),
             ..ApiRequest::default()
         };
         self.answer(&request).await

@@ -56,13 +56,13 @@ async fn the_home_page_lists_each_commit_once() {
         change(&scene, &run, |state| state.status = Status::Applied).await;
     }
     let push = delivery_of_push(&"c".repeat(40), &["network/a.tf", "service/a.tf"]);
-    let both = runs(&scene.answer(&push).await);
-    scene.wait(&both[0], "network").await;
+    let both_runs = runs(&scene.answer(&push).await);
+    scene.wait(&both_runs[0], "network").await;
     let page = scene.page(GRACE, "/", None).await;
     let mine = section(&page, "mine");
     let recent = section(&page, "recent");
     assert_eq!(mine.matches("class=\"review\" href=\"./rollouts/ccc").count(), 1, "{mine}");
-    assert!(mine.contains(&both[1]) && !recent.contains("rollouts/ccc"), "{mine}");
+    assert!(mine.contains(&both_runs[1]) && !recent.contains("rollouts/ccc"), "{mine}");
     assert!(recent.find("rollouts/bbb").unwrap() < recent.find("rollouts/aaa").unwrap());
 }
 
@@ -180,8 +180,8 @@ async fn a_page_can_poll_for_changes_until_its_run_has_ended() {
         };
         scene.answer(&request).await
     };
-    let allows = |page: &ApiResponse, what: &str| {
-        page.headers().iter().any(|header| header.1.contains(what))
+    let allows = |page: &ApiResponse, directive: &str| {
+        page.headers().iter().any(|header| header.1.contains(directive))
     };
     let run_path = format!("/runs/{run}");
     let mut pages = Vec::new();

@@ -90,8 +90,8 @@ async fn an_approval_wakes_the_run_and_is_there_before() {
     assert_eq!(scene.take_requests(), [format!("succeed token-of-{run}")]);
     let states = scene.environment.run_states().await.unwrap();
     let state = scene.state(&run, "network").await;
-    let found = approval::find(&states, &state.estate, &state.run).await.unwrap().unwrap();
-    assert_eq!(found.principal, Principal::from_stored(GRACE));
+    let recorded = approval::find(&states, &state.estate, &state.run).await.unwrap().unwrap();
+    assert_eq!(recorded.principal, Principal::from_stored(GRACE));
     assert_eq!(state.status, Status::Approved);
 }
 
@@ -113,8 +113,8 @@ async fn a_decision_that_the_run_did_not_hear_of_is_passed_on_by_whoever_decides
     let path = format!("/runs/{run}/approve");
     assert_eq!(scene.post(GRACE, &path, decision(DIGEST)).await.status, 202);
     assert_eq!(scene.take_requests(), [format!("succeed token-of-{run}")]);
-    let found = approval::find(&states, &state.estate, &state.run).await.unwrap().unwrap();
-    assert_eq!(found.principal, first, "the first decision counts");
+    let recorded = approval::find(&states, &state.estate, &state.run).await.unwrap().unwrap();
+    assert_eq!(recorded.principal, first, "the first decision counts");
 }
 
 #[tokio::test]
@@ -175,8 +175,8 @@ async fn a_plan_is_applied_later_by_somebody_else_than_its_author() {
     let state = scene.state(&applying, "network").await;
     assert_eq!((state.mode, state.plan.is_some()), (Mode::Apply, true));
     let states = scene.environment.run_states().await.unwrap();
-    let found = approval::find(&states, &state.estate, &state.run).await.unwrap().unwrap();
-    assert_eq!(found.principal, Principal::from_stored(GRACE));
+    let recorded = approval::find(&states, &state.estate, &state.run).await.unwrap().unwrap();
+    assert_eq!(recorded.principal, Principal::from_stored(GRACE));
 }
 
 #[tokio::test]
@@ -303,20 +303,20 @@ async fn a_sweep_keeps_its_list_whoever_comes_to_it_later() {
     let scene = scene().await;
     let api = Api::open(&scene.environment, &scene.executions, &super::Vault).await.unwrap();
     let some = api.start_drift_scan("2026-01-01T06:00:00Z", Some(&["network", "service"])).await;
-    let some = some.unwrap();
-    assert_eq!(some.len(), 2);
+    let partial_scan = some.unwrap();
+    assert_eq!(partial_scan.len(), 2);
     let states = scene.environment.run_states().await.unwrap();
     let started = scene.executions.0.lock().unwrap()[0].clone();
     let id = RunId::from_stored(started.strip_prefix("start ").unwrap());
     let listed = states.sweep(&id).await.unwrap();
-    assert_eq!(listed.iter().map(|run| run.run.clone()).collect::<Vec<_>>(), some);
+    assert_eq!(listed.iter().map(|run| run.run.clone()).collect::<Vec<_>>(), partial_scan);
     // Repeat the scan with other estates, as happens if the settings change before the event is
     // delivered again.
     let again = states.begin_sweep(&id, listed[..1].to_vec()).await.unwrap();
     assert_eq!(again, listed);
     // A scan of other estates at the same time is a separate scan.
     let others = api.start_drift_scan("2026-01-01T06:00:00Z", Some(&["platform"])).await.unwrap();
-    assert!(!some.contains(&others[0]));
+    assert!(!partial_scan.contains(&others[0]));
     // Without estates, no scan starts.
     let begun = scene.executions.0.lock().unwrap().len();
     assert!(api.start_drift_scan("2026-01-01T06:00:00Z", Some(&[])).await.unwrap().is_empty());

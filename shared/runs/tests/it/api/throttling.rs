@@ -107,8 +107,8 @@ impl Gateway {
     }
 
     /// A client whose token is the name of its principal.
-    fn client(self: &Arc<Gateway>, who: &str) -> RemoteApi {
-        let authorization = Authorization::Token(Secret::new(who));
+    fn client(self: &Arc<Gateway>, user: &str) -> RemoteApi {
+        let authorization = Authorization::Token(Secret::new(user));
         let retrying =
             Retrying::new(self.clone(), Arc::new(Counter::default()), self.stop.clone(), |_| {});
         RemoteApi::new(self.clone(), "https://api.example", authorization).with_retries(retrying)
@@ -156,12 +156,12 @@ async fn outcome(command: &str, fault: Fault) -> Outcome {
     scene.wait(&run, "network").await;
     let mut path = format!("/runs/{run}/{command}");
     let mut body = json!({"estate": "network"});
-    let mut who = ADA;
+    let mut user = ADA;
     match command {
         "submit" => (path, body["ref"]) = ("/runs".to_owned(), json!("main")),
-        "approve" | "reject" => (who, body["plan_digest"]) = (GRACE, json!(DIGEST)),
+        "approve" | "reject" => (user, body["plan_digest"]) = (GRACE, json!(DIGEST)),
         "apply" => {
-            who = GRACE;
+            user = GRACE;
             path = "/plans/p1/apply".to_owned();
             body["run"] = json!(run);
             body["plan_digest"] = json!(DIGEST);
@@ -170,7 +170,7 @@ async fn outcome(command: &str, fault: Fault) -> Outcome {
         "retry" => scene.edit(&run, |state| state.status = Status::Failed).await,
         _ => {}
     }
-    let client = gateway.client(who);
+    let client = gateway.client(user);
     let response = match command {
         "list" => client.get("/estates").await,
         _ => client.post(&path, &body).await,
@@ -197,7 +197,7 @@ async fn a_throttled_or_unanswered_request_takes_effect_once() {
 
 #[tokio::test]
 async fn a_repeated_request_does_not_take_another_decision_for_its_own() {
-    for (who, verb, digest) in
+    for (user, verb, digest) in
         [(ADA, "approve", DIGEST), (GRACE, "reject", DIGEST), (GRACE, "approve", "other")]
     {
         let gateway = Gateway::with(Fault::Lost).await;
@@ -208,8 +208,8 @@ async fn a_repeated_request_does_not_take_another_decision_for_its_own() {
         let approval = scene.post(GRACE, &format!("/runs/{run}/approve"), body(DIGEST)).await;
         assert_eq!(approval.status, 202);
         let path = format!("/runs/{run}/{verb}");
-        let error = gateway.client(who).post(&path, &body(digest)).await.unwrap_err();
-        assert!(error.to_string().contains("409"), "{who} {verb}: {error}");
+        let error = gateway.client(user).post(&path, &body(digest)).await.unwrap_err();
+        assert!(error.to_string().contains("409"), "{user} {verb}: {error}");
     }
 }
 

@@ -46,12 +46,12 @@ impl Life {
     /// response either.
     fn ends(&self, key: &str) -> bool {
         let counts = u64::from(key.ends_with(self.suffix));
-        let left = self.left.load(Ordering::SeqCst).saturating_sub(counts);
-        self.left.store(left, Ordering::SeqCst);
-        if left == 0 {
+        let remaining = self.left.load(Ordering::SeqCst).saturating_sub(counts);
+        self.left.store(remaining, Ordering::SeqCst);
+        if remaining == 0 {
             self.over.notify_one();
         }
-        left == 0
+        remaining == 0
     }
 }
 
@@ -220,9 +220,9 @@ async fn whoever_looks_at_an_estate_finishes_what_a_delivery_was_kept_from() {
         let requests = scene.take_requests();
         let network = listed(&scene, "network").await;
         let service = listed(&scene, "service").await;
-        let found: BTreeSet<_> =
+        let listed_runs: BTreeSet<_> =
             network.iter().chain(&service).map(|s| s.run.to_string()).collect();
-        assert_eq!(found, written, "at {events}: a run is in no list");
+        assert_eq!(listed_runs, written, "at {events}: a run is in no list");
         let requested: BTreeSet<_> = network
             .iter()
             .chain(&service)
@@ -245,9 +245,9 @@ async fn the_next_delivery_starts_the_runs_that_were_left() {
             let listed = listed(&scene, estate).await;
             let (newest, older) = listed.split_first().unwrap();
             assert!(next.contains(&newest.run.to_string()), "at {events}");
-            for left in older.iter().filter(|older| older.status == Status::Requested) {
+            for leftover in older.iter().filter(|older| older.status == Status::Requested) {
                 assert!(
-                    requests.contains(&format!("start {}", left.run)),
+                    requests.contains(&format!("start {}", leftover.run)),
                     "at {events}: {requests:?}"
                 );
             }
@@ -263,8 +263,9 @@ async fn reading_a_run_that_was_left_starts_it() {
     // The run is listed and stored, but its execution has not started.
     assert!(writes_states(&scene, 1, &push("a")).await.is_none());
     assert!(scene.take_requests().is_empty());
-    let left = listed(&scene, "network").await.remove(0);
-    let look = async || scene.get(Some(ADA), &format!("/runs/{}", left.run), Some("network")).await;
+    let leftover = listed(&scene, "network").await.remove(0);
+    let look =
+        async || scene.get(Some(ADA), &format!("/runs/{}", leftover.run), Some("network")).await;
     assert_eq!(body(&look().await)["status"], "requested");
     assert!(
         scene.take_requests().is_empty(),
@@ -272,7 +273,7 @@ async fn reading_a_run_that_was_left_starts_it() {
     );
     scene.clock.advance(A_WHILE);
     look().await;
-    assert_eq!(scene.take_requests(), [format!("start {}", left.run)]);
+    assert_eq!(scene.take_requests(), [format!("start {}", leftover.run)]);
 }
 
 #[tokio::test]
@@ -312,8 +313,8 @@ async fn a_plan_that_is_to_be_applied_is_approved_before_anybody_begins_it() {
         let states = scene.environment.run_states().await.unwrap();
         let listed = listed(&scene, "network").await;
         for state in listed.iter().filter(|state| state.mode == Mode::Apply) {
-            let found = approval::find(&states, &state.estate, &state.run).await.unwrap();
-            assert_eq!(found.unwrap().plan_digest, DIGEST, "at {events}");
+            let recorded = approval::find(&states, &state.estate, &state.run).await.unwrap();
+            assert_eq!(recorded.unwrap().plan_digest, DIGEST, "at {events}");
             assert!(started.contains(state.run.as_str()), "at {events}");
         }
     })

@@ -27,9 +27,12 @@ async fn a_bundle_is_kept_for_its_run_and_its_authors_do_not_approve_it() {
     let stores = scene.environment.stores(&state.estate.0).await.unwrap();
     assert_eq!(artifact::get(&*stores.artifacts, kept).await.unwrap(), "files");
     scene.wait(run, "network").await;
-    for (who, status) in [(ADA, 403), (GRACE, 202)] {
+    for (user, status) in [(ADA, 403), (GRACE, 202)] {
         let decision = json!({"estate": "network", "plan_digest": DIGEST});
-        assert_eq!(scene.post(who, &format!("/runs/{run}/approve"), decision).await.status, status);
+        assert_eq!(
+            scene.post(user, &format!("/runs/{run}/approve"), decision).await.status,
+            status
+        );
     }
 }
 
@@ -37,7 +40,7 @@ async fn a_bundle_is_kept_for_its_run_and_its_authors_do_not_approve_it() {
 async fn what_may_not_be_uploaded_begins_nothing() {
     let scene = scene().await;
     let large = STANDARD.encode(vec![0; LARGEST_UPLOAD + 1]);
-    for (who, request, status) in [
+    for (user, request, status) in [
         (ADA, json!({"estate": "network", "bundle": "YQ=="}), 403),
         ("ci", json!({"estate": "service", "bundle": "YQ=="}), 403),
         ("ci", json!({"estate": "network", "bundle": "?"}), 400),
@@ -45,7 +48,7 @@ async fn what_may_not_be_uploaded_begins_nothing() {
         ("ci", json!({"estate": "network"}), 400),
         ("ci", json!({"estate": "network", "bundle": large}), 413),
     ] {
-        let answer = scene.post(who, "/runs", request).await;
+        let answer = scene.post(user, "/runs", request).await;
         assert_eq!(answer.status, status, "{}", answer.body);
     }
     assert!(scene.take_requests().is_empty());

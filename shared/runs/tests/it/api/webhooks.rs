@@ -329,8 +329,9 @@ async fn gitlab_likewise() {
             },
         })
     };
-    let own = answer(gitlab_delivery("Merge Request Hook", Some(SECRET), &request(1))).await;
-    assert_eq!(runs(&own).len(), 1);
+    let same_project =
+        answer(gitlab_delivery("Merge Request Hook", Some(SECRET), &request(1))).await;
+    assert_eq!(runs(&same_project).len(), 1);
     for (changed, planned) in [("title", 0), ("target_branch", 1)] {
         let mut edited = request(1);
         edited["object_attributes"]["oldrev"] = Value::Null;

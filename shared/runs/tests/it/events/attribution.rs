@@ -47,7 +47,7 @@ async fn a_finding_names_the_call_that_acted_on_its_attribute() {
         by(BOB, fixture.event("ec2:CreateTags", resources)),
         opened.clone(),
     ];
-    let found =
+    let attributions =
         fixture.attributed(&events, &[changed("ingress", "1"), changed("tags.A", "1")]).await;
     let expected = Attribution {
         principal: ALICE.to_owned(),
@@ -56,8 +56,8 @@ async fn a_finding_names_the_call_that_acted_on_its_attribute() {
         event: opened["detail"]["eventID"].as_str().map(str::to_owned),
         ..Attribution::default()
     };
-    assert_eq!(found[0], Some(expected));
-    let tag = found[1].as_ref().unwrap();
+    assert_eq!(attributions[0], Some(expected));
+    let tag = attributions[1].as_ref().unwrap();
     assert_eq!((&*tag.principal, &*tag.call, tag.other_calls), (BOB, "ec2:CreateTags", 0));
 }
 
@@ -86,8 +86,11 @@ async fn a_later_call_on_another_part_of_the_same_object_is_not_named_first() {
         fixture.clock.advance(2);
         let events = [cause, fixture.event(later.0, later.1)];
         let finding = Finding::new(FindingKind::Changed, address, Some(attribute), 0);
-        let found = fixture.attributed(&events, &[finding]).await.remove(0).unwrap();
-        assert_eq!((&*found.principal, found.other_principals), (BOB, vec![ALICE.to_owned()]));
+        let attribution = fixture.attributed(&events, &[finding]).await.remove(0).unwrap();
+        assert_eq!(
+            (&*attribution.principal, attribution.other_principals),
+            (BOB, vec![ALICE.to_owned()])
+        );
     }
 }
 
@@ -97,8 +100,12 @@ async fn many_calls_by_one_principal_do_not_hide_another() {
     let mut events = vec![by(BOB, fixture.opened_port(1))];
     fixture.clock.advance(1);
     events.extend((0..50).map(|_| fixture.opened_port(1)));
-    let found = fixture.attributed(&events, &[changed("ingress", "1")]).await.remove(0).unwrap();
-    assert_eq!((&*found.principal, found.other_principals), (ALICE, vec![BOB.to_owned()]));
+    let attribution =
+        fixture.attributed(&events, &[changed("ingress", "1")]).await.remove(0).unwrap();
+    assert_eq!(
+        (&*attribution.principal, attribution.other_principals),
+        (ALICE, vec![BOB.to_owned()])
+    );
 }
 
 #[tokio::test]
@@ -112,9 +119,10 @@ async fn a_call_is_not_blamed_for_a_change_after_a_check_or_before_the_call() {
     }
     assert_eq!(fixture.attributed(&[by(BOB, fixture.opened_port(1))], &port).await, [None]);
 
-    let found = fixture.attributed(&[fixture.opened_port(1)], &[changed("ingress", "2")]).await;
-    let found = found[0].as_ref().unwrap();
-    assert_eq!((&*found.principal, found.other_calls), (ALICE, 0));
+    let attributions =
+        fixture.attributed(&[fixture.opened_port(1)], &[changed("ingress", "2")]).await;
+    let attribution = attributions[0].as_ref().unwrap();
+    assert_eq!((&*attribution.principal, attribution.other_calls), (ALICE, 0));
 }
 
 #[tokio::test]
@@ -126,8 +134,8 @@ async fn a_scheduled_check_and_a_late_event_attribute_too() {
     assert_eq!(fixture.attributed(&[late], &port).await[0].as_ref().unwrap().principal, BOB);
 
     fixture.send(&[fixture.opened_port(1)]).await;
-    let found = fixture.scheduled_check(&[changed("ingress", "2")]).await;
-    assert_eq!(found[0].as_ref().unwrap().principal, ALICE);
+    let attributions = fixture.scheduled_check(&[changed("ingress", "2")]).await;
+    assert_eq!(attributions[0].as_ref().unwrap().principal, ALICE);
 }
 
 #[tokio::test]
@@ -136,9 +144,10 @@ async fn parameters_are_not_stored_and_hostile_names_are_tamed() {
     let event =
         fixture.event("ec2:Modify\n\u{1b}[2J", json!({"groupId": group_id(1), "key": "canary"}));
     let event = by(&format!("eve\u{202e}\r\n{}", "x".repeat(10_000)), event);
-    let found = fixture.attributed(&[event], &[changed("ingress", "1")]).await.remove(0).unwrap();
-    assert_eq!(found.call, "ec2:Modify??[2J");
-    assert_eq!(found.principal, format!("eve???{}", "x".repeat(250)));
+    let attribution =
+        fixture.attributed(&[event], &[changed("ingress", "1")]).await.remove(0).unwrap();
+    assert_eq!(attribution.call, "ec2:Modify??[2J");
+    assert_eq!(attribution.principal, format!("eve???{}", "x".repeat(250)));
     let stored = fixture.stored().await;
     assert!(!stored.contains("canary") && !stored.contains(&group_id(1)), "{stored}");
 }

@@ -73,11 +73,11 @@ async fn a_check_starts_after_ten_seconds_and_a_repeated_event_starts_no_other()
 async fn the_next_check_waits_for_the_previous_one_and_for_its_reads() {
     let fixture = Fixture::new(&Vec::from_iter((0..600).map(group))).await;
     fixture.send(&Vec::from_iter((0..101).map(|number| fixture.opened_port(number)))).await;
-    let whole = fixture.next_check().await.unwrap();
-    fixture.finds(&whole, &[]).await;
+    let full_check = fixture.next_check().await.unwrap();
+    fixture.finds(&full_check, &[]).await;
     fixture.send(&[fixture.opened_port(1)]).await;
     let slow = fixture.next_check().await.unwrap();
-    assert_eq!(slow.requested - whole.requested, 120, "600 reads take two minutes");
+    assert_eq!(slow.requested - full_check.requested, 120, "600 reads take two minutes");
 
     fixture.send(&[fixture.opened_port(2)]).await;
     assert_eq!(fixture.next_check().await, None);

@@ -208,25 +208,25 @@ async fn unrelated_events_cost_one_request_and_start_nothing() {
 #[tokio::test]
 async fn calls_that_change_nothing_and_malformed_events_are_only_counted() {
     let fixture = Fixture::new(&[group(1)]).await;
-    let with = |field: &str, value: Value| {
+    let event_with = |field: &str, value: Value| {
         let mut event = fixture.opened_port(1);
         event["detail"][field] = value;
         event
     };
     let mut events = vec![
-        with("readOnly", json!(true)),
-        with("errorCode", json!("Client.UnauthorizedOperation")),
-        with("eventName", json!("DescribeSecurityGroups")),
-        with("eventName", json!("CreateNetworkInterface")),
-        with("eventTime", json!("yesterday")),
-        with("eventName", json!(7)),
+        event_with("readOnly", json!(true)),
+        event_with("errorCode", json!("Client.UnauthorizedOperation")),
+        event_with("eventName", json!("DescribeSecurityGroups")),
+        event_with("eventName", json!("CreateNetworkInterface")),
+        event_with("eventTime", json!("yesterday")),
+        event_with("eventName", json!(7)),
         json!({"detail": []}),
         Value::Null,
     ];
     fixture.store.reset();
     let receipt = fixture.send(&events).await;
     assert_eq!((receipt.ignored, receipt.malformed, fixture.store.counts().total()), (4, 4, 0));
-    events.push(with("errorCode", Value::Null)["detail"].clone());
+    events.push(event_with("errorCode", Value::Null)["detail"].clone());
     assert_eq!(fixture.send(&events).await.matched, 1);
 }
 

@@ -280,10 +280,11 @@ impl Fixture {
         let findings =
             Vec::from_iter(findings.iter().map(|finding| Finding { since: at, ..finding.clone() }));
         let scope = (!targets.is_empty()).then_some(targets);
-        let found = json!({"at": at, "findings": findings, "scope": scope}).to_string();
+        let findings_json = json!({"at": at, "findings": findings, "scope": scope}).to_string();
         let stores = self.scene.environment.stores(&check.estate.0).await.unwrap();
-        let found = put_by_digest(&*stores.artifacts, "notes", found.into()).await.unwrap();
-        let planned = |state: &mut RunState| state.findings = Some(found.clone());
+        let artifact =
+            put_by_digest(&*stores.artifacts, "notes", findings_json.into()).await.unwrap();
+        let planned = |state: &mut RunState| state.findings = Some(artifact.clone());
         self.states.change(&check.estate, &check.run, planned).await.unwrap();
         self.end(&check.reference(), Outcome::Planned, None).await;
         self.states.findings(&check.estate).await.unwrap()

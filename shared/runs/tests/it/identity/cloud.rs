@@ -62,7 +62,7 @@ fn schema() -> ProviderSchema {
 
 async fn configure(cloud: Arc<Mutex<Cloud>>, request: ConfigureRequest) -> Reply<()> {
     let blocks = request.config.attribute("assume_role").unwrap();
-    if let Some(role) = blocks.as_slice().and_then(|all| text(all.first()?, "role_arn")) {
+    if let Some(role) = blocks.as_slice().and_then(|blocks| text(blocks.first()?, "role_arn")) {
         cloud.lock().unwrap().role = role;
     }
     Ok(Response::ok(()))

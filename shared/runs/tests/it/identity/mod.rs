@@ -290,8 +290,8 @@ async fn callers_of_other_clouds_stop_the_plan_if_their_credentials_differ() {
     let azure = "apply.environment.ARM_CLIENT_ID = 'writer'";
     case(object_id, azure).assert_stopped(object_id, "ARM_CLIENT_ID").await;
     // The planning principal may be named on purpose, to let it read.
-    let named = format!("[data.azurerm_client_config.me.tenant_id, \"{READER}\"]");
-    assert!(case(&named, azure).plan("first").await.1.is_empty());
+    let expression = format!("[data.azurerm_client_config.me.tenant_id, \"{READER}\"]");
+    assert!(case(&expression, azure).plan("first").await.1.is_empty());
 
     let email = "data.google_client_openid_userinfo.me.email";
     let google = "apply.environment.GOOGLE_CREDENTIALS = { secret = 'key' }";

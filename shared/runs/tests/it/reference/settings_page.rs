@@ -73,8 +73,8 @@ impl<'a> Page<'a> {
         let (suffix, element) = self.element(field);
         let mut rows = self.rows("", element);
         if key == "estate_defaults" {
-            let of_estates = self.rows("", self.element(&self.0["properties"]["estates"]).1);
-            rows.retain(|row| !of_estates.contains(row));
+            let estate_rows = self.rows("", self.element(&self.0["properties"]["estates"]).1);
+            rows.retain(|row| !estate_rows.contains(row));
         }
         match suffix {
             "[]" => key_table(&format!("Key of `[[{key}]]`"), rows),

@@ -96,12 +96,12 @@ impl Rig {
 #[tokio::test]
 async fn each_channel_gets_its_estates_and_events_once() {
     let rig = rig_with(GITHUB, CHANNELS).await;
-    let both = ["everything", "network-failures"];
+    let both_channels = ["everything", "network-failures"];
     for (estate, mode, status, expected) in [
-        ("network", Mode::Deploy, Status::WaitingForApproval, &both[..1]),
-        ("network", Mode::Deploy, Status::Failed, &both),
-        ("network", Mode::Apply, Status::Rejected, &both),
-        ("service", Mode::Deploy, Status::TimedOut, &both[..1]),
+        ("network", Mode::Deploy, Status::WaitingForApproval, &both_channels[..1]),
+        ("network", Mode::Deploy, Status::Failed, &both_channels),
+        ("network", Mode::Apply, Status::Rejected, &both_channels),
+        ("service", Mode::Deploy, Status::TimedOut, &both_channels[..1]),
         ("network", Mode::Deploy, Status::Applied, &[]),
         ("network", Mode::Deploy, Status::Superseded, &[]),
         ("network", Mode::Plan, Status::Failed, &[]),

@@ -181,8 +181,8 @@ async fn github_lists_a_truncated_tree_one_directory_at_a_time() {
     let rig = rig(GITHUB).await;
     rig.archive('a', FILES);
     rig.host.json(&format!("{}?recursive=1", sha('a')), &json!({"tree": [], "truncated": true}));
-    let own = json!([{"path": "network", "mode": "040000", "sha": sha('d')}]);
-    rig.host.json(&format!("trees/{}", sha('a')), &json!({"tree": own, "truncated": false}));
+    let root_tree = json!([{"path": "network", "mode": "040000", "sha": sha('d')}]);
+    rig.host.json(&format!("trees/{}", sha('a')), &json!({"tree": root_tree, "truncated": false}));
     rig.tree_of('d', &[("main.tf", "100644", "1"), ("db.tf", "120000", "2")]);
     rig.link("2", "main.tf");
     assert_eq!(rig.fetched().await.unwrap().links()["network/db.tf"], "main.tf");
@@ -257,9 +257,13 @@ async fn a_url_only_chooses_among_the_allowed_repositories() {
                 assert!(!text.contains("canary"), "{text}");
             }
         }
-        let own = rig.host.count("https://api.github.com/repos/acme/infra/");
+        let own_requests = rig.host.count("https://api.github.com/repos/acme/infra/");
         let allowed = rig.host.count("https://api.github.com/repos/acme/modules/");
-        assert_eq!((rig.host.count(""), allowed > 0), (own + allowed, is_fetched), "{url}");
+        assert_eq!(
+            (rig.host.count(""), allowed > 0),
+            (own_requests + allowed, is_fetched),
+            "{url}"
+        );
     }
 }
 

@@ -43,12 +43,12 @@ fn serve_history(rig: &Rig, tip: char, pages: &[&str]) {
 }
 
 fn serve_trees(rig: &Rig) {
-    for (digit, own, mode) in [('a', "old", "100644"), ('b', "new", "100755")] {
+    for (digit, unique_name, mode) in [('a', "old", "100644"), ('b', "new", "100755")] {
         let tree = json!([
             {"path": "app", "mode": "040000", "id": digit},
             {"path": "app/edited", "mode": "100644", "id": digit},
             {"path": "app/same", "mode": "100644", "id": "1"},
-            {"path": own, "mode": "100644", "id": "2"},
+            {"path": unique_name, "mode": "100644", "id": "2"},
             {"path": "script", "mode": mode, "id": "3"},
         ]);
         let sha = sha(digit);
@@ -80,14 +80,14 @@ async fn histories_replace_a_comparison_that_fails() {
     for repository in [GITHUB, GITLAB] {
         let rig = rig(repository).await;
         serve_trees(&rig);
-        for (of_head, of_base, expected) in [
+        for (head_history, base_history, expected) in [
             (&["bac a2", "c1 21 10"][..], "a2", (CommitOrder::Ahead, "cb", "")),
             (&["bc c1 10"], "a2 21", (CommitOrder::Diverged, "cb", "2a")),
             (&["b1 10"], "ab b1", (CommitOrder::Behind, "", "a")),
             (&["b"], "a", (CommitOrder::Diverged, "b", "a")),
         ] {
-            serve_history(&rig, 'b', of_head);
-            serve_history(&rig, 'a', &[of_base]);
+            serve_history(&rig, 'b', head_history);
+            serve_history(&rig, 'a', &[base_history]);
             for status in [502, 422] {
                 let CommitRange { order, added, removed, paths } =
                     range(&rig, status).await.unwrap();

@@ -181,9 +181,10 @@ async fn principals_with_a_login_in_common_are_one_person() {
     let deployment = environment.deployment().await.unwrap();
     let state = states.verify(state.into()).await.unwrap();
     for (name, _) in people {
-        let who = Principal::from_stored(name);
+        let principal = Principal::from_stored(name);
         let checked =
-            approval::check(&states, &deployment, &state, Decision::Approved, &who, &digest).await;
+            approval::check(&states, &deployment, &state, Decision::Approved, &principal, &digest)
+                .await;
         assert_eq!(
             matches!(checked, Err(ApprovalError::OwnChange { .. })),
             name != "grace",

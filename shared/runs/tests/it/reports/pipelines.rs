@@ -74,8 +74,8 @@ async fn a_status_goes_to_the_head_pipeline_only_if_that_is_for_its_commit() {
         (true, 'b', json!([null]), 'a'),
     ] {
         let host = with_pipelines(&["other"]);
-        let of_branch = json!({"id": 9, "sha": sha(source), "ref": "feature"});
-        let head = if is_merged { merged_result(&host, 9, 'e', source) } else { of_branch };
+        let branch_pipeline = json!({"id": 9, "sha": sha(source), "ref": "feature"});
+        let head = if is_merged { merged_result(&host, 9, 'e', source) } else { branch_pipeline };
         host.json("merge_requests/7", &json!({"head_pipeline": head}));
         assert_eq!(set(&host, Some(7), CommitState::Success).await, expected);
         assert_eq!(host.count(&format!("/statuses/{}", sha(hash))), 1);

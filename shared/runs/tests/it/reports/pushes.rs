@@ -119,9 +119,9 @@ async fn a_merge_group_is_fetched_only_for_the_estates_that_it_affects() {
     let rig = rig(GITHUB).await;
     rig.follows('a', 'b', NETWORK);
     rig.head('a');
-    for known in [false, true] {
+    for is_known in [false, true] {
         let run = rig.begin("service", Mode::Plan, rig.commit('b', None), None).await;
-        assert_eq!(matches!(rig.fetch(&run).await.unwrap(), Answer::NothingToDo { .. }), known);
+        assert_eq!(matches!(rig.fetch(&run).await.unwrap(), Answer::NothingToDo { .. }), is_known);
         rig.record_plan("service", 'a').await;
     }
     success(

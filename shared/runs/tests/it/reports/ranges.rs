@@ -67,7 +67,7 @@ async fn the_commits_of_a_long_range_are_read_in_pages_or_are_unknown() {
             let body = json!({"ahead_by": total, "behind_by": 0, "commits": commits});
             rig.host.once("compare", response(200, &[], &body));
         }
-        assert_eq!(range(&rig, 'a', 'b').await.unwrap().added.map(|all| all.len()), listed);
+        assert_eq!(range(&rig, 'a', 'b').await.unwrap().added.map(|commits| commits.len()), listed);
     }
 }
 

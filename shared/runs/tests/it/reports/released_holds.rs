@@ -82,7 +82,7 @@ async fn check_branch(rig: &Rig, story: &'static str) {
 #[tokio::test]
 async fn each_hold_of_a_release_makes_an_automatic_run_wait_and_say_why() {
     let fixture: Value = serde_json::from_str(include_str!("holds-5fbe3a42.json")).unwrap();
-    for (kind, why) in [
+    for (kind, reason) in [
         ("stopped", "was stopped"),
         ("rolled_back", "was rolled back"),
         ("destroyed", "was destroyed"),
@@ -98,7 +98,7 @@ async fn each_hold_of_a_release_makes_an_automatic_run_wait_and_say_why() {
         let run = automatic_run(&rig, 'b').await;
         let planned = rig.scene.plan(&success(rig.fetch(&run).await.unwrap())).await;
         let text = rig.scene.report(planned.run(), Outcome::Waiting, None).await.text;
-        assert!(text.contains("needs an approval") && text.contains(why), "{kind}: {text}");
+        assert!(text.contains("needs an approval") && text.contains(reason), "{kind}: {text}");
     }
 }
 

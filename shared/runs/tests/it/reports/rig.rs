@@ -43,19 +43,24 @@ pub(super) async fn rig(repository: &'static str) -> Rig {
 }
 
 /// A test deployment with `more` appended to its `deployment.toml`.
-pub(super) async fn rig_with(repository: &'static str, more: &str) -> Rig {
-    rig_with_repository(repository, "", more).await
+pub(super) async fn rig_with(repository: &'static str, extra_settings: &str) -> Rig {
+    rig_with_repository(repository, "", extra_settings).await
 }
 
 /// A test deployment with `keys` added to its repository's table, and `more` appended to its
 /// `deployment.toml`.
-pub(super) async fn rig_with_repository(repository: &'static str, keys: &str, more: &str) -> Rig {
+pub(super) async fn rig_with_repository(
+    repository: &'static str,
+    keys: &str,
+    extra_settings: &str,
+) -> Rig {
     let kind = if repository == GITLAB { "kind = 'gitlab'" } else { "" };
     let estate =
         |name| format!("[estates.{name}]\nrepository = '{repository}'\npaths = ['{name}']\n");
     let settings = format!("[repositories.'{repository}']\ntoken = 't'\n{kind}\n{keys}");
-    let mut scene =
-        scene(&[settings, estate("network"), estate("service"), more.to_owned()].concat());
+    let mut scene = scene(
+        &[settings, estate("network"), estate("service"), extra_settings.to_owned()].concat(),
+    );
     let clock = Arc::new(SetClock::at(1_000_000));
     scene.environment.clock = Arc::new(SkippingClock(clock.clone()));
     // Beginning a run also stores the deployment's settings.

@@ -189,17 +189,17 @@ impl Estates {
 
     /// The estates and addresses that a search finds.
     async fn search(&self, user: &str, text: &str) -> Vec<String> {
-        let (_, found) = self.get(user, &format!("/search?q={}", percent_encoded(text))).await;
+        let (_, results) = self.get(user, &format!("/search?q={}", percent_encoded(text))).await;
         let name = |resource: &Value| {
             ["estate", "address"].map(|key| resource[key].as_str().unwrap()).join(" ")
         };
-        found["resources"].as_array().unwrap().iter().map(name).collect()
+        results["resources"].as_array().unwrap().iter().map(name).collect()
     }
 
     /// Everything that the store of runs has below `~inventory/`.
     async fn published(&self) -> String {
-        let all = self.scene.runs_store().await.get_all("~inventory/").await.unwrap();
-        all.iter().map(|(_, record)| String::from_utf8_lossy(&record.body)).collect()
+        let records = self.scene.runs_store().await.get_all("~inventory/").await.unwrap();
+        records.iter().map(|(_, record)| String::from_utf8_lossy(&record.body)).collect()
     }
 }
 
@@ -301,8 +301,8 @@ async fn a_search_says_that_it_cannot_match_masked_names() {
     estates.deploy("network", "c1", &main).await;
     estates.deploy("service", "c1", &with_input("1")).await;
     let url = "/search?q=terraform_data.postgres";
-    let (_, found) = estates.get("grace", url).await;
-    assert_eq!((&found["resources"], &found["masked_estates"]), (&json!([]), &json!(1)));
+    let (_, response) = estates.get("grace", url).await;
+    assert_eq!((&response["resources"], &response["masked_estates"]), (&json!([]), &json!(1)));
     assert!(estates.page(url).await.contains("contain a sensitive value"));
     assert!(!estates.published().await.contains("postgres"));
 }
@@ -366,8 +366,8 @@ async fn every_resource_is_found_after_the_catalog_has_grown() {
         let resource = estates.resource(&format!("terraform_data.a[{index}]")).await;
         assert_eq!(resource["history"][0]["commit"], commit);
     }
-    let (_, found) = estates.get("grace", "/search?q=terraform_data.a").await;
-    assert_eq!(found["more_resources"], 160);
+    let (_, results) = estates.get("grace", "/search?q=terraform_data.a").await;
+    assert_eq!(results["more_resources"], 160);
 }
 
 #[test]

@@ -14,8 +14,8 @@ fn function() -> Scene {
     let folder = StepFolder::in_scratch(&scene.environment.scratch);
     folder.reset().unwrap();
     let own = [("HOME", "/root"), ("AWS_LAMBDA_RUNTIME_API", "127.0.0.1:9001"), ("LANG", "C")];
-    let own = own.map(|(name, value)| (OsString::from(name), OsString::from(value)));
-    scene.environment.inherited = folder.child_environment(&own);
+    let variables = own.map(|(name, value)| (OsString::from(name), OsString::from(value)));
+    scene.environment.inherited = folder.child_environment(&variables);
     fs::write(scene.folder.path().join("outside"), "canary").unwrap();
     scene
 }
@@ -25,7 +25,7 @@ fn variable(scene: &Scene, name: &str) -> Option<PathBuf> {
         .environment
         .inherited
         .iter()
-        .find(|(known, _)| known == name)
+        .find(|(inherited_name, _)| inherited_name == name)
         .map(|(_, value)| value.into())
 }
 

@@ -30,9 +30,9 @@ async fn a_pull_request_names_the_estates_downstream_and_changes_no_dependencies
         let store_environment = &*scene.environment.store_environment;
         let stores =
             run_store::stores::DeploymentStores { project: &project, root, store_environment };
-        let found = stores.runs().await.unwrap().get_all("~order/").await.unwrap();
+        let records = stores.runs().await.unwrap().get_all("~order/").await.unwrap();
         // A proposal orders only the previews of its own commit.
-        found
+        records
             .into_iter()
             .filter(|(key, _)| !key.as_str().contains("/proposals/"))
             .map(|(_, record)| record.body)
@@ -55,19 +55,19 @@ async fn a_pull_request_names_the_estates_downstream_and_changes_no_dependencies
 #[tokio::test]
 async fn an_output_is_used_if_any_expression_may_read_it() {
     let data = "data \"terraform_remote_state\" \"up\" { backend = \"local\" }\n";
-    let named =
+    let named_outputs =
         |names: &[&str]| UsedOutputs::Named(names.iter().map(|name| (*name).to_owned()).collect());
     for (file, text, expected) in [
-        ("a.tf", "", named(&[])),
+        ("a.tf", "", named_outputs(&[])),
         (
             "a.tf",
             r#"locals { a = "${data.terraform_remote_state.up.outputs.a}${data.terraform_remote_state.up.outputs["b"].c}" }"#,
-            named(&["a", "b"]),
+            named_outputs(&["a", "b"]),
         ),
         (
             "a.tf.json",
             r#"{"locals": {"a": "${data.terraform_remote_state.up.outputs.a}"}}"#,
-            named(&["a"]),
+            named_outputs(&["a"]),
         ),
         ("a.tf", "locals { a = data.terraform_remote_state.up.outputs }", UsedOutputs::All),
         (

@@ -82,8 +82,8 @@ async fn a_secret_that_cannot_be_used_is_refused_without_a_word_of_it() {
     ] {
         let (scene, _aws) = given(&format!("variables.a = {input}"), "[canary(1), 2]");
         let run = fetched(&scene, &format!("variable \"a\" {{\n{declared}\n}}\n")).await;
-        let (found, text) = failure(&scene, scene.plan(&run).await).await;
-        assert!(found == code && text.contains(says), "{found}: {text}");
+        let (actual_code, text) = failure(&scene, scene.plan(&run).await).await;
+        assert!(actual_code == code && text.contains(says), "{actual_code}: {text}");
     }
 }
 

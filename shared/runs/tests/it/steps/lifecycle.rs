@@ -26,9 +26,9 @@ async fn a_push_is_fetched_planned_approved_validated_applied_and_told() {
     let details = waiting.details.as_deref().unwrap();
     let plan = details.plan.as_ref().unwrap();
     assert_eq!((plan.counts.create, plan.changes.len()), (2, 2));
-    let told = comment(&waiting);
+    let comment_text = comment(&waiting);
     let approve = format!("-digest={} r1", waiting.plan_digest.as_deref().unwrap());
-    assert!(told.contains(&approve) && told.contains("2 to add"), "{told}");
+    assert!(comment_text.contains(&approve) && comment_text.contains("2 to add"), "{comment_text}");
     scene.approve(&run).await;
     let run = success(scene.validate(&run).await);
     let run = success(scene.apply(&run).await);
@@ -213,11 +213,11 @@ async fn what_is_wrong_with_a_commit_is_told() {
     ];
     for (index, (files, says)) in cases.into_iter().enumerate() {
         let run = scene.begin(&format!("r{index}"), Mode::Plan).await;
-        let Answer::Failed { code: found, run } = scene.fetch(&run, &files).await else {
+        let Answer::Failed { code: actual_code, run } = scene.fetch(&run, &files).await else {
             panic!("case {index} was fetched")
         };
-        assert_eq!(found, "configuration");
-        let report = scene.report(&run, Outcome::Failed, Some(&found)).await;
+        assert_eq!(actual_code, "configuration");
+        let report = scene.report(&run, Outcome::Failed, Some(&actual_code)).await;
         assert!(report.text.contains(says), "case {index}: {}", report.text);
     }
 }
@@ -272,9 +272,9 @@ resource "terraform_data" "c" {
     let details = report.details.as_deref().unwrap();
     let stopped = details.path.iter().find(|step| step.progress == Progress::Stopped).unwrap();
     assert_eq!(stopped.name, "Applied", "the stages had passed it");
-    let place = "on main.tf line 8, in resource \"terraform_data\" \"b\"";
-    assert!(report.text.contains(place), "{}", report.text);
-    assert!(details.messages.iter().any(|message| message.text.contains(place)), "{details:?}");
+    let location = "on main.tf line 8, in resource \"terraform_data\" \"b\"";
+    assert!(report.text.contains(location), "{}", report.text);
+    assert!(details.messages.iter().any(|message| message.text.contains(location)), "{details:?}");
     let standings: Vec<_> = details
         .standings()
         .into_iter()
@@ -284,9 +284,9 @@ resource "terraform_data" "c" {
     assert_eq!(standings.last(), Some(&("terraform_data.c", ChangeStanding::NotBegun)));
     let (_, command) = &details.next.as_ref().unwrap().commands[0];
     assert!(command.contains("submit"), "{command}");
-    let told = comment(&report);
-    assert!(told.contains("of 3 changes applied"), "{told}");
-    assert!(told.contains("- `terraform_data.c`: not started\n"), "{told}");
+    let comment_text = comment(&report);
+    assert!(comment_text.contains("of 3 changes applied"), "{comment_text}");
+    assert!(comment_text.contains("- `terraform_data.c`: not started\n"), "{comment_text}");
 }
 
 #[tokio::test]

@@ -215,8 +215,12 @@ async fn many_lines_take_one_write_of_the_state_for_each_interval() {
     let lines = |log: &str| -> Vec<String> {
         log.lines().filter_map(|line| Some(line.split_once("): line-")?.1.to_owned())).collect()
     };
-    let all: Vec<_> = (1..=6).flat_map(|i| (1..=500).map(move |n| format!("{i}-{n}"))).collect();
-    assert!(lines(&during) == all && lines(&scene.log(&run).await) == all, "{during}");
+    let expected_lines: Vec<_> =
+        (1..=6).flat_map(|i| (1..=500).map(move |n| format!("{i}-{n}"))).collect();
+    assert!(
+        lines(&during) == expected_lines && lines(&scene.log(&run).await) == expected_lines,
+        "{during}"
+    );
     let received = bucket.take_received();
     let writes = |part: &str| {
         received.iter().filter(|request| request.is_write() && request.key.contains(part)).count()

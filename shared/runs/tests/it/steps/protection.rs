@@ -42,10 +42,14 @@ async fn a_protected_run_leaves_no_artifact_that_standard_workers_can_read() {
             assert!(key == earlier.key || key.contains("/~protected"), "{key}");
         }
     }
-    let own = scene.environment.stores(&run.estate.0).await.unwrap().artifacts;
-    assert_eq!(artifact::get(&*own, &earlier).await.unwrap(), "earlier");
+    let own_artifacts = scene.environment.stores(&run.estate.0).await.unwrap().artifacts;
+    assert_eq!(artifact::get(&*own_artifacts, &earlier).await.unwrap(), "earlier");
     let archive = planned.run().bundle.as_ref().unwrap();
-    assert_eq!(own.list(&archive.key).await.unwrap().len(), 1, "sizes are checked by listing");
+    assert_eq!(
+        own_artifacts.list(&archive.key).await.unwrap().len(),
+        1,
+        "sizes are checked by listing"
+    );
 }
 
 /// A worker can list all keys, and `report` has permission to read the one that it names.

@@ -45,10 +45,11 @@ impl Registered {
         self.registry.publish_packages(&release(version), &packages);
     }
 
-    fn allow(&self, pattern: &str, more: &str) {
+    fn allow(&self, pattern: &str, extra_settings: &str) {
         let host = self.registry.site.host();
-        let text =
-            format!("{DEPLOYMENT}[[provider_sources]]\ninclude = ['{host}/{pattern}']\n{more}");
+        let text = format!(
+            "{DEPLOYMENT}[[provider_sources]]\ninclude = ['{host}/{pattern}']\n{extra_settings}"
+        );
         std::fs::write(self.scene.folder.path().join("deployment"), text).unwrap();
     }
 

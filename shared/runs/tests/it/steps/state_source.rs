@@ -76,8 +76,8 @@ async fn a_read_only_estate_is_planned_from_terraforms_state_and_never_applied()
     assert!(!server.take_received().iter().any(|request| request.is_write()));
 
     configure(&scene, "workspace = 'prod'");
-    let said = refusal(&scene, plan(&scene, "r4", Mode::Deploy, &main).await).await;
-    assert!(said.contains("migrate"), "{said}");
+    let message = refusal(&scene, plan(&scene, "r4", Mode::Deploy, &main).await).await;
+    assert!(message.contains("migrate"), "{message}");
 }
 
 #[tokio::test]
@@ -93,8 +93,8 @@ async fn changes_by_terraform_after_the_migration_stop_plan_and_apply() {
 
     server.put("net", state(4, "theirs"));
     for answer in [scene.apply(&run).await, plan(&scene, "r2", Mode::Deploy, &main).await] {
-        let said = refusal(&scene, answer).await;
-        assert!(said.contains("has changes (serial 4)"), "{said}");
+        let message = refusal(&scene, answer).await;
+        assert!(message.contains("has changes (serial 4)"), "{message}");
     }
 }
 
@@ -106,8 +106,9 @@ async fn a_pointer_to_another_store_stops_a_run_and_is_not_followed() {
     server.put("net", state(3, "old").replace("[]", pointer));
     for settings in ["", "read_only = true"] {
         let scene = deployed(settings);
-        let said = refusal(&scene, plan(&scene, "r1", Mode::Plan, &in_bucket(&server)).await).await;
-        assert!(said.contains("was handed over"), "{said}");
+        let message =
+            refusal(&scene, plan(&scene, "r1", Mode::Plan, &in_bucket(&server)).await).await;
+        assert!(message.contains("was handed over"), "{message}");
     }
     assert!(server.take_received().iter().all(|request| !request.key.contains("elsewhere")));
 }
@@ -124,15 +125,15 @@ async fn a_workspace_has_its_own_records_and_a_mistyped_one_is_refused() {
 
     for (id, settings) in [("r2", "workspace = 'prdo'"), ("r3", "")] {
         configure(&scene, settings);
-        let said = refusal(&scene, plan(&scene, id, Mode::Deploy, main).await).await;
-        assert!(said.contains("another workspace"), "{said}");
+        let message = refusal(&scene, plan(&scene, id, Mode::Deploy, main).await).await;
+        assert!(message.contains("another workspace"), "{message}");
     }
     configure(&scene, "workspace = 'default'");
     let run = success(plan(&scene, "r4", Mode::Deploy, main).await);
     configure(&scene, "workspace = 'default'\nread_only = true");
     scene.settle_in().await;
-    let said = refusal(&scene, scene.apply(&run).await).await;
-    assert!(said.contains("read-only"), "{said}");
+    let message = refusal(&scene, scene.apply(&run).await).await;
+    assert!(message.contains("read-only"), "{message}");
 }
 
 #[tokio::test]
@@ -145,8 +146,11 @@ async fn a_backend_in_another_cloud_is_read_with_the_estates_environment() {
     );
     let settings = "read_only = true\nenvironment.GOOGLE_OAUTH_ACCESS_TOKEN = 'of-the-estate'";
     let unconfirmed = scene(&format!("{DEPLOYMENT}{settings}"));
-    let said = refusal(&unconfirmed, plan(&unconfirmed, "r1", Mode::Plan, &main).await).await;
-    assert!(said.contains("comes from the commit") && site.take_visits().is_empty(), "{said}");
+    let message = refusal(&unconfirmed, plan(&unconfirmed, "r1", Mode::Plan, &main).await).await;
+    assert!(
+        message.contains("comes from the commit") && site.take_visits().is_empty(),
+        "{message}"
+    );
 
     let settings =
         format!("{settings}\nbackend_config.storage_custom_endpoint = {:?}", site.url("/"));
@@ -180,8 +184,8 @@ async fn a_prefix_that_is_added_after_the_handover_names_another_state() {
     assert!(!matches!(plan(&scene, "r1", Mode::Plan, &main).await, Answer::Failed { .. }));
 
     estate.begin_handover(estate.read_header().await.unwrap().unwrap(), Some(3)).await.unwrap();
-    let said = refusal(&scene, plan(&scene, "r2", Mode::Plan, &main).await).await;
-    assert!(said.contains("the records stand for the state in"), "{said}");
+    let message = refusal(&scene, plan(&scene, "r2", Mode::Plan, &main).await).await;
+    assert!(message.contains("the records stand for the state in"), "{message}");
 }
 
 #[tokio::test]
@@ -221,8 +225,8 @@ async fn an_empty_workspace_is_not_new_while_others_have_a_state_unless_it_is_co
     let main = in_bucket(&server);
     for settings in ["", "workspace = 'prdo'"] {
         let scene = deployed(settings);
-        let said = refusal(&scene, plan(&scene, "r1", Mode::Deploy, &main).await).await;
-        assert!(said.contains("have a Terraform state: prod."), "{said}");
+        let message = refusal(&scene, plan(&scene, "r1", Mode::Deploy, &main).await).await;
+        assert!(message.contains("have a Terraform state: prod."), "{message}");
     }
     success(plan(&deployed("workspace = 'default'"), "r1", Mode::Deploy, &main).await);
     let scene = deployed("workspace = 'pr-7'");

@@ -76,9 +76,10 @@ async fn nobody_is_asked_to_approve_a_run_that_was_stopped() {
     let outcome = Outcome::Waiting;
     let task_token = Some("token".to_owned());
     let invocation = ReportInvocation { run: run.clone(), outcome, code: None, task_token };
-    let told = async |_state: Run| Vec::<Result<Box<dyn Notifier>, NotifyError>>::new();
-    let asked = run_control::report::report(&scene.environment, invocation, None, told).await;
-    let error = asked.unwrap_err();
+    let notifiers = async |_state: Run| Vec::<Result<Box<dyn Notifier>, NotifyError>>::new();
+    let response =
+        run_control::report::report(&scene.environment, invocation, None, notifiers).await;
+    let error = response.unwrap_err();
     assert!(matches!(error, StepError::Cancelled { .. }), "{error}");
     assert_eq!(scene.state(&run).await.task_token, None);
     let report = scene.report(&run, Outcome::Cancelled, None).await;

@@ -41,24 +41,25 @@ async fn a_sweep_is_told_once_and_ends_what_did_not_come_to_its_end() {
     let differs = |state: &mut RunState| (state.has_changes, state.status) = (true, Status::Told);
     states.change(&drifted.estate, &drifted.run, differs).await.unwrap();
     // An aborted execution has left its run unfinished.
-    let left = scene.begin("r4", Mode::Drift).await;
-    let absent = RunReference { run: RunId::from_stored("r5"), ..left.clone() };
+    let unfinished = scene.begin("r4", Mode::Drift).await;
+    let absent = RunReference { run: RunId::from_stored("r5"), ..unfinished.clone() };
     let id = RunId::from_stored("s1");
-    let runs = vec![clean, broken, drifted, left.clone(), absent];
+    let runs = vec![clean, broken, drifted, unfinished.clone(), absent];
     states.begin_sweep(&id, runs).await.unwrap();
 
     let heard = Arc::new(Mutex::new(Vec::new()));
     for _ in 0..2 {
         let drift = SweepReference { id: id.clone(), runs: "~drift/s1".to_owned() };
-        let told: Vec<Result<Box<dyn Notifier>, NotifyError>> = vec![
+        let notifiers: Vec<Result<Box<dyn Notifier>, NotifyError>> = vec![
             Ok(Box::new(SweepListener(heard.clone()))),
             Err(NotifyError { to: "nobody".into(), problem: "is not there".into() }),
         ];
         let invocation = SweepInvocation { drift };
         let api = Some("https://api.example/");
-        let reported = run_control::sweep::report_sweep(&scene.environment, invocation, api, told)
-            .await
-            .unwrap();
+        let reported =
+            run_control::sweep::report_sweep(&scene.environment, invocation, api, notifiers)
+                .await
+                .unwrap();
         assert_eq!(reported.failures.len(), 1, "who is not told is no reason to fail");
         let answer = SweepEnd::Failed;
         let expected = SweepAnswer { answer, estates: 5, drifted: 1, not_checked: 3 };
@@ -77,7 +78,7 @@ async fn a_sweep_is_told_once_and_ends_what_did_not_come_to_its_end() {
     assert_eq!(of("r5").unwrap().look.code.as_deref(), Some("absent"));
     let link = of("r2").unwrap().look.link.clone().unwrap();
     assert_eq!(link, "https://api.example/runs/r2?estate=network");
-    assert_eq!(scene.state(&left).await.status, Status::Failed);
+    assert_eq!(scene.state(&unfinished).await.status, Status::Failed);
 }
 
 #[tokio::test]

@@ -81,9 +81,9 @@ async fn removal_deletes_all_of_a_trial_and_nothing_of_an_estate() {
             other => panic!("{other:?}"),
         }
     }
-    let own = scene.environment.stores(&estate()).await.unwrap();
-    let records = own.records;
-    let artifacts = own.artifacts;
+    let own_stores = scene.environment.stores(&estate()).await.unwrap();
+    let records = own_stores.records;
+    let artifacts = own_stores.artifacts;
     let stores = TrialStores { runs: scene.runs_store().await, records, artifacts };
     assert_eq!(stores.stored_runs().await.unwrap().len(), 4);
     assert!(stores.remove().await.unwrap() > 0);

@@ -66,10 +66,13 @@ fn the_code_of_a_function_is_granted_nothing_in_ec2() {
             ["ec2:CreateNetworkInterfacePermission"] => {
                 json!({"StringEquals": {"ec2:AuthorizedService": "codebuild.amazonaws.com"}})
             }
-            found => {
-                let of_builds =
+            other_actions => {
+                let build_actions =
                     ["ec2:DescribeDhcpOptions", "ec2:DescribeSecurityGroups", "ec2:DescribeVpcs"];
-                assert!(found == LAMBDA_VPC_ACTIONS || found == of_builds, "{statement}");
+                assert!(
+                    other_actions == LAMBDA_VPC_ACTIONS || other_actions == build_actions,
+                    "{statement}"
+                );
                 json!({"Null": {"lambda:SourceFunctionArn": "true"}})
             }
         };

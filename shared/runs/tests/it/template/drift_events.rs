@@ -36,7 +36,7 @@ fn only_aws_can_send_an_event() {
     let policy = properties("DriftEventQueuePolicy");
     let statements = policy["PolicyDocument"]["Statement"].as_array().unwrap().iter();
     let rules: Vec<_> =
-        statements.map(|found| json!([found["Effect"], found["Condition"]])).collect();
+        statements.map(|statement| json!([statement["Effect"], statement["Condition"]])).collect();
     let rule = json!({"aws:SourceArn": arn("DriftEventRule")});
     let expected = [json!(["Allow", {"ArnEquals": rule}]), json!(["Deny", {"ArnNotEquals": rule}])];
     assert_eq!(rules, expected);
@@ -44,7 +44,7 @@ fn only_aws_can_send_an_event() {
     let policy = properties("ProtectStackPolicy");
     let statements = policy["PolicyDocument"]["Statement"].as_array().unwrap();
     let api = json!({"ArnLike": {"lambda:FunctionArn": format!("{}*", arn("ApiFunction"))}});
-    let denial = statements.iter().find(|found| found["Condition"] == api).unwrap();
+    let denial = statements.iter().find(|statement| statement["Condition"] == api).unwrap();
     assert!(strings(&denial["Action"]).contains(&"lambda:CreateEventSourceMapping"));
 }
 

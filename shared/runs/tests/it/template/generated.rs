@@ -27,8 +27,8 @@ fn the_definition_is_up_to_date() {
 #[test]
 fn a_permission_that_the_template_leaves_out_is_an_error() {
     let template = include_str!("../../../../../template.yaml");
-    let without = template.replace("# BEGIN GENERATED patterns deny_write fetch", "#");
-    let problem = run_stack::template::generate(&without).unwrap_err();
+    let without_marker = template.replace("# BEGIN GENERATED patterns deny_write fetch", "#");
+    let problem = run_stack::template::generate(&without_marker).unwrap_err();
     assert!(problem.contains("`deny_write [fetch]` for providers/~schemas/*"), "{problem}");
 }
 

@@ -39,10 +39,18 @@ fn the_documented_access_to_the_bucket_holds_for_any_account_policy_and_estate_n
                 let resource = example(key, estate);
                 let is_record = key.starts_with("records/");
                 for account in POLICIES {
-                    let who = |action| who(&stack, account, action, &resource);
-                    assert_eq!(who("s3:GetObject"), row[2], "read {key}, {estate}, {account:?}");
-                    assert_eq!(who("s3:PutObject"), row[3], "write {key}, {estate}, {account:?}");
-                    assert_eq!(who("s3:DeleteObject"), if is_record { "apply" } else { "" });
+                    let allowed = |action| who(&stack, account, action, &resource);
+                    assert_eq!(
+                        allowed("s3:GetObject"),
+                        row[2],
+                        "read {key}, {estate}, {account:?}"
+                    );
+                    assert_eq!(
+                        allowed("s3:PutObject"),
+                        row[3],
+                        "write {key}, {estate}, {account:?}"
+                    );
+                    assert_eq!(allowed("s3:DeleteObject"), if is_record { "apply" } else { "" });
                 }
             }
         }
@@ -109,13 +117,13 @@ fn administrators(stack: &Stack, action: &str, resource: &str) -> String {
 fn roles_that_run_providers_can_only_describe_the_secrets_of_others() {
     for (list, users) in SECRET_LISTS {
         for stack in [Stack::full(), Stack::with_pattern(list, "*")] {
-            let who =
+            let allowed =
                 |action| administrators(&stack, &format!("secretsmanager:{action}"), &arn(list));
             for action in SECRET_ACTIONS.split(' ') {
-                assert_eq!(who(action), users, "{action} on {list}");
+                assert_eq!(allowed(action), users, "{action} on {list}");
             }
             for action in ["DescribeSecret", "GetResourcePolicy", "ListSecretVersionIds"] {
-                assert_eq!(who(action), "preview plan validate apply", "{action} on {list}");
+                assert_eq!(allowed(action), "preview plan validate apply", "{action} on {list}");
             }
         }
     }
@@ -184,7 +192,10 @@ fn secrets_and_roles_are_granted_only_through_the_documented_parameters() {
             let services = ["secretsmanager:", "ssm:", "sts:", "sns:"];
             if services.iter().any(|service| statement["Action"].to_string().contains(service)) {
                 let resources = strings(&statement["Resource"]);
-                assert!(resources.iter().all(|found| documented.contains(*found)), "{statement}");
+                assert!(
+                    resources.iter().all(|resource| documented.contains(*resource)),
+                    "{statement}"
+                );
             }
         }
     }
@@ -195,9 +206,10 @@ fn secrets_and_roles_are_granted_only_through_the_documented_parameters() {
 #[test]
 fn no_function_can_get_its_own_plan_applied() {
     let stack = Stack::full();
-    let who = |action, resource: &str| who(&stack, AccountPolicy::Administrator, action, resource);
-    let writers = |key| who("s3:PutObject", &example(key, "network"));
-    assert_eq!(who("kms:GenerateMac", &arn("PlanKey")), "plan");
+    let allowed =
+        |action, resource: &str| who(&stack, AccountPolicy::Administrator, action, resource);
+    let writers = |key| allowed("s3:PutObject", &example(key, "network"));
+    assert_eq!(allowed("kms:GenerateMac", &arn("PlanKey")), "plan");
     assert_eq!(writers("artifacts/ESTATE/plans/PLAN"), "plan");
     assert_eq!(writers("artifacts/bundles/DIGEST"), "fetch");
     assert_eq!(writers("records/ESTATE/r/i/a"), "apply");
@@ -288,8 +300,8 @@ fn assert_out_of_reach(stack: &Stack, set: &str) {
         for action in ["s3:PutObject", "lambda:UpdateFunctionCode", "kms:CreateGrant"] {
             assert!(stack.allows(role, AccountPolicy::Administrator, action, &arn("Other")));
         }
-        let own = arn(&format!("{role}Function"));
-        assert!(stack.allows(role, AccountPolicy::Absent, "lambda:GetFunction", &own));
+        let own_arn = arn(&format!("{role}Function"));
+        assert!(stack.allows(role, AccountPolicy::Absent, "lambda:GetFunction", &own_arn));
         assert!(stack.allows(role, AccountPolicy::Absent, "kms:Decrypt", &arn("DataKey")));
         assert!(stack.allows(role, AccountPolicy::Absent, "s3:ListBucket", &arn("Bucket")));
     }

@@ -92,7 +92,7 @@ fn each_role_reaches_only_the_keys_of_its_set() {
     for name in functions().chain(["Run"]) {
         let is_worker = workers().any(|worker| worker == name);
         let before = plain.permissions(name, AccountPolicy::Absent);
-        let own = POLICIES.map(|account| stack.permissions(name, account));
+        let own_permissions = POLICIES.map(|account| stack.permissions(name, account));
         let twin = |account| stack.permissions(&format!("Protected{name}"), account);
         let twins = is_worker.then(|| POLICIES.map(twin));
         for (key, owner) in &examples {
@@ -110,7 +110,7 @@ fn each_role_reaches_only_the_keys_of_its_set() {
                     Owner::Deployment => (had && action == GET, had && action == GET),
                     Owner::Publisher => (action == GET, had || (name, action) == ("Plan", PUT)),
                 };
-                for role in &own {
+                for role in &own_permissions {
                     assert_eq!(role.allow(action, &resource), standard, "{name} {action} {key}");
                 }
                 for role in twins.iter().flatten() {
@@ -193,16 +193,16 @@ fn protected_keys_secrets_and_roles_are_divided_like_the_others_and_denied_to_th
             for (action, account) in
                 actions.split(' ').flat_map(|action| POLICIES.map(|account| (action, account)))
             {
-                let who = |stack, set, resource| who(stack, set, account, action, resource);
-                let expected = who(&plain, "", &original);
+                let allowed = |stack, set, resource| who(stack, set, account, action, resource);
+                let expected = allowed(&plain, "", &original);
                 let case = (name, action, account);
-                assert_eq!(who(&stack, "", &original), expected, "{case:?}");
-                assert_eq!(who(&stack, "Protected", &twin), expected, "{case:?}");
-                assert_eq!(who(&stack, "", &twin), "", "{case:?}");
+                assert_eq!(allowed(&stack, "", &original), expected, "{case:?}");
+                assert_eq!(allowed(&stack, "Protected", &twin), expected, "{case:?}");
+                assert_eq!(allowed(&stack, "", &twin), "", "{case:?}");
                 // Only the account's policy can give a protected worker a standard role or secret.
                 let is_open = account == AccountPolicy::Administrator && name != "PlanKey";
                 let expected = if is_open { expected } else { String::new() };
-                assert_eq!(who(&stack, "Protected", &original), expected, "{case:?}");
+                assert_eq!(allowed(&stack, "Protected", &original), expected, "{case:?}");
             }
         }
     }
@@ -254,8 +254,11 @@ fn standard_workers_cannot_read_the_logs_and_builds_of_protected_ones() {
             ("logs:FilterLogEvents", group),
             ("codebuild:BatchGetBuilds", project),
         ] {
-            let who = |set| who(&stack, set, AccountPolicy::Administrator, action, &resource);
-            assert!(who("").is_empty() && who("Protected").contains(name), "{action} {name}");
+            let allowed = |set| who(&stack, set, AccountPolicy::Administrator, action, &resource);
+            assert!(
+                allowed("").is_empty() && allowed("Protected").contains(name),
+                "{action} {name}"
+            );
         }
     }
 }

@@ -85,7 +85,7 @@ fn keys_of(estate: &EstateName, records: &EstateName, label: &str) -> Vec<String
         let address = address.parse().unwrap();
         built.extend([keys.instance(&address), keys.new_stray(&address, &run)]);
     }
-    let mut all: Vec<_> = built.into_iter().map(|key| key.unwrap().to_string()).collect();
+    let mut keys: Vec<_> = built.into_iter().map(|key| key.unwrap().to_string()).collect();
     for row in TABLE {
         let store = row.pattern.split('/').next().unwrap();
         for format in row.formats.iter().filter(|format| format.contains("{estate}")) {
@@ -96,10 +96,10 @@ fn keys_of(estate: &EstateName, records: &EstateName, label: &str) -> Vec<String
                 .map(|(at, part)| if at % 2 == 0 { part } else { ID })
                 .collect();
             let name = if key.ends_with('/') { ID } else { "" };
-            all.push(format!("{store}/{key}{name}"));
+            keys.push(format!("{store}/{key}{name}"));
         }
     }
-    all
+    keys
 }
 
 /// One worker without the option, and in each set.
@@ -200,6 +200,6 @@ fn the_parameter_accepts_ordinary_entries() {
     let [most, too_many] = [10, 11].map(|count| vec!["prod"; count].join(","));
     let good = ["billing,*-production", "app-*-prod", "aws_*", "*.prod", "prod%2f*", &most];
     let bad = ["*", "prod*", "app-*s", "Billing", "db,", "db,,dns", "db,notes", &too_many];
-    let found = accepted(good.into_iter().chain(bad).map(str::to_owned));
-    assert_eq!(found, BTreeSet::from(good.map(str::to_owned)));
+    let accepted_names = accepted(good.into_iter().chain(bad).map(str::to_owned));
+    assert_eq!(accepted_names, BTreeSet::from(good.map(str::to_owned)));
 }

@@ -30,10 +30,10 @@ pub(super) fn matches(pattern: &str, text: &str) -> bool {
     fn bytes(pattern: &[u8], text: &[u8]) -> bool {
         match (pattern.split_first(), text.split_first()) {
             (Some((b'*', rest)), _) => (0..=text.len()).any(|at| bytes(rest, &text[at..])),
-            (Some((wanted, rest)), Some((found, tail))) => {
-                [b'?', *found].contains(wanted) && bytes(rest, tail)
+            (Some((expected, rest)), Some((actual, tail))) => {
+                [b'?', *actual].contains(expected) && bytes(rest, tail)
             }
-            (wanted, found) => wanted.is_none() && found.is_none(),
+            (expected, actual) => expected.is_none() && actual.is_none(),
         }
     }
     bytes(pattern.as_bytes(), text.as_bytes())
@@ -44,7 +44,7 @@ pub(super) fn strings(value: &Value) -> Vec<&str> {
     match value {
         Value::Null => Vec::new(),
         Value::Array(items) => items.iter().map(|item| item.as_str().unwrap()).collect(),
-        one => vec![one.as_str().unwrap()],
+        single => vec![single.as_str().unwrap()],
     }
 }
 
@@ -197,7 +197,7 @@ impl Stack {
 
     fn full_except(entries: usize, values: &[(&str, &str)]) -> Stack {
         let template = super::template();
-        let given: Vec<_> = template["Parameters"]
+        let parameters: Vec<_> = template["Parameters"]
             .as_object()
             .unwrap()
             .iter()
@@ -206,7 +206,7 @@ impl Stack {
             })
             .map(|(name, _)| name.as_str())
             .collect();
-        Stack::resolve(&Resolver { template: &template, given: &given, entries, values })
+        Stack::resolve(&Resolver { template: &template, given: &parameters, entries, values })
     }
 
     /// The names and properties of the resources of a type.
@@ -229,8 +229,10 @@ impl Stack {
 
     /// The documents of a role's inline policies.
     pub(super) fn inline_policies(&self, role: &str) -> Vec<&Value> {
-        let own = self.resources[&format!("{role}Role")]["Properties"]["Policies"].as_array();
-        own.unwrap()
+        let inline_policies =
+            self.resources[&format!("{role}Role")]["Properties"]["Policies"].as_array();
+        inline_policies
+            .unwrap()
             .iter()
             .chain(self.attached("AWS::IAM::Policy", role))
             .map(|policy| &policy["PolicyDocument"])
@@ -300,6 +302,9 @@ fn statements_for<'a>(principal: &str, documents: &[&'a Value]) -> Vec<&'a Value
 
 /// Evaluates `Action` and `NotAction`, or `Resource` and `NotResource`.
 fn covers(statement: &Value, field: &str, text: &str) -> bool {
-    let any = |patterns: &Value| strings(patterns).iter().any(|pattern| matches(pattern, text));
-    statement.get(field).map_or_else(|| !any(&statement[format!("Not{field}")]), any)
+    let matches_any =
+        |patterns: &Value| strings(patterns).iter().any(|pattern| matches(pattern, text));
+    statement
+        .get(field)
+        .map_or_else(|| !matches_any(&statement[format!("Not{field}")]), matches_any)
 }

@@ -10,10 +10,10 @@ pub(crate) fn one_record_per_object(state: &State) -> Result<(), Invariant> {
     for (key, record) in state.records.iter().enumerate() {
         let Some(object) = record.object else { continue };
         for (other_key, other) in state.records.iter().enumerate().skip(key + 1) {
-            let same = other.object.is_some_and(|other| other.identity == object.identity);
+            let is_same = other.object.is_some_and(|other| other.identity == object.identity);
             let void = other.moved_from == Some((key as u8, record.revision))
                 || record.moved_from == Some((other_key as u8, other.revision));
-            if same && !void {
+            if is_same && !void {
                 return Err(Invariant::TwoRecords);
             }
         }
@@ -41,13 +41,13 @@ pub(crate) fn serializable(model: &Model, state: &State) -> Result<(), Invariant
                 }
             }
             for record in 0..RECORDS {
-                let own = state.changed[reader][record];
+                let reader_change = state.changed[reader][record];
                 let other = state.changed[writer][record];
-                if own != 0 && other != 0 {
+                if reader_change != 0 && other != 0 {
                     before[reader.min(writer)][reader.max(writer)] |=
-                        (own < other) == (reader < writer);
+                        (reader_change < other) == (reader < writer);
                     before[reader.max(writer)][reader.min(writer)] |=
-                        (own < other) != (reader < writer);
+                        (reader_change < other) != (reader < writer);
                 }
             }
         }

@@ -65,7 +65,8 @@ fn every_large_case_keeps_every_invariant() {
         let outcome = Model::new(case, None).explore_up_to(limit);
         let extent = if outcome.states < limit { "whole" } else { "in part" };
         println!("{name}: explored {extent}, {} states", outcome.states);
-        let violation = outcome.violation.map(|found| (found.invariant, found.trace.join("\n")));
+        let violation =
+            outcome.violation.map(|violation| (violation.invariant, violation.trace.join("\n")));
         assert!(violation.is_none(), "{name}: {violation:?}");
     }
 }

@@ -35,9 +35,9 @@ fn every_rule_that_is_taken_away_is_missed() {
     for (mutation, name, invariant) in MISSED {
         let case = cases().into_iter().find(|case| case.name == name).unwrap();
         let outcome = Model::new(case, Some(mutation)).explore();
-        let found = outcome.violation.map(|violation| violation.invariant);
+        let broken_invariant = outcome.violation.map(|violation| violation.invariant);
         assert_eq!(
-            found,
+            broken_invariant,
             Some(invariant),
             "{mutation:?} in {name}, after {} states",
             outcome.states

@@ -16,10 +16,10 @@ fn failure(seed: u64, breakage: Option<Breakage>) -> Option<String> {
 }
 
 fn describe(seed: u64, breakage: Option<Breakage>, report: &Report) -> Option<String> {
-    let found = (!report.violations.is_empty()).then(|| report.violations.join("\n    "))?;
+    let violations = (!report.violations.is_empty()).then(|| report.violations.join("\n    "))?;
     let rule = breakage.map_or_else(String::new, |breakage| format!(" {breakage:?}"));
     Some(format!(
-        "seed {seed} ({} steps): {found}\n  cargo run -p simulation -- {seed}{rule}",
+        "seed {seed} ({} steps): {violations}\n  cargo run -p simulation -- {seed}{rule}",
         report.steps
     ))
 }

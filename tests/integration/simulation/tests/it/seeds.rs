@@ -16,10 +16,10 @@ fn the_same_seed_takes_the_same_course() {
     let seeds = if std::env::var_os("PLUMB_TEST_SOAK").is_some() { 30 } else { 4 };
     for seed in 0..seeds {
         let run = || Simulation::new(seed).run().unwrap();
-        let one = run();
+        let first = run();
         let other = run();
-        assert_eq!(one.steps, other.steps, "seed {seed}");
-        assert_eq!(one.trace.fingerprint(), other.trace.fingerprint(), "seed {seed}");
+        assert_eq!(first.steps, other.steps, "seed {seed}");
+        assert_eq!(first.trace.fingerprint(), other.trace.fingerprint(), "seed {seed}");
     }
 }
 
@@ -75,10 +75,10 @@ fn check(
 /// Checks the first seeds, and then more until every situation is reached.
 fn check_until_all_are_reached() -> Vec<Situation> {
     let reached = check(1..=MIN_SEEDS, Vec::new(), |_| false);
-    let mut more = Vec::from_iter(MIN_SEEDS + 1..=MAX_SEEDS);
+    let mut extra_seeds = Vec::from_iter(MIN_SEEDS + 1..=MAX_SEEDS);
     // Every fourth seed is about names, as most situations are.
-    more.sort_by_key(|seed| !seed.is_multiple_of(4));
-    check(more.into_iter(), reached, |reached| {
+    extra_seeds.sort_by_key(|seed| !seed.is_multiple_of(4));
+    check(extra_seeds.into_iter(), reached, |reached| {
         Situation::ALL.iter().all(|situation| reached.contains(situation))
     })
 }

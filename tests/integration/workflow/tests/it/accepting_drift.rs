@@ -54,9 +54,9 @@ fn applied(configuration: &str) -> Estate {
 /// The kind and attribute of all findings, including those that need no attention.
 fn findings(estate: &Estate) -> Vec<String> {
     let report = estate.succeed(&["drift", "-json"]).json();
-    let found = report["estates"][0]["findings"].as_array().cloned().unwrap_or_default();
+    let findings = report["estates"][0]["findings"].as_array().cloned().unwrap_or_default();
     let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
-    found
+    findings
         .iter()
         .map(|finding| format!("{} {}", text(&finding["kind"]), text(&finding["attribute"])))
         .collect()
@@ -178,13 +178,13 @@ fn side_effects_on_a_parent_are_recorded_with_its_outputs() {
 
 #[test]
 fn side_effects_reach_an_output_that_another_plan_has_changed() {
-    let both =
+    let output_block =
         "output \"both\" { value = [test_thing.server.zone, terraform_data.release.input] }\n";
-    let with = |number: u32| server("") + &release(number) + both;
-    let estate = applied(&with(1));
-    estate.configure(&(with(1) + ATTACHMENT));
+    let config_with = |number: u32| server("") + &release(number) + output_block;
+    let estate = applied(&config_with(1));
+    estate.configure(&(config_with(1) + ATTACHMENT));
     estate.succeed(&["plan", "-out=plan.bin"]);
-    apply(&estate, &with(2));
+    apply(&estate, &config_with(2));
     estate.succeed(&["apply", "plan.bin"]);
     assert_eq!(estate.succeed(&["output", "-json", "both"]).json(), json!(["zone-b", 2]));
 }

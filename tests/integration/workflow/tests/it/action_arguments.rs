@@ -53,11 +53,11 @@ fn text_and_pages_show_the_arguments_of_triggered_and_requested_actions() {
     for flags in [&[][..], &["-invoke=action.test_act.act"]] {
         let planned = run(&[&["plan", "-out=plan.bin"], flags].concat());
         for shown in [planned, run(&["show", "plan.bin"]), run(&["show", "-html", "plan.bin"])] {
-            let said = shown.said();
+            let printed = shown.said();
             for text in ["grant-admin", "in-a-list", "in-a-block", "(sensitive value)"] {
-                assert!(said.contains(text), "{flags:?} {text}: {said}");
+                assert!(printed.contains(text), "{flags:?} {text}: {printed}");
             }
-            assert!(!said.contains("canary"), "{flags:?}: {said}");
+            assert!(!printed.contains("canary"), "{flags:?}: {printed}");
         }
         let stream = run(&[&["plan", "-json"], flags].concat()).said();
         assert!(!stream.contains("canary"), "{flags:?}: {stream}");

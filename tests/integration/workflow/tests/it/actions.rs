@@ -68,13 +68,18 @@ fn all_four_events_on_both_protocols() {
             assert_eq!(output.status.code(), Some(0), "{}", output.said());
             output
         };
-        let said = run(&["apply", "-auto-approve"]).flat();
-        assert!(said.contains("Plan: 1 to add, 0 to change, 0 to destroy. Actions: 2 to invoke."));
-        assert!(said.contains("# Actions to be invoked before this change in order:"), "{said}");
+        let printed = run(&["apply", "-auto-approve"]).flat();
         assert!(
-            said.contains("Action started: action.test_act.act (triggered by test_thing.made)")
+            printed.contains("Plan: 1 to add, 0 to change, 0 to destroy. Actions: 2 to invoke.")
         );
-        assert!(said.contains("0 destroyed. Actions: 2 invoked."), "{said}");
+        assert!(
+            printed.contains("# Actions to be invoked before this change in order:"),
+            "{printed}"
+        );
+        assert!(
+            printed.contains("Action started: action.test_act.act (triggered by test_thing.made)")
+        );
+        assert!(printed.contains("0 destroyed. Actions: 2 invoked."), "{printed}");
         let around =
             |call: &str| ["invoke act", call, "invoke act"].map(|c| format!("{c} finished"));
         assert_eq!(done(&estate), around("create made"));
@@ -229,14 +234,14 @@ action "test_act" "made" {
     invoke("action.test_act.made").assert_failed(&["Partially applied configuration"]);
     let output = invoke("action.test_act.act[\"b\"]");
     assert_eq!(output.status.code(), Some(0), "{}", output.said());
-    let said = output.flat();
+    let printed = output.flat();
     for words in [
         "Plan: 0 to add, 0 to change, 0 to destroy. Actions: 1 to invoke.",
         "will invoke the following action(s): # action.test_act.act[\"b\"] will be invoked",
         "Action action.test_act.act[\"b\"] (triggered by CLI): on its way",
         "Actions: 1 invoked.",
     ] {
-        assert!(said.contains(words), "{words} {said}");
+        assert!(printed.contains(words), "{words} {printed}");
     }
     assert_eq!(done(&estate), ["invoke act b finished"]);
     assert!(estate.names().is_empty(), "nothing else is done");
@@ -252,8 +257,8 @@ action "test_act" "made" {
     invoke("action.test_act.nothing").assert_failed(&["action.test_act.nothing"]);
     invoke("action.test_act.act[\"c\"]").assert_failed(&["action.test_act.act[\"c\"]"]);
     invoke("nothing").assert_failed(&["Invalid action"]);
-    let both = ["apply", "-invoke=action.test_act.made", "-target=test_thing.made"];
-    estate.run(&both).assert_failed(&["must not both be specified"]);
+    let arguments = ["apply", "-invoke=action.test_act.made", "-target=test_thing.made"];
+    estate.run(&arguments).assert_failed(&["must not both be specified"]);
 }
 
 #[test]
@@ -288,7 +293,7 @@ fn planned(event: &str) -> Estate {
 
 #[test]
 fn an_action_that_was_cut_off_is_in_doubt_and_not_invoked_again() {
-    for (event, made) in [("before_create", false), ("after_create", true)] {
+    for (event, is_created) in [("before_create", false), ("after_create", true)] {
         let settled = planned(event);
         let before = settled.calls().iter().filter(|call| call.phase != "started").count();
         let mut cut_off = 0;
@@ -312,7 +317,7 @@ fn an_action_that_was_cut_off_is_in_doubt_and_not_invoked_again() {
                 cut_off += 1;
                 output.assert_failed(&["An action is in doubt", "action.test_act.act"]);
                 assert_eq!(invocations(&estate), 1, "it was invoked again: {}", output.said());
-                assert_eq!(estate.names().contains(&"made".to_owned()), made);
+                assert_eq!(estate.names().contains(&"made".to_owned()), is_created);
                 let runs = estate.succeed(&["runs", "list"]).stdout;
                 assert!(runs.contains("1 not"), "{runs}");
             } else if last.call != "create" {
@@ -436,9 +441,9 @@ variable "password" {
     for said in [shown.said(), applied.said()] {
         // A value that the configuration declares nonsensitive may appear in the plan, so ignore
         // it.
-        let said = said.replace(&format!("\"it is {SECRET}\""), "");
-        assert!(!said.contains(SECRET), "{said}");
-        assert!(!said.contains("ephemeral-canary"), "{said}");
+        let printed = said.replace(&format!("\"it is {SECRET}\""), "");
+        assert!(!printed.contains(SECRET), "{printed}");
+        assert!(!printed.contains("ephemeral-canary"), "{printed}");
     }
     let invoked = estate.calls().into_iter().rfind(|call| call.call == "invoke").unwrap();
     assert_eq!(invoked.object.as_deref(), Some("act"));

@@ -189,8 +189,8 @@ fn as_released(killed: &Estate, fixture: &str) -> Estate {
         object["values"]["id"] = json!(id(&estate));
     }
     edit_record(&estate, |record| {
-        for own in ["transaction", "attempt", "started"] {
-            released["claim"][own] = record["claim"][own].clone();
+        for field in ["transaction", "attempt", "started"] {
+            released["claim"][field] = record["claim"][field].clone();
         }
         *record = released;
     });

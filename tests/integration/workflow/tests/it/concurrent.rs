@@ -147,11 +147,11 @@ fn of_two_plans_that_read_what_the_other_changes_at_most_one_applies() {
     estate.succeed(&["plan", "-out=first.bin"]);
     estate.configure(&skewed("second", "first", [1, 2]));
     estate.succeed(&["plan", "-out=second.bin"]);
-    let both = ["first.bin", "second.bin"]
+    let outputs = ["first.bin", "second.bin"]
         .map(|plan| estate.start(&["apply", plan]))
         .map(RunOutput::from_child);
-    let applied = both.iter().filter(|output| output.status.success()).count();
-    assert!(applied <= 1, "{}\n{}", both[0].said(), both[1].said());
+    let applied = outputs.iter().filter(|output| output.status.success()).count();
+    assert!(applied <= 1, "{}\n{}", outputs[0].said(), outputs[1].said());
     let (first, second) = sizes(&estate);
     let changed = [first, second].iter().filter(|size| **size == json!(2)).count();
     assert_eq!(changed, applied);

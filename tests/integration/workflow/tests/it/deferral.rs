@@ -11,9 +11,9 @@ fn round(estate: &Estate, protocol: &str, flags: &[&str]) -> Vec<String> {
     assert_eq!(plan["complete"], deferred.is_empty());
     let applied = estate.succeed_in(protocol, &["apply", "plan"]);
     assert_eq!(applied.flat().contains("Some changes were deferred"), !deferred.is_empty());
-    let line = |one: &serde_json::Value| {
-        let address = one["resource_change"]["address"].as_str().unwrap();
-        format!("{address} {}", one["reason"].as_str().unwrap())
+    let line = |entry: &serde_json::Value| {
+        let address = entry["resource_change"]["address"].as_str().unwrap();
+        format!("{address} {}", entry["reason"].as_str().unwrap())
     };
     deferred.iter().map(line).collect()
 }

@@ -97,9 +97,9 @@ fn only_its_own_plan_repeats_a_create_that_a_release_has_claimed() {
     let killed = killed(HERE);
     for fixture in ["claims-bdb9b435/applying.json", "claims-5fbe3a42/applying.json"] {
         let mut released = read_json(&fixtures.join(fixture));
-        let own = read_json(&record_file(&killed));
+        let own_record = read_json(&record_file(&killed));
         for field in ["transaction", "attempt", "started", "provider"] {
-            released["claim"][field] = own["claim"][field].clone();
+            released["claim"][field] = own_record["claim"][field].clone();
         }
         std::fs::write(record_file(&killed), released.to_string()).unwrap();
         let taken_over = killed.copy();

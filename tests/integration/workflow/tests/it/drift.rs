@@ -46,9 +46,9 @@ fn planned() -> Estate {
     estate
 }
 
-fn validate(estate: &Estate, more: &[&str]) -> RunOutput {
+fn validate(estate: &Estate, extra_arguments: &[&str]) -> RunOutput {
     let command = ["validate", "-json", "-verdict-exitcode", "-plan=plan.bin"];
-    estate.run(&[&command, more].concat())
+    estate.run(&[&command, extra_arguments].concat())
 }
 
 fn resources(output: &RunOutput) -> Vec<Value> {
@@ -61,10 +61,10 @@ fn assert_drifted(output: &RunOutput, address: &str, path: &str) -> Value {
     assert_eq!(output.status.code(), Some(4), "{}", output.said());
     assert_eq!(output.json()["code"], "drifted");
     let verdicts = resources(output);
-    let found = verdicts.iter().find(|v| v["outcome"] == "reject").unwrap().clone();
-    assert_eq!(found["address"], address, "{found:#}");
-    assert_eq!(found["path"].as_str().unwrap_or_default(), path, "{found:#}");
-    found
+    let rejection = verdicts.iter().find(|v| v["outcome"] == "reject").unwrap().clone();
+    assert_eq!(rejection["address"], address, "{rejection:#}");
+    assert_eq!(rejection["path"].as_str().unwrap_or_default(), path, "{rejection:#}");
+    rejection
 }
 
 #[track_caller]
@@ -88,8 +88,8 @@ fn of_what_is_changed_all_is_compared_and_of_what_is_read_what_was_looked_at() {
     estate.drift("network", "tags", json!({"team": "a", "env": "other"}));
     assert_holds(&validate(&estate, &[]));
     estate.drift("network", "tags", json!({"team": "other", "env": "b"}));
-    let found = assert_drifted(&validate(&estate, &[]), "test_thing.network", ".tags[\"team\"]");
-    assert_eq!((&found["planned"], &found["actual"]), (&json!("\"a\""), &json!("\"other\"")));
+    let verdict = assert_drifted(&validate(&estate, &[]), "test_thing.network", ".tags[\"team\"]");
+    assert_eq!((&verdict["planned"], &verdict["actual"]), (&json!("\"a\""), &json!("\"other\"")));
     estate.drift("network", "tags", json!({"team": "a", "env": "b"}));
     estate.drift("server", "token", json!("added"));
     assert_drifted(&validate(&estate, &[]), "test_thing.server", ".token");
@@ -102,8 +102,8 @@ fn ignored_attributes_are_left_out_and_sensitive_ones_masked() {
     assert_holds(&validate(&estate, &[]));
     estate.drift("server", "secret", json!("s3cret"));
     let output = validate(&estate, &[]);
-    let found = assert_drifted(&output, "test_thing.server", ".secret");
-    assert_eq!(found["actual"], "(sensitive value)");
+    let verdict = assert_drifted(&output, "test_thing.server", ".secret");
+    assert_eq!(verdict["actual"], "(sensitive value)");
     assert!(
         !output.said().contains("s3cret") && !output.said().contains("first"),
         "{}",
@@ -125,8 +125,8 @@ fn a_computed_attribute_that_is_filled_in_is_reported() {
     estate.drift("server", "zone", json!("zone-late"));
     let output = validate(&estate, &[]);
     assert_holds(&output);
-    let found = resources(&output);
-    assert_eq!((&found[0]["outcome"], &found[0]["path"]), (&json!("warn"), &json!(".zone")));
+    let verdicts = resources(&output);
+    assert_eq!((&verdicts[0]["outcome"], &verdicts[0]["path"]), (&json!("warn"), &json!(".zone")));
 }
 
 #[test]
@@ -153,15 +153,16 @@ fn a_person_may_accept_one_finding_and_is_named() {
     let estate = planned();
     estate.drift("server", "zone", json!("zone-z"));
     estate.drift("server", "size", json!(7));
-    let one = validate(&estate, &["-accept-drift=test_thing.server.zone"]);
-    assert_drifted(&one, "test_thing.server", ".size");
-    let both = ["-accept-drift=test_thing.server.zone", "-accept-drift=test_thing.server.size"];
-    let accepted = validate(&estate, &both);
+    let partly_accepted = validate(&estate, &["-accept-drift=test_thing.server.zone"]);
+    assert_drifted(&partly_accepted, "test_thing.server", ".size");
+    let accept_both =
+        ["-accept-drift=test_thing.server.zone", "-accept-drift=test_thing.server.size"];
+    let accepted = validate(&estate, &accept_both);
     assert_holds(&accepted);
-    let named = resources(&accepted);
-    let named = named.iter().filter(|verdict| verdict["waived_by"].is_string());
-    assert_eq!(named.count(), 2);
-    let apply = ["apply", both[0], both[1], "plan.bin"];
+    let verdicts = resources(&accepted);
+    let waived = verdicts.iter().filter(|verdict| verdict["waived_by"].is_string());
+    assert_eq!(waived.count(), 2);
+    let apply = ["apply", accept_both[0], accept_both[1], "plan.bin"];
     estate.succeed(&apply);
     assert_eq!(estate.thing("server")["size"], json!(2));
 }

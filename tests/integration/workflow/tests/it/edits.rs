@@ -35,8 +35,8 @@ fn what_an_apply_works_on_is_edited_once_it_has_ended() {
 
 #[test]
 fn a_thing_that_exists_is_imported_before_its_block_is_written() {
-    let whole = "resource \"test_thing\" \"a\" {\n  name = \"a\"\n}\n";
-    let estate = Estate::new(whole);
+    let configuration = "resource \"test_thing\" \"a\" {\n  name = \"a\"\n}\n";
+    let estate = Estate::new(configuration);
     estate.succeed(&["apply", "-auto-approve"]);
     let id = estate.thing("a")["id"].as_str().unwrap().to_owned();
     estate.succeed(&["state", "rm", "test_thing.a"]);
@@ -46,7 +46,7 @@ fn a_thing_that_exists_is_imported_before_its_block_is_written() {
         "test_thing.a: Importing from ID \"{id}\"...\ntest_thing.a: Import prepared!\n  Prepared test_thing for import\ntest_thing.a: Refreshing state..."
     );
     assert!(imported.stdout.starts_with(&expected), "{}", imported.stdout);
-    estate.configure(whole);
+    estate.configure(configuration);
     estate.assert_settled();
     estate.succeed(&["state", "rm", "test_thing.a"]);
     estate
@@ -63,8 +63,8 @@ fn what_a_killed_apply_had_in_flight_is_left_to_an_apply() {
     let calls = estate.calls().iter().filter(|call| call.phase != "started").count();
     let number = (calls + 1).to_string();
     let mut killed = false;
-    for more in 0..20 {
-        let number = (number.parse::<usize>().unwrap() + more).to_string();
+    for offset in 0..20 {
+        let number = (number.parse::<usize>().unwrap() + offset).to_string();
         let copy = estate.copy();
         let output = copy
             .run_with(&["apply", "-auto-approve"], &[("TEST_PROVIDER_KILL_PARENT_AFTER", &number)]);

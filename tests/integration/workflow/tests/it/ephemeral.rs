@@ -66,10 +66,10 @@ fn a_token_is_opened_for_each_operation_and_kept_nowhere() {
     run(&["show", "-json"], &[]);
 
     let call = |call: &str, object: &str, phase: &str| {
-        let found = estate.calls().into_iter().rposition(|c| {
+        let position = estate.calls().into_iter().rposition(|c| {
             c.call == call && c.object.as_deref() == Some(object) && c.phase == phase
         });
-        found.unwrap_or_else(|| panic!("no {call} of {object}"))
+        position.unwrap_or_else(|| panic!("no {call} of {object}"))
     };
     let created = call("create", "user", "finished");
     assert_eq!(estate.calls()[created].password.as_deref(), Some(TOKEN), "the provider got it");
@@ -125,8 +125,8 @@ fn it_is_closed_when_a_change_fails() {
     let estate = Estate::new(&failing);
     let since = estate.calls().len();
     estate.run(&["apply", "-auto-approve"]).assert_failed(&["refuses to create"]);
-    let all = ["open canary", "close canary", "open canary", "close canary"];
-    assert_eq!(calls(&estate, since), all);
+    let expected_calls = ["open canary", "close canary", "open canary", "close canary"];
+    assert_eq!(calls(&estate, since), expected_calls);
 }
 
 #[test]

@@ -41,13 +41,13 @@ fn a_dependent_is_removed_while_its_dependency_is_replaced() {
     let estate = Estate::new(&(certificate(1) + listener));
     estate.succeed(&["apply", "-auto-approve"]);
     estate.configure(&certificate(2));
-    let said = estate.succeed(&["apply", "-auto-approve"]).stdout;
+    let printed = estate.succeed(&["apply", "-auto-approve"]).stdout;
     let steps = [
         "listener: Destruction complete",
         "certificate: Destroying",
         "certificate: Destruction complete",
         "certificate: Creating",
     ];
-    assert!(steps.map(|step| said.find(step).unwrap()).is_sorted(), "{said}");
+    assert!(steps.map(|step| printed.find(step).unwrap()).is_sorted(), "{printed}");
     estate.assert_settled();
 }

@@ -91,15 +91,15 @@ fn what_is_sensitive_finds_an_object_and_is_shown_only_where_the_provider_repeat
         let (estate, id) = unmanaged();
         let changed = THING.replace("name = \"a\"", "name = \"b\"");
         estate.configure(&(import(&by.replace("ID", &id.to_string())) + &changed));
-        let said = estate.succeed(&["plan", "-out=plan"]).said()
+        let printed = estate.succeed(&["plan", "-out=plan"]).said()
             + &estate.succeed(&["plan", "-json"]).said()
             + &estate.succeed(&["explain", "test_thing.a", "plan"]).said()
             + &estate.succeed(&["show", "plan"]).said();
         assert!(
-            said.contains("=(sensitive value)]") && said.contains("be imported first"),
-            "{said}"
+            printed.contains("=(sensitive value)]") && printed.contains("be imported first"),
+            "{printed}"
         );
-        for line in said.lines().filter(|line| line.contains(id.as_str().unwrap())) {
+        for line in printed.lines().filter(|line| line.contains(id.as_str().unwrap())) {
             assert!(!line.contains("import"), "{line}");
         }
         estate.succeed(&["apply", "plan"]);

@@ -44,11 +44,11 @@ fn interrupt(child: &Child) {
 fn interrupt_once(child: &mut Child) {
     interrupt(child);
     let stdout = child.stdout.as_mut().unwrap();
-    let mut said = Vec::new();
-    while !said.ends_with(b"Gracefully shutting down") {
+    let mut printed = Vec::new();
+    while !printed.ends_with(b"Gracefully shutting down") {
         let mut byte = [0];
         stdout.read_exact(&mut byte).unwrap();
-        said.extend(byte);
+        printed.extend(byte);
     }
 }
 
@@ -162,8 +162,9 @@ fn an_interrupted_plan_changes_nothing_and_leaves_no_process() {
 
 #[test]
 fn a_cancelled_update_keeps_the_earlier_object_and_is_read_again() {
-    let thing =
-        |more: &str| format!("resource \"test_thing\" \"a\" {{\n name = \"a\"\n {more}\n}}");
+    let thing = |extra_body: &str| {
+        format!("resource \"test_thing\" \"a\" {{\n name = \"a\"\n {extra_body}\n}}")
+    };
     let estate = Estate::new(&thing("size = 1"));
     estate.succeed(&["apply", "-auto-approve"]);
     estate.configure(&thing("size = 2\n slow_ms = 600000"));

@@ -49,9 +49,9 @@ fn created() -> BTreeSet<String> {
 /// There are at most `in_flight` of those.
 fn check_creates(death: Death, estate: &Estate, in_flight: usize) {
     let recorded = estate.recorded();
-    let there: BTreeSet<String> = estate.names().into_iter().collect();
-    assert!(recorded.is_subset(&there), "{death:?}: recorded and not there");
-    let orphans: Vec<String> = there.difference(&recorded).cloned().collect();
+    let existing: BTreeSet<String> = estate.names().into_iter().collect();
+    assert!(recorded.is_subset(&existing), "{death:?}: recorded and not there");
+    let orphans: Vec<String> = existing.difference(&recorded).cloned().collect();
     assert!(orphans.len() <= in_flight, "{death:?}: {orphans:?}");
     let unfinished = estate.creates_in_flight();
     assert!(

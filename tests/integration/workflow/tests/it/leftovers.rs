@@ -31,8 +31,11 @@ fn a_failed_create_without_a_key_is_in_doubt_if_a_new_object_fits() {
     let (estate, older) = with_lookalike("response");
     let output = estate.run_with(APPLY, &LISTING);
     let ids = estate.world().ids("test_thing").unwrap();
-    let made = ids.iter().find(|id| **id != older).unwrap();
-    output.assert_failed(&["response was lost", &format!("plumb adopt 'test_thing.a' '{made}'")]);
+    let created_id = ids.iter().find(|id| **id != older).unwrap();
+    output.assert_failed(&[
+        "response was lost",
+        &format!("plumb adopt 'test_thing.a' '{created_id}'"),
+    ]);
     assert!(!output.flat().contains(&older), "{}", output.said());
     estate.run_with(APPLY, &LISTING).assert_failed(&["may have created an unrecorded object"]);
     assert_eq!(estate.things().len(), 2);

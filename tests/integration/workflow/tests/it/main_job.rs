@@ -122,8 +122,8 @@ fn a_provider_that_runs_already_needs_no_installation() {
         "Protocol": "grpc", "ProtocolVersion": 6, "Pid": provider.id(), "Test": true,
         "Addr": {"Network": fields[2], "String": fields[3]},
     }});
-    let said = said.to_string();
-    let environment = [("TF_REATTACH_PROVIDERS", &*said), ("TF_CLI_CONFIG_FILE", "/dev/null")];
+    let reattach = said.to_string();
+    let environment = [("TF_REATTACH_PROVIDERS", &*reattach), ("TF_CLI_CONFIG_FILE", "/dev/null")];
     let initialised = estate.run_with(&["init"], &environment);
     assert!(
         initialised.stdout.contains("plumbline/test is already running"),

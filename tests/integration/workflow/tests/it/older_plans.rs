@@ -14,8 +14,8 @@ moved {
 }
 "#;
 
-fn thing(label: &str, name: &str, more: &str) -> String {
-    format!("resource \"test_thing\" \"{label}\" {{\nname = \"{name}\"\n{more}\n}}\n")
+fn thing(label: &str, name: &str, extra_body: &str) -> String {
+    format!("resource \"test_thing\" \"{label}\" {{\nname = \"{name}\"\n{extra_body}\n}}\n")
 }
 
 fn moved(from: &str, to: &str) -> String {
@@ -91,18 +91,20 @@ fn a_plan_that_is_still_applying_has_the_outputs_that_it_redefines() {
 
 #[test]
 fn a_plan_made_during_an_apply_does_not_undo_its_outputs() {
-    let with = |x: u32, y: u32, value: &str| {
+    let config_with = |x: u32, y: u32, value: &str| {
         thing("x", "x", &format!("size = {x}"))
             + &thing("y", "y", &format!("size = {y}"))
             + &output(value)
     };
-    let estate = Estate::new(&with(1, 1, "1"));
+    let estate = Estate::new(&config_with(1, 1, "1"));
     estate.succeed(APPLY);
-    plan(&estate, &with(2, 1, "3"), "new");
+    plan(&estate, &config_with(2, 1, "3"), "new");
     let held = estate.world().hold("x").unwrap();
     let new = estate.start(&["apply", "new"]);
     eventually("the update has begun", || estate.position("update", "x", "started").is_some());
-    for (name, configuration) in [("old", with(1, 1, "2")), ("unrelated", with(1, 2, "1"))] {
+    for (name, configuration) in
+        [("old", config_with(1, 1, "2")), ("unrelated", config_with(1, 2, "1"))]
+    {
         estate.configure(&configuration);
         estate.succeed(&["plan", "-refresh=false", &format!("-out={name}")]);
     }
@@ -115,14 +117,18 @@ fn a_plan_made_during_an_apply_does_not_undo_its_outputs() {
 
 #[test]
 fn a_redefinition_that_showed_no_change_keeps_a_newer_value() {
-    let with = |x: u32, y: u32, value: &str| {
+    let config_with = |x: u32, y: u32, value: &str| {
         thing("x", "x", &format!("size = {x}"))
             + &thing("y", "y", &format!("size = {y}"))
             + &output(value)
     };
     let plain = "test_thing.x.size";
     let rewritten = "try(test_thing.x.size, 0)";
-    let estate = planned(&with(1, 1, plain), &with(1, 2, rewritten), &with(2, 1, plain));
+    let estate = planned(
+        &config_with(1, 1, plain),
+        &config_with(1, 2, rewritten),
+        &config_with(2, 1, plain),
+    );
     estate.succeed(&["apply", "new"]);
     estate.succeed(&["apply", "old"]);
     assert_eq!(recorded_output(&estate), json!(2));
@@ -130,13 +136,13 @@ fn a_redefinition_that_showed_no_change_keeps_a_newer_value() {
 
 #[test]
 fn an_output_keeps_the_instances_that_another_plan_has_renamed() {
-    let with = |label: &str, size: u32| {
+    let config_with = |label: &str, size: u32| {
         thing(label, "x", "count = 1")
             + &thing("y", "y", &format!("size = {size}"))
             + &output(&format!("[test_thing.{label}[*].name, test_thing.y.size]"))
     };
-    let renamed = with("b", 1) + &moved("test_thing.a", "test_thing.b");
-    let estate = planned(&with("a", 1), &with("a", 2), &renamed);
+    let renamed = config_with("b", 1) + &moved("test_thing.a", "test_thing.b");
+    let estate = planned(&config_with("a", 1), &config_with("a", 2), &renamed);
     estate.succeed(&["apply", "new"]);
     estate.succeed(&["apply", "old"]);
     assert_eq!(recorded_output(&estate), json!([["x"], 2]));
@@ -144,15 +150,15 @@ fn an_output_keeps_the_instances_that_another_plan_has_renamed() {
 
 #[test]
 fn a_change_behind_a_redefined_output_applies_and_leaves_it_alone() {
-    let with = |size: u32, text: &str| {
+    let config_with = |size: u32, text: &str| {
         thing("x", "x", &format!("size = {size}"))
             + &output(&format!("\"{text} ${{test_thing.x.size}}\""))
     };
-    let estate = planned(&with(1, "old"), &with(2, "old"), &with(1, "new"));
+    let estate = planned(&config_with(1, "old"), &config_with(2, "old"), &config_with(1, "new"));
     let other_order = estate.copy();
     estate.succeed(&["apply", "new"]);
-    let said = estate.succeed(&["apply", "old"]).flat();
-    assert!(said.contains("The output o was left as another run recorded it"), "{said}");
+    let printed = estate.succeed(&["apply", "old"]).flat();
+    assert!(printed.contains("The output o was left as another run recorded it"), "{printed}");
     assert_eq!(recorded_output(&estate), json!("new 1"));
 
     other_order.succeed(&["apply", "old"]);
@@ -162,13 +168,13 @@ fn a_change_behind_a_redefined_output_applies_and_leaves_it_alone() {
 
 #[test]
 fn an_unused_part_of_a_local_value_does_not_redefine_an_output() {
-    let with = |x: u32, y: u32| {
+    let config_with = |x: u32, y: u32| {
         format!("locals {{ sizes = {{ x = {x}, y = {y}, unit = \"GB\" }} }}\n")
             + &thing("x", "x", "size = local.sizes.x")
             + &thing("y", "y", "size = local.sizes.y")
             + &output("\"${test_thing.x.size + test_thing.y.size} ${local.sizes.unit}\"")
     };
-    let estate = planned(&with(1, 1), &with(2, 1), &with(1, 5));
+    let estate = planned(&config_with(1, 1), &config_with(2, 1), &config_with(1, 5));
     estate.succeed(&["apply", "new"]);
     estate.succeed(&["apply", "old"]);
     assert_eq!(recorded_output(&estate), json!("7 GB"));
@@ -283,10 +289,10 @@ fn a_removal_that_the_plan_has_seen_does_not_refuse_it() {
 
 #[test]
 fn a_state_move_reserves_the_resource_that_it_renames() {
-    let with = |count: u32| thing("a", "x${count.index}", &format!("count = {count}"));
-    let estate = Estate::new(&with(1));
+    let config_with = |count: u32| thing("a", "x${count.index}", &format!("count = {count}"));
+    let estate = Estate::new(&config_with(1));
     estate.succeed(APPLY);
-    plan(&estate, &with(2), "plan");
+    plan(&estate, &config_with(2), "plan");
     estate.succeed(&["state", "mv", "test_thing.a", "test_thing.b"]);
     estate.run(&["apply", "plan"]).assert_failed(&["(stale)", "would add test_thing.a[1]"]);
 }

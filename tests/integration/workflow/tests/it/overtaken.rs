@@ -6,8 +6,8 @@ use serde_json::json;
 
 const APPLY: &[&str] = &["apply", "-auto-approve"];
 
-fn thing(name: &str, more: &str) -> String {
-    format!("resource \"test_thing\" \"{name}\" {{\nname = \"{name}\"\n{more}\n}}\n")
+fn thing(name: &str, extra_body: &str) -> String {
+    format!("resource \"test_thing\" \"{name}\" {{\nname = \"{name}\"\n{extra_body}\n}}\n")
 }
 
 fn planned(before: &str, after: &str) -> Estate {
@@ -62,8 +62,8 @@ fn an_unrelated_plan_neither_rewrites_nor_reveals_a_newer_output() {
 
 #[test]
 fn drift_that_its_resource_ignores_counts_where_another_change_has_read_it() {
-    let x = |more: &str| {
-        thing("x", &format!("size = 1\n{more}\nlifecycle {{ ignore_changes = [size] }}"))
+    let x = |extra_body: &str| {
+        thing("x", &format!("size = 1\n{extra_body}\nlifecycle {{ ignore_changes = [size] }}"))
     };
     let estate =
         planned(&x(""), &(x("tags = { a = 1 }") + &thing("y", "size = test_thing.x.size")));

@@ -78,8 +78,8 @@ fn a_damaged_or_foreign_entry_is_rebuilt() {
 #[test]
 fn plans_work_without_a_cache() {
     let estate = estate();
-    for place in ["off", "main.tf/not-a-directory"] {
-        let calls = [(); 2].map(|()| schema_calls(&estate, &[("PLUMB_CACHE_DIR", place)]));
+    for cache_dir in ["off", "main.tf/not-a-directory"] {
+        let calls = [(); 2].map(|()| schema_calls(&estate, &[("PLUMB_CACHE_DIR", cache_dir)]));
         assert_eq!(calls, [1, 1]);
     }
     assert!(entries(&estate, "").is_empty());

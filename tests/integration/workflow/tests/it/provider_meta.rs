@@ -57,8 +57,8 @@ fn each_module_says_its_own_with_every_request() {
         assert_eq!(call.module.as_deref(), Some(module), "{call:?}");
         heard.insert(call.call);
     }
-    let all = ["create", "data", "delete", "plan", "read"];
-    assert_eq!(heard.iter().map(String::as_str).collect::<Vec<_>>(), all);
+    let expected_calls = ["create", "data", "delete", "plan", "read"];
+    assert_eq!(heard.iter().map(String::as_str).collect::<Vec<_>>(), expected_calls);
 }
 
 #[test]

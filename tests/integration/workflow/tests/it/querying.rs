@@ -4,9 +4,9 @@ use crate::estate::{Estate, PROTOCOLS, RunOutput};
 use serde_json::{Value, json};
 
 /// A list block of the test provider.
-fn list(name: &str, more: &str, config: &str) -> String {
+fn list(name: &str, extra_body: &str, config: &str) -> String {
     format!(
-        "list \"test_thing\" {name:?} {{\n  provider = test\n{more}\n  config {{\n    {config}\n  }}\n}}\n"
+        "list \"test_thing\" {name:?} {{\n  provider = test\n{extra_body}\n  config {{\n    {config}\n  }}\n}}\n"
     )
 }
 
@@ -69,8 +69,8 @@ fn programs_get_messages_without_what_is_sensitive() {
     for protocol in PROTOCOLS {
         let estate = estate();
         let config = "prefix = \"a\"\n    credential = \"hush\"";
-        let one = list("one", "  include_resource = true", config);
-        estate.write("find.tfquery.hcl", &one);
+        let list_block = list("one", "  include_resource = true", config);
+        estate.write("find.tfquery.hcl", &list_block);
         let output = query(&estate, protocol, &["-json"]);
         for secret in ["hush", "canary"] {
             assert!(!output.said().contains(secret), "{}", output.said());
@@ -216,7 +216,7 @@ fn what_a_provider_says_of_a_search_is_told() {
 
 #[test]
 fn what_is_wrong_in_query_files_is_said_in_terraforms_words() {
-    let one = |more: &str| list("one", more, "prefix = \"a\"");
+    let list_with = |extra_body: &str| list("one", extra_body, "prefix = \"a\"");
     let cases = [
         (
             "list \"test_thing\" \"one\" {\n  config {\n    prefix = \"a\"\n  }\n}\n".to_owned(),
@@ -226,41 +226,44 @@ fn what_is_wrong_in_query_files_is_said_in_terraforms_words() {
             "list \"test_thing\" \"one\" {\n  provider = test\n}\n".to_owned(),
             "Missing config block",
         ),
-        (one("  config {}\n"), "Duplicate config block"),
-        (one("  size = 1"), "Unsupported argument"),
-        (one("  lifecycle {}"), "Unsupported block type"),
-        (one("  count = 1\n  for_each = {}"), "Invalid combination of \"count\" and \"for_each\""),
-        (one("") + &one(""), "Duplicate list \"test_thing\" configuration"),
-        ("output \"x\" {\n  value = 1\n}\n".to_owned(), "Unsupported block type"),
-        (one("").replace("\"one\"", "\"9\""), "Invalid list block name"),
-        (one("").replace(" \"one\"", ""), "Missing name for list"),
-        (one("").replace("prefix", "prefiks"), "Missing required argument"),
+        (list_with("  config {}\n"), "Duplicate config block"),
+        (list_with("  size = 1"), "Unsupported argument"),
+        (list_with("  lifecycle {}"), "Unsupported block type"),
         (
-            one("").replace("\"test_thing\"", "\"test_nested\""),
+            list_with("  count = 1\n  for_each = {}"),
+            "Invalid combination of \"count\" and \"for_each\"",
+        ),
+        (list_with("") + &list_with(""), "Duplicate list \"test_thing\" configuration"),
+        ("output \"x\" {\n  value = 1\n}\n".to_owned(), "Unsupported block type"),
+        (list_with("").replace("\"one\"", "\"9\""), "Invalid list block name"),
+        (list_with("").replace(" \"one\"", ""), "Missing name for list"),
+        (list_with("").replace("prefix", "prefiks"), "Missing required argument"),
+        (
+            list_with("").replace("\"test_thing\"", "\"test_nested\""),
             "The provider plumbline/test does not support list resource \"test_nested\"",
         ),
-        (one("  limit = -1"), "Invalid limit argument"),
-        (one("  limit = 1.5"), "Invalid \"limit\" argument"),
+        (list_with("  limit = -1"), "Invalid limit argument"),
+        (list_with("  limit = 1.5"), "Invalid \"limit\" argument"),
         (
-            one("  limit = null"),
+            list_with("  limit = null"),
             "The given \"limit\" argument value is null. A number is required.",
         ),
-        (one("  limit = \"x\""), "Incorrect value type"),
-        (one("  include_resource = null"), "Invalid \"include_resource\" argument"),
+        (list_with("  limit = \"x\""), "Incorrect value type"),
+        (list_with("  include_resource = null"), "Invalid \"include_resource\" argument"),
         (
-            one("").replace("\"a\"", "list.test_thing.two.data[0].identity.id"),
+            list_with("").replace("\"a\"", "list.test_thing.two.data[0].identity.id"),
             "A list resource \"test_thing\" \"two\" has not been declared in the root module.",
         ),
         (
-            one("").replace("\"a\"", "list.test_thing.one.data[0].identity.id"),
+            list_with("").replace("\"a\"", "list.test_thing.one.data[0].identity.id"),
             "Configuration for list.test_thing.one may not refer to itself.",
         ),
         (
-            one("").replace("\"a\"", "list.test_thing"),
+            list_with("").replace("\"a\"", "list.test_thing"),
             "The \"list\" object must be followed by two attribute names",
         ),
         (
-            one("") + &list("two", "", "prefix = list.test_thing.one.datum"),
+            list_with("") + &list("two", "", "prefix = list.test_thing.one.datum"),
             "Invalid list resource traversal",
         ),
         (
@@ -269,7 +272,7 @@ fn what_is_wrong_in_query_files_is_said_in_terraforms_words() {
             "Cycle: list.test_thing.",
         ),
         ("locals {\n  x = 1\n}\n".to_owned(), "No resources to query"),
-        ("variable \"needed\" {}\n".to_owned() + &one(""), "No value for required variable"),
+        ("variable \"needed\" {}\n".to_owned() + &list_with(""), "No value for required variable"),
     ];
     let estate = estate();
     for (text, says) in cases {

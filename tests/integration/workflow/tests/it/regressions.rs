@@ -5,8 +5,8 @@ use crate::estate::{Estate, eventually};
 use serde_json::json;
 use std::collections::BTreeSet;
 
-fn changes<const N: usize>(all: [(&str, &str); N]) -> BTreeSet<(String, String)> {
-    all.map(|(address, action)| (address.to_owned(), action.to_owned())).into()
+fn changes<const N: usize>(pairs: [(&str, &str); N]) -> BTreeSet<(String, String)> {
+    pairs.map(|(address, action)| (address.to_owned(), action.to_owned())).into()
 }
 
 /// Creates a remote object that has no record, and returns its ID.
@@ -185,8 +185,8 @@ resource "test_thing" "one" {{
 /// A resource that was imported and then moved was replaced.
 #[test]
 fn a_move_after_an_import() {
-    let thing = |label: &str, more: &str| {
-        format!("resource \"test_thing\" \"{label}\" {{\n  name = \"kept\"\n}}\n{more}")
+    let thing = |label: &str, extra_blocks: &str| {
+        format!("resource \"test_thing\" \"{label}\" {{\n  name = \"kept\"\n}}\n{extra_blocks}")
     };
     let import = "import {\n  to = test_thing.first\n  id = \"id-kept\"\n}\n";
     let estate = Estate::new(&thing("first", import));

@@ -3,13 +3,13 @@
 use crate::estate::Estate;
 use serde_json::json;
 
-fn thing(kind: &str, create_first: bool, more: &str) -> String {
+fn thing(kind: &str, create_first: bool, extra_body: &str) -> String {
     format!(
         r#"
 resource "test_thing" "one" {{
   name = "one"
   kind = "{kind}"
-{more}
+{extra_body}
   lifecycle {{
     create_before_destroy = {create_first}
   }}
@@ -35,10 +35,10 @@ fn applied(create_first: bool) -> Estate {
 fn last(estate: &Estate, call: &str, object: &str) -> (usize, usize) {
     let calls = estate.calls();
     let position = |phase: &str| {
-        let found = calls.iter().rposition(|logged| {
+        let position = calls.iter().rposition(|logged| {
             logged.call == call && logged.object.as_deref() == Some(object) && logged.phase == phase
         });
-        found.unwrap_or_else(|| panic!("no {call} of {object} {phase}"))
+        position.unwrap_or_else(|| panic!("no {call} of {object} {phase}"))
     };
     (position("started"), position("finished"))
 }

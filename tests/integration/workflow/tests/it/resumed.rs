@@ -126,10 +126,10 @@ fn died_after_the_create(environment: &[(&str, &str)]) -> Estate {
 fn what_was_in_flight_is_adopted_by_an_identity_that_the_configuration_determines() {
     let identity = [("TEST_PROVIDER_NAME_IDENTITY", "1")];
     let estate = died_after_the_create(&identity);
-    let made = estate.thing("one")["id"].clone();
+    let created_id = estate.thing("one")["id"].clone();
     let output = estate.run_with(&["apply", "plan.bin"], &identity);
     assert!(output.status.success(), "{}", output.said());
-    assert_eq!(estate.thing("one")["id"], made);
+    assert_eq!(estate.thing("one")["id"], created_id);
     assert_eq!(
         estate.calls().iter().filter(|c| c.call == "create" && c.phase == "started").count(),
         1
@@ -143,12 +143,12 @@ fn what_was_in_flight_is_adopted_by_an_identity_that_the_configuration_determine
 fn another_run_settles_what_a_dead_one_had_in_flight_by_asking_the_provider() {
     let identity = [("TEST_PROVIDER_NAME_IDENTITY", "1")];
     let estate = died_after_the_create(&identity);
-    let made = estate.thing("one")["id"].clone();
+    let created_id = estate.thing("one")["id"].clone();
     // A new plan is made before the takeover. It runs into the crashed run's claim, and has to be
     // made again.
     let output = estate.run_with(&["apply", "-auto-approve"], &identity);
     assert!(output.status.success(), "{}", output.said());
-    assert_eq!(estate.thing("one")["id"], made);
+    assert_eq!(estate.thing("one")["id"], created_id);
     assert_eq!(estate.recorded().len(), 1);
     let used = estate.run_with(&["apply", "-verdict-exitcode", "plan.bin"], &identity);
     assert_eq!(used.status.code(), Some(5), "{}", used.said());
@@ -231,11 +231,11 @@ fn a_plan_tells_of_what_was_cut_off_although_it_does_not_touch_it() {
     estate.configure("resource \"test_thing\" \"other\" {\n  name = \"other\"\n}\n");
     let output = estate.run_with(&["plan"], &[TOKENS]);
     assert!(output.status.success(), "{}", output.said());
-    let said = output.flat();
-    assert!(said.contains("A change was interrupted"), "{said}");
-    assert!(said.contains("stopped while changing test_thing.one"), "{said}");
+    let printed = output.flat();
+    assert!(printed.contains("A change was interrupted"), "{printed}");
+    assert!(printed.contains("stopped while changing test_thing.one"), "{printed}");
     // The interrupted plan can still be resumed, so an unrelated apply leaves its call alone.
-    assert!(said.contains("the next apply that changes this instance"), "{said}");
+    assert!(printed.contains("the next apply that changes this instance"), "{printed}");
     assert!(estate.run_with(&["apply", "-auto-approve"], &[TOKENS]).status.success());
     assert_eq!(estate.creates_in_flight().len(), 1);
 }

@@ -84,8 +84,8 @@ impl Fixture {
         let output = self.estate.run_with(arguments, &logged);
         let trace = std::fs::read_to_string(&log).unwrap_or_default();
         for canary in ALL {
-            let said = output.said();
-            assert!(!said.contains(canary), "{arguments:?} says {canary}\n{said}");
+            let printed = output.said();
+            assert!(!printed.contains(canary), "{arguments:?} says {canary}\n{printed}");
             assert!(!trace.contains(canary), "{arguments:?} logs {canary}\n{trace}");
         }
         output
@@ -153,13 +153,13 @@ pub(crate) fn unpacked(plan: &[u8]) -> Vec<u8> {
     bytes
 }
 
-pub(crate) fn files(folder: &Path, found: &mut Vec<(String, Vec<u8>)>) {
+pub(crate) fn files(folder: &Path, contents: &mut Vec<(String, Vec<u8>)>) {
     for entry in std::fs::read_dir(folder).unwrap() {
         let path = entry.unwrap().path();
         if path.is_dir() {
-            files(&path, found);
+            files(&path, contents);
         } else {
-            found.push((path.display().to_string(), std::fs::read(&path).unwrap()));
+            contents.push((path.display().to_string(), std::fs::read(&path).unwrap()));
         }
     }
 }

@@ -101,8 +101,9 @@ impl Checkout {
         checkout.publish_provider();
         let plumb = "[store.dir]\npath = \".plumb\"\n[estates.network]\ndirectory = \"network\"\n";
         checkout.write("plumb.toml", plumb);
-        let more = more.replace("ROOT", checkout.path().to_str().unwrap());
-        checkout.write("network/main.tf", &(chain(&checkout.path().join("world")) + &more));
+        let extra_settings = more.replace("ROOT", checkout.path().to_str().unwrap());
+        checkout
+            .write("network/main.tf", &(chain(&checkout.path().join("world")) + &extra_settings));
         checkout.write(
             "cli.tfrc",
             &format!(
@@ -208,8 +209,8 @@ impl Checkout {
 
     /// Runs `plumb` as a client of the server, and returns its output.
     #[track_caller]
-    fn ask(&self, serving: &Serving, who: &str, arguments: &[&str]) -> Value {
-        let token = self.path().join(".plumb/serve/tokens").join(who);
+    fn ask(&self, serving: &Serving, user: &str, arguments: &[&str]) -> Value {
+        let token = self.path().join(".plumb/serve/tokens").join(user);
         let arguments = [&["-chdir=network"][..], arguments].concat();
         let mut command = self.plumb(&arguments);
         command

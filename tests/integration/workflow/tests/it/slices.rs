@@ -54,19 +54,23 @@ fn creates(estate: &Estate) -> BTreeMap<String, usize> {
 /// Asserts that every object exists exactly once.
 #[track_caller]
 fn assert_once(estate: &Estate, seed: u64) -> BTreeSet<String> {
-    let there = estate.names();
-    let distinct: BTreeSet<String> = there.iter().cloned().collect();
-    assert_eq!(there.len(), distinct.len(), "seed {seed}: something was made twice: {there:?}");
+    let existing = estate.names();
+    let distinct: BTreeSet<String> = existing.iter().cloned().collect();
+    assert_eq!(
+        existing.len(),
+        distinct.len(),
+        "seed {seed}: something was made twice: {existing:?}"
+    );
     distinct
 }
 
 /// Asserts that every object was created or is reported as in doubt, and that none was created
 /// twice.
 fn assert_nothing_is_lost(estate: &Estate, last: &RunOutput, count: usize, seed: u64) {
-    let there = assert_once(estate, seed);
+    let existing = assert_once(estate, seed);
     let doubt = estate.in_doubt();
     let recorded = estate.recorded();
-    assert!(there.is_superset(&recorded), "seed {seed}: {}", last.said());
+    assert!(existing.is_superset(&recorded), "seed {seed}: {}", last.said());
     let accounted: BTreeSet<String> = recorded.union(&doubt).cloned().collect();
     assert_eq!(accounted, names(count), "seed {seed}: {}", last.said());
     // An apply that was killed after it had finished leaves nothing to resume.

@@ -18,9 +18,9 @@ pub(crate) struct Random {
 
 impl Random {
     pub(crate) fn new() -> Random {
-        let given = std::env::var("PLUMB_TEST_SEED").ok().and_then(|seed| seed.parse().ok());
+        let fixed_seed = std::env::var("PLUMB_TEST_SEED").ok().and_then(|seed| seed.parse().ok());
         let now = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap();
-        let seed = given.unwrap_or_else(|| u64::from(now.subsec_nanos()));
+        let seed = fixed_seed.unwrap_or_else(|| u64::from(now.subsec_nanos()));
         Random::from_seed(seed)
     }
 

@@ -199,10 +199,10 @@ fn a_takeover_waits_no_longer_than_its_deadline_lets_it() {
 #[test]
 fn an_apply_whose_provider_looks_elsewhere_keeps_the_record_of_an_interrupted_call() {
     let configuration = |world: &str, one: &str| {
-        let one = one.replace("stubborn", "provider = test.second\n  stubborn");
+        let resource = one.replace("stubborn", "provider = test.second\n  stubborn");
         format!(
             "provider \"test\" {{\n  alias = \"second\"\n  world = \"{world}\"\n}}\n\
-             resource \"test_thing\" \"other\" {{ name = \"other\" }}\n{one}"
+             resource \"test_thing\" \"other\" {{ name = \"other\" }}\n{resource}"
         )
     };
     for (call, interrupted) in [("update", thing(2, 600_000)), ("delete", String::new())] {

@@ -27,7 +27,7 @@ fn applied(configuration: &str) -> Estate {
 fn findings(estate: &Estate, options: &[&str]) -> Vec<Value> {
     let output = estate.run(&[options, &["drift", "-json", "-detailed-exitcode"]].concat());
     let estates = output.json()["estates"].as_array().unwrap().clone();
-    let found: Vec<_> = estates
+    let findings: Vec<_> = estates
         .iter()
         .flat_map(|estate| estate["findings"].as_array().unwrap())
         .filter(|finding| finding["kind"] != "unmanaged")
@@ -35,11 +35,11 @@ fn findings(estate: &Estate, options: &[&str]) -> Vec<Value> {
         .collect();
     assert_eq!(
         output.status.code(),
-        Some(if found.is_empty() { 0 } else { 2 }),
+        Some(if findings.is_empty() { 0 } else { 2 }),
         "{}",
         output.said()
     );
-    found
+    findings
 }
 
 /// A resource that contains the server's ID and its `zone`, as an attachment resource would.
@@ -52,9 +52,9 @@ fn a_change_is_reported_once_until_it_is_accepted() {
     let estate = applied(SERVER);
     assert_eq!(findings(&estate, &[]), [] as [Value; 0]);
     estate.drift("server", "zone", json!("zone-z"));
-    let [found] = findings(&estate, &[]).try_into().unwrap();
+    let [finding] = findings(&estate, &[]).try_into().unwrap();
     // The finding's kind is `changed`, which earlier versions can read and count as drift.
-    assert_eq!((&found["kind"], &found["attribute"]), (&json!("changed"), &json!("zone")));
+    assert_eq!((&finding["kind"], &finding["attribute"]), (&json!("changed"), &json!("zone")));
     let text = estate.succeed(&["drift"]).stdout;
     for part in ["not in the configuration", "-> \"zone-z\"", "No apply would revert this change"] {
         assert!(text.contains(part), "{text}");

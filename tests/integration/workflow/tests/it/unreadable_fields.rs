@@ -66,8 +66,8 @@ fn an_optional_field_warns_and_an_undeclared_one_does_not() {
     assert!(!estate.succeed(&["plan"]).flat().contains("from_the_future"));
     for (key, field) in [(OWN, "durations"), (INSTANCE, "updating")] {
         set(&estate, key, field, Some(json!(7)));
-        let said = estate.succeed(&["plan"]).flat();
-        assert!(said.contains(&format!("The field \"{field}\" in the record of")), "{said}");
+        let printed = estate.succeed(&["plan"]).flat();
+        assert!(printed.contains(&format!("The field \"{field}\" in the record of")), "{printed}");
         set(&estate, key, field, None);
     }
 }

@@ -106,9 +106,12 @@ async fn requests_of_merge(count: usize, quiet_pushes: usize) -> Vec<String> {
 #[tokio::test]
 async fn each_further_estate_of_a_merge_costs_one_request_however_long_it_was_quiet() {
     let count = if std::env::var_os("PLUMB_TEST_SOAK").is_some() { 100 } else { 4 };
-    let one = requests_of_merge(1, 0).await;
+    let baseline = requests_of_merge(1, 0).await;
     let many = requests_of_merge(count, 6).await;
-    assert!(one.len() <= 25 && many.len() <= one.len() + count + count / 4, "{one:#?} {many:#?}");
+    assert!(
+        baseline.len() <= 25 && many.len() <= baseline.len() + count + count / 4,
+        "{baseline:#?} {many:#?}"
+    );
     for end in ["/pulls", "pulls/1", "pulls/1/commits", "pulls/1/reviews"] {
         assert_eq!(
             many.iter().filter(|request| request.ends_with(end)).count(),

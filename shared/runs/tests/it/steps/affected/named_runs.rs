@@ -13,9 +13,9 @@ async fn propose(service: &Service, input: &str) -> Vec<String> {
 async fn statuses(service: &Service, runs: &[String]) -> Vec<String> {
     let mut statuses = Vec::new();
     for (number, run) in runs.iter().enumerate() {
-        let found = service.json_at(&format!("/runs/{run}")).await;
-        assert_eq!(found, service.json_at(&format!("/runs/{run}?estate=e{number}")).await);
-        let words = ["status", "code"].iter().filter_map(|key| found[key].as_str());
+        let run_json = service.json_at(&format!("/runs/{run}")).await;
+        assert_eq!(run_json, service.json_at(&format!("/runs/{run}?estate=e{number}")).await);
+        let words = ["status", "code"].iter().filter_map(|key| run_json[key].as_str());
         statuses.push(Vec::from_iter(words).join(" "));
     }
     statuses

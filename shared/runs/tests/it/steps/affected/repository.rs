@@ -68,16 +68,16 @@ impl Content {
     }
 
     fn comparison(&self, base: usize, head: usize) -> Value {
-        let of_base = self.history(base);
-        let of_head = self.history(head);
-        let common = &self.commits[*of_base.intersection(&of_head).last().unwrap()].1;
+        let base_history = self.history(base);
+        let head_history = self.history(head);
+        let common = &self.commits[*base_history.intersection(&head_history).last().unwrap()].1;
         let changed = self.commits[head]
             .1
             .iter()
             .filter(|(path, content)| common.get(*path) != Some(content));
-        let added = &of_head - &of_base;
+        let added = &head_history - &base_history;
         json!({
-            "ahead_by": added.len(), "behind_by": (&of_base - &of_head).len(),
+            "ahead_by": added.len(), "behind_by": (&base_history - &head_history).len(),
             "commits": added.iter().map(|commit| json!({"sha": sha(*commit)})).collect::<Value>(),
             "files": changed.map(|(path, _)| json!({"filename": path})).collect::<Value>(),
         })

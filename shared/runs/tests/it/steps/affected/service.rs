@@ -295,7 +295,7 @@ impl Repositories for Service {
 impl Executions for Service {
     async fn start(&self, name: &str, input: &Value) -> Result<(), ExecutionError> {
         let mut started = self.started.lock().unwrap();
-        if started.iter().all(|(known, _)| known != name) {
+        if started.iter().all(|(started_name, _)| started_name != name) {
             started.push((name.to_owned(), input.clone()));
         }
         Ok(())

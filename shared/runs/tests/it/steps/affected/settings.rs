@@ -14,7 +14,7 @@ fn table(name: &str) -> String {
 }
 
 /// The estate `live` with these `paths`, in a directory that it shares with `test`.
-async fn deployed(paths: &str, more: &str) -> Service {
+async fn deployed(paths: &str, extra_settings: &str) -> Service {
     let settings = format!(
         "[repositories.'{NAME}']\nwebhook_secret = 's'\ntoken = 't'\n[approvals]\nrequired = false\n\
          [estates.live]\nrepository = '{NAME}'\npaths = {paths}\n"
@@ -26,14 +26,14 @@ async fn deployed(paths: &str, more: &str) -> Service {
         ("app/test.tfvars", "size = 1"),
     ];
     let mut service = Service::new(&settings, &files).await;
-    service.push(&[("app/main.tf", &format!("{MAIN}{more}"))]).await;
+    service.push(&[("app/main.tf", &format!("{MAIN}{extra_settings}"))]).await;
     assert!(service.ledger("live").await.applied().is_some());
     service
 }
 
 #[tokio::test]
 async fn another_estate_s_variable_file_counts_only_if_it_is_read_or_named() {
-    for (paths, more, counts) in [
+    for (paths, extra_settings, counts) in [
         ("['app']", "", false),
         ("['app', 'app/test.tfvars']", "", true),
         ("['app']", r#"output "a" { value = file("test.tfvars") }"#, true),
@@ -44,9 +44,9 @@ async fn another_estate_s_variable_file_counts_only_if_it_is_read_or_named() {
         ),
         ("['app']", r#"resource "terraform_data" "b" { input = path.module }"#, true),
     ] {
-        let mut service = deployed(paths, more).await;
+        let mut service = deployed(paths, extra_settings).await;
         let work = service.push(&[("app/test.tfvars", "size = 2")]).await;
-        assert_eq!(!work.started.is_empty(), counts, "{paths} {more}");
+        assert_eq!(!work.started.is_empty(), counts, "{paths} {extra_settings}");
         assert!(service.check().await.started.is_empty());
         assert_eq!(service.push(&[("app/live.tfvars", "size = 2")]).await.planned, ["live"]);
     }

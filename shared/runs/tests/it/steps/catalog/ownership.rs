@@ -95,8 +95,8 @@ async fn a_destroy_warns_first_and_names_no_estate_that_one_of_its_readers_may_n
     let estates = Estates::new(ONLY_SERVICE).await;
     estates.records("network").await;
     estates.records("service").await;
-    let named = comment(&estates.shown("network", "c2", DESTROY, ARN).await);
-    let first = named.split("**Review these changes first**\n\n").nth(1).unwrap();
+    let comment_text = comment(&estates.shown("network", "c2", DESTROY, ARN).await);
+    let first = comment_text.split("**Review these changes first**\n\n").nth(1).unwrap();
     assert_has(
         first.lines().next().unwrap(),
         "also recorded by estate service as terraform_data.q",

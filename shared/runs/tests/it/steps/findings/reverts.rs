@@ -85,7 +85,7 @@ async fn a_plan_that_only_restores_recorded_values_is_applied_without_a_person()
 async fn only_new_outside_changes_of_an_estate_that_opted_in_start_a_revert() {
     let estate = Estate::applied("", REAL).await;
     let muted = format!("{ENABLED}[[drift.mute]]\naddress = 'terraform_data.a'");
-    let of_kind = |kind| Finding { kind, ..changed("a") };
+    let finding_with = |kind| Finding { kind, ..changed("a") };
     let advice =
         ConfigurationEdit { instruction: "Undo it.".to_owned(), hcl: None, sensitive: false };
     let unconfigured =
@@ -95,14 +95,14 @@ async fn only_new_outside_changes_of_an_estate_that_opted_in_start_a_revert() {
         ("", changed("a")),
         ("auto_revert = true\nread_only = true", changed("a")),
         (&muted, changed("a")),
-        (ENABLED, of_kind(FindingKind::Deleted)),
-        (ENABLED, of_kind(FindingKind::Pending)),
-        (ENABLED, of_kind(FindingKind::Unmanaged)),
+        (ENABLED, finding_with(FindingKind::Deleted)),
+        (ENABLED, finding_with(FindingKind::Pending)),
+        (ENABLED, finding_with(FindingKind::Unmanaged)),
         (ENABLED, changed("a[")),
     ] {
         estate.configure(settings).await;
-        let found = [finding];
-        assert!(estate.finds(&found).await.is_none(), "{settings}: {found:?}");
+        let findings = [finding];
+        assert!(estate.finds(&findings).await.is_none(), "{settings}: {findings:?}");
         estate.finds(&[]).await;
     }
     let many: Vec<_> = (0..2_000).map(|index| changed(&format!("a[{index}]"))).collect();
@@ -216,10 +216,10 @@ async fn a_muted_or_acknowledged_change_does_not_ride_along() {
         estate.configure(ENABLED).await;
         let revert = estate.finds(&[changed("a"), changed("base")]).await.unwrap();
         estate.configure(settings).await;
-        let both = |plan: &mut SavedPlan| {
+        let drift_both = |plan: &mut SavedPlan| {
             ["a", "base"].into_iter().for_each(|name| add_drift(plan, name, "recorded"))
         };
-        let text = estate.refusal(&estate.plan(&revert, &main, both).await).await;
+        let text = estate.refusal(&estate.plan(&revert, &main, drift_both).await).await;
         assert!(text.contains(reason), "{reason}: {text}");
     }
 }
@@ -278,10 +278,10 @@ async fn a_finding_that_keeps_coming_back_is_reverted_three_times_a_day() {
 
     let revert = estate.finds(&[changed("a"), changed("base")]).await.unwrap();
     let main = branch().replace("\"base\" }", "\"recorded\" }");
-    let both = |plan: &mut SavedPlan| {
+    let drift_both = |plan: &mut SavedPlan| {
         ["a", "base"].into_iter().for_each(|name| add_drift(plan, name, "recorded"))
     };
-    let text = estate.refusal(&estate.plan(&revert, &main, both).await).await;
+    let text = estate.refusal(&estate.plan(&revert, &main, drift_both).await).await;
     assert!(text.contains("base: input, which was already reverted 3 times"), "{text}");
 
     estate.finds(&[]).await;

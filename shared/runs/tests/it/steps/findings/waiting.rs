@@ -35,12 +35,12 @@ async fn a_change_becomes_a_finding_only_if_its_run_ends_without_applying_it() {
     let estate = Estate::applied("", MAIN).await;
     estate.finds(&[pending("earlier")]).await;
     let run = estate.waiting_run().await;
-    let found = [changed("port"), pending("a"), pending("earlier")];
-    estate.finds(&found).await;
+    let findings = [changed("port"), pending("a"), pending("earlier")];
+    estate.finds(&findings).await;
     assert_eq!(estate.drifted().await, ["port", "earlier"]);
 
     estate.scene.report(&run, Outcome::Declined, None).await;
-    estate.finds(&found).await;
+    estate.finds(&findings).await;
     assert_eq!(estate.drifted().await, ["port", "a", "earlier"]);
 }
 

@@ -158,11 +158,12 @@ impl Git {
             };
             if self.has_upstream(estate) || self.middle == Some(estate) {
                 let upstream = self.middle.filter(|middle| *middle != estate).unwrap_or(GUARDED);
-                let all = [upstream]
+                let upstreams = [upstream]
                     .into_iter()
                     .chain(self.second_upstream)
                     .map(|index| names.for_estate(index));
-                project += &format!("depends_on = ['{}']\n", Vec::from_iter(all).join("', '"));
+                project +=
+                    &format!("depends_on = ['{}']\n", Vec::from_iter(upstreams).join("', '"));
             }
         }
         if sandbox > 0 {
@@ -252,8 +253,8 @@ fn second_input(
         InputLocation::DataFile(number) => (read(format!("data/{directory}-{number}.txt")), b),
         InputLocation::SharedFile => (read("data/shared.txt".to_owned()), b),
         InputLocation::FileName => {
-            let found = format!("tonumber(one(fileset(\"../flags/{directory}\", \"*\")))");
-            ((found, format!("flags/{directory}/{b}")), String::new())
+            let expression = format!("tonumber(one(fileset(\"../flags/{directory}\", \"*\")))");
+            ((expression, format!("flags/{directory}/{b}")), String::new())
         }
     };
     (expression, Some((path, content)))

@@ -51,9 +51,9 @@ impl Team {
     }
 
     /// Checks that the only waiting run says `why`, and rejects it.
-    fn reject_held(&mut self, why: &str) {
+    fn reject_held(&mut self, reason: &str) {
         let run = self.only_waiting();
-        assert!(self.text(&run).contains(why), "{}", self.text(&run));
+        assert!(self.text(&run).contains(reason), "{}", self.text(&run));
         assert!(self.reject(&run, APPROVER));
         self.work();
     }

@@ -65,8 +65,9 @@ impl Machine {
                 Next::Nothing | Next::Run(_, Stage::WaitingForRun | Stage::WaitingForApproval)
             )
         };
-        let all = self.0.lock().unwrap();
-        all.iter()
+        let executions = self.0.lock().unwrap();
+        executions
+            .iter()
             .filter(|(_, next)| is_ready(next))
             .map(|(name, next)| (name.clone(), next.clone()))
             .collect()
@@ -91,15 +92,15 @@ impl Machine {
     /// The runs that are at a stage.
     pub(super) fn at(&self, stage: &Stage) -> Vec<RunReference> {
         let run = |next: &Next| match next {
-            Next::Run(run, own) if own == stage => Some((**run).clone()),
+            Next::Run(run, run_stage) if run_stage == stage => Some((**run).clone()),
             _ => None,
         };
         self.0.lock().unwrap().values().filter_map(run).collect()
     }
 
     fn wake(&self, token: &str, error: Option<&str>) -> Result<(), ExecutionError> {
-        let mut all = self.0.lock().unwrap();
-        let Some(Next::Run(_, stage)) = all.get_mut(token) else {
+        let mut executions = self.0.lock().unwrap();
+        let Some(Next::Run(_, stage)) = executions.get_mut(token) else {
             return Err(ExecutionError::NotWaiting);
         };
         *stage = match (&*stage, error) {

@@ -324,12 +324,12 @@ impl Team {
     }
 
     /// Sends a POST request to the API. Returns `None` if the `api` function dies.
-    fn post(&self, who: Person, path: &str, body: &Value) -> Option<Result<Value, ApiError>> {
+    fn post(&self, person: Person, path: &str, body: &Value) -> Option<Result<Value, ApiError>> {
         let request = ApiRequest {
             method: "POST".into(),
             path: path.into(),
             body: body.to_string().into(),
-            principal: Some(Principal::from_stored(who)),
+            principal: Some(Principal::from_stored(person)),
             ..ApiRequest::default()
         };
         self.invoke("api", path, self.answer(&request))

@@ -279,23 +279,23 @@ impl Oracle {
     }
 
     /// Why a person may not approve a run.
-    fn objection(&self, run: &Run, who: Person) -> Option<String> {
-        if who == PLANNER {
-            return Some(format!("{who} may only plan"));
+    fn objection(&self, run: &Run, person: Person) -> Option<String> {
+        if person == PLANNER {
+            return Some(format!("{person} may only plan"));
         }
-        if run.requester == Some(who) {
-            return Some(format!("{who} has requested it"));
+        if run.requester == Some(person) {
+            return Some(format!("{person} has requested it"));
         }
         // Only full runs have authors. The others apply no commit's change.
         if !run.is_full {
             return None;
         }
         let hosted = self.host.lock();
-        let is_own = |commit: &usize| self.authors_of(&hosted, *commit).contains(who);
+        let is_own = |commit: &usize| self.authors_of(&hosted, *commit).contains(person);
         self.planned_commits(&hosted, run)
             .into_iter()
             .find(is_own)
-            .map(|commit| format!("{who} is an author of commit {commit}"))
+            .map(|commit| format!("{person} is an author of commit {commit}"))
     }
 
     /// Whether an estate of an earlier stage has never had the run's commit, a later one, or the
@@ -330,17 +330,17 @@ impl Oracle {
     /// Notes an early approval, and asserts that a forbidden one was not accepted. `is_accepted` is
     /// false if the `api` function crashed. Whether the approver is an author is checked again when
     /// the run is applied.
-    pub(super) fn approved_early(&mut self, run: &Run, who: Person, is_accepted: bool) {
+    pub(super) fn approved_early(&mut self, run: &Run, person: Person, is_accepted: bool) {
         let is_premature = self.has_own_approval(run) && self.is_ahead(run);
         let objection =
-            self.objection(run, who).or(is_premature.then(|| "its stage is not due".into()));
+            self.objection(run, person).or(is_premature.then(|| "its stage is not due".into()));
         match objection {
             None => {
-                self.history(&run.id).early_approver = Some(who);
+                self.history(&run.id).early_approver = Some(person);
                 self.history(&run.id).approved = self.tick();
             }
-            Some(why) => {
-                assert!(!is_accepted, "an early approval was accepted although {why}: {run:?}")
+            Some(reason) => {
+                assert!(!is_accepted, "an early approval was accepted although {reason}: {run:?}")
             }
         }
     }
@@ -444,8 +444,8 @@ impl Oracle {
         reviews
     }
 
-    pub(super) fn approved(&mut self, run: &Run, who: Person) {
-        if let Some(objection) = self.objection(run, who) {
+    pub(super) fn approved(&mut self, run: &Run, person: Person) {
+        if let Some(objection) = self.objection(run, person) {
             panic!("an approval was accepted although {objection}: {run:?}");
         }
         self.history(&run.id).is_approved = true;
@@ -453,20 +453,20 @@ impl Oracle {
         self.history(&run.id).approved = self.tick();
     }
 
-    pub(super) fn may_have_approved(&mut self, run: &Run, who: Person) {
-        self.history(&run.id).is_approved |= self.objection(run, who).is_none();
+    pub(super) fn may_have_approved(&mut self, run: &Run, person: Person) {
+        self.history(&run.id).is_approved |= self.objection(run, person).is_none();
         self.history(&run.id).approved = self.tick();
     }
 
     /// Neither merging nor retrying makes someone an author, unless the retry is a rollback.
-    pub(super) fn refused_as_author(&mut self, run: &Run, who: Person) {
+    pub(super) fn refused_as_author(&mut self, run: &Run, person: Person) {
         self.count("refused authors");
         let applied = self.estates[run.estate].applied;
         let is_older = !self.host.lock().git.history(run.commit).contains(&applied);
         let may_be_author = run.has_cause || (run.is_requested && is_older);
-        let is_innocent = who == APPROVER || (who == MERGER && !may_be_author);
-        assert!(!is_innocent, "{who} is taken for an author: {run:?}");
-        self.check_involved(run, who);
+        let is_innocent = person == APPROVER || (person == MERGER && !may_be_author);
+        assert!(!is_innocent, "{person} is taken for an author: {run:?}");
+        self.check_involved(run, person);
     }
 
     /// A comment approves only the plans of its own pull request's merge that were shown before it.
@@ -518,8 +518,8 @@ impl Oracle {
         }
     }
 
-    pub(super) fn rejected(&mut self, run: &Run, who: Person) {
-        assert_ne!(who, PLANNER, "a rejection was accepted without the permission: {run:?}");
+    pub(super) fn rejected(&mut self, run: &Run, person: Person) {
+        assert_ne!(person, PLANNER, "a rejection was accepted without the permission: {run:?}");
         self.count("rejections");
         self.history(&run.id).is_rejected = true;
         self.declined(run, "rejected");
@@ -586,7 +586,9 @@ impl Oracle {
         if is_ahead {
             self.count("overrides");
         }
-        if !is_approved && early_approver.is_some_and(|who| self.objection(run, who).is_none()) {
+        if !is_approved
+            && early_approver.is_some_and(|person| self.objection(run, person).is_none())
+        {
             self.count("applies by early approval");
             is_approved = true;
         }

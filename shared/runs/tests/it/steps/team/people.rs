@@ -168,21 +168,21 @@ impl Team {
     }
 
     /// Requests a run that applies. `request` has its source and options.
-    pub(super) fn submit(&self, who: Person, estate: usize, mut request: Value) {
+    pub(super) fn submit(&self, person: Person, estate: usize, mut request: Value) {
         self.clock.advance(1);
         request["estate"] = json!(self.names.for_estate(estate));
         request["apply"] = json!(true);
-        let response = self.post(who, "/runs", &request).map(Result::unwrap);
-        self.note(format!("{who} submits {request}: {}", json!(response)));
+        let response = self.post(person, "/runs", &request).map(Result::unwrap);
+        self.note(format!("{person} submits {request}: {}", json!(response)));
     }
 
     /// Retries a run, and repeats the request until `api` responds.
-    pub(super) fn retry(&mut self, run: &RunReference, who: Person) {
+    pub(super) fn retry(&mut self, run: &RunReference, person: Person) {
         self.clock.advance(1);
         let path = format!("/runs/{}/retry", run.run);
         let body = json!({"estate": run.estate});
-        let response = std::iter::repeat_with(|| self.post(who, &path, &body)).flatten().next();
-        self.note(format!("{who} retries {}: {response:?}", run.run));
+        let response = std::iter::repeat_with(|| self.post(person, &path, &body)).flatten().next();
+        self.note(format!("{person} retries {}: {response:?}", run.run));
         if let Ok(started) = response.unwrap() {
             let requester = self.describe(run).requester;
             let retry = started["run"].as_str().unwrap().to_owned();
@@ -194,38 +194,38 @@ impl Team {
     fn decide(
         &self,
         run: &RunReference,
-        who: Person,
+        person: Person,
         verb: &str,
         overrides: bool,
     ) -> Option<Result<Value, ApiError>> {
         self.clock.advance(1);
         let digest = &run.plan.as_ref().unwrap().plan_digest;
         let body = json!({"estate": run.estate, "plan_digest": digest, "override": overrides});
-        let response = self.post(who, &format!("/runs/{}/{verb}", run.run), &body);
-        self.note(format!("{who} tries to {verb} {}: {response:?}", run.run));
+        let response = self.post(person, &format!("/runs/{}/{verb}", run.run), &body);
+        self.note(format!("{person} tries to {verb} {}: {response:?}", run.run));
         response
     }
 
     /// Returns whether the API has accepted the approval.
-    pub(super) fn approve(&mut self, run: &RunReference, who: Person) -> bool {
-        self.approve_with(run, who, false)
+    pub(super) fn approve(&mut self, run: &RunReference, person: Person) -> bool {
+        self.approve_with(run, person, false)
     }
 
-    pub(super) fn approve_overriding(&mut self, run: &RunReference, who: Person) -> bool {
-        self.approve_with(run, who, true)
+    pub(super) fn approve_overriding(&mut self, run: &RunReference, person: Person) -> bool {
+        self.approve_with(run, person, true)
     }
 
-    fn approve_with(&mut self, run: &RunReference, who: Person, overrides: bool) -> bool {
-        let response = self.decide(run, who, "approve", overrides);
+    fn approve_with(&mut self, run: &RunReference, person: Person, overrides: bool) -> bool {
+        let response = self.decide(run, person, "approve", overrides);
         let run = self.describe(run);
         if overrides && !matches!(response, Some(Err(_))) {
             self.oracle.overridden(&run);
         }
         match &response {
-            Some(Ok(_)) => self.oracle.approved(&run, who),
-            None => self.oracle.may_have_approved(&run, who),
+            Some(Ok(_)) => self.oracle.approved(&run, person),
+            None => self.oracle.may_have_approved(&run, person),
             Some(Err(ApiError::Approval(ApprovalError::OwnChange { .. }))) => {
-                self.oracle.refused_as_author(&run, who);
+                self.oracle.refused_as_author(&run, person);
             }
             Some(Err(ApiError::NeedsOverride { .. })) => self.oracle.refused_without_override(&run),
             Some(Err(_)) => {}
@@ -234,26 +234,26 @@ impl Team {
     }
 
     /// Cancels a run that has been fetched, and repeats the request until `api` responds.
-    pub(super) fn cancel(&mut self, run: &RunReference, who: Person) {
+    pub(super) fn cancel(&mut self, run: &RunReference, person: Person) {
         if self.state(run).status.is_final() {
             return;
         }
         self.clock.advance(1);
         let path = format!("/runs/{}/cancel", run.run);
         let body = json!({"estate": run.estate});
-        let response = std::iter::repeat_with(|| self.post(who, &path, &body)).flatten().next();
-        self.note(format!("{who} cancels {}: {response:?}", run.run));
+        let response = std::iter::repeat_with(|| self.post(person, &path, &body)).flatten().next();
+        self.note(format!("{person} cancels {}: {response:?}", run.run));
         if response.unwrap().is_ok() {
             self.oracle.cancelled(&self.describe(run));
         }
     }
 
     /// Returns whether the API has accepted the rejection.
-    pub(super) fn reject(&mut self, run: &RunReference, who: Person) -> bool {
-        let response = self.decide(run, who, "reject", false);
+    pub(super) fn reject(&mut self, run: &RunReference, person: Person) -> bool {
+        let response = self.decide(run, person, "reject", false);
         let run = self.describe(run);
         match &response {
-            Some(Ok(_)) => self.oracle.rejected(&run, who),
+            Some(Ok(_)) => self.oracle.rejected(&run, person),
             None => self.oracle.may_have_rejected(&run),
             Some(Err(_)) => {}
         }

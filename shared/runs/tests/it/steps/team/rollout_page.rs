@@ -10,12 +10,12 @@ use run_model::status::Status;
 use serde_json::json;
 
 impl Team {
-    pub(super) fn page(&self, who: Person, path: &str) -> String {
+    pub(super) fn page(&self, person: Person, path: &str) -> String {
         let request = ApiRequest {
             method: "GET".into(),
             path: path.into(),
             headers: [("accept".to_owned(), "text/html".to_owned())].into(),
-            principal: Some(Principal::from_stored(who)),
+            principal: Some(Principal::from_stored(person)),
             ..ApiRequest::default()
         };
         process::run(async { self.api().await.handle(&request).await }).unwrap().body
@@ -35,13 +35,13 @@ fn the_page_links_to_the_pull_request_starts_with_the_waiting_plan_and_rejects_i
         assert!(page.contains(&format!("Pull request #{number}")), "{page}");
         assert!(page.find("Plan for guarded").unwrap() < page.find("Plan for open").unwrap());
         assert!(page.contains(">Reject guarded<"), "{page}");
-        let of_author = team.page("ada", &path);
-        assert!(of_author.contains(">Reject guarded<") && !of_author.contains(">Approve "));
+        let author_page = team.page("ada", &path);
+        assert!(author_page.contains(">Reject guarded<") && !author_page.contains(">Approve "));
 
         let digest = team.state(&run).plan.unwrap().plan_digest;
-        let rejects = |who: Person, path: &str, digest: &str| {
+        let rejects = |person: Person, path: &str, digest: &str| {
             let body = json!({"plans": [{"estate": "guarded", "run": run.run, "digest": digest}]});
-            let response = team.post(who, &format!("{path}/reject"), &body).unwrap().unwrap();
+            let response = team.post(person, &format!("{path}/reject"), &body).unwrap().unwrap();
             response["refused"] == json!([])
         };
         assert!(!rejects("stranger", &path, &digest));

@@ -18,11 +18,11 @@ const OWN_APPROVAL: Stages =
 
 impl Team {
     /// The rollout of a commit as a person sees it. Null if it has none.
-    fn rollout(&self, commit: usize, who: Person) -> Value {
+    fn rollout(&self, commit: usize, person: Person) -> Value {
         let request = ApiRequest {
             method: "GET".into(),
             path: format!("/rollouts/{}", sha(commit)),
-            principal: Some(Principal::from_stored(who)),
+            principal: Some(Principal::from_stored(person)),
             ..ApiRequest::default()
         };
         match process::run(self.answer(&request)) {
@@ -32,8 +32,8 @@ impl Team {
     }
 
     /// The plans of a rollout that a person is offered, other than overrides.
-    fn offered(&self, commit: usize, who: Person) -> Vec<Value> {
-        let rollout = self.rollout(commit, who);
+    fn offered(&self, commit: usize, person: Person) -> Vec<Value> {
+        let rollout = self.rollout(commit, person);
         let offered = rollout["estates"]
             .as_array()
             .into_iter()
@@ -44,12 +44,12 @@ impl Team {
     }
 
     /// Approves all that a person is offered. Returns the approved estates.
-    pub(super) fn approve_rollout(&mut self, commit: usize, who: Person) -> Vec<String> {
-        let plans = self.offered(commit, who);
+    pub(super) fn approve_rollout(&mut self, commit: usize, person: Person) -> Vec<String> {
+        let plans = self.offered(commit, person);
         if plans.is_empty() {
             return Vec::new();
         }
-        let response = self.approve_plans(commit, who, &plans);
+        let response = self.approve_plans(commit, person, &plans);
         response["approved"]
             .as_array()
             .into_iter()
@@ -59,7 +59,7 @@ impl Team {
     }
 
     /// Approves these plans of a commit's rollout. Returns null if the `api` function dies.
-    fn approve_plans(&mut self, commit: usize, who: Person, plans: &[Value]) -> Value {
+    fn approve_plans(&mut self, commit: usize, person: Person, plans: &[Value]) -> Value {
         let reference = |plan: &Value| -> RunReference {
             serde_json::from_value(
                 json!({"run": plan["run"], "estate": plan["estate"], "mode": "deploy"}),
@@ -67,20 +67,21 @@ impl Team {
             .unwrap()
         };
         let path = format!("/rollouts/{}/approve", sha(commit));
-        let response = json!(self.post(who, &path, &json!({"plans": plans})).map(Result::unwrap));
-        self.note(format!("{who} approves the rollout of {commit}: {response}"));
+        let response =
+            json!(self.post(person, &path, &json!({"plans": plans})).map(Result::unwrap));
+        self.note(format!("{person} approves the rollout of {commit}: {response}"));
         for plan in plans {
             let run = self.describe(&reference(plan));
             let is_early = self.state(&reference(plan)).plan.is_none();
             let approved = response["approved"].as_array();
             match (
-                approved.map(|all| all.iter().any(|entry| entry["run"] == plan["run"])),
+                approved.map(|entries| entries.iter().any(|entry| entry["run"] == plan["run"])),
                 is_early,
             ) {
                 (Some(false), _) => {}
-                (Some(true), false) => self.oracle.approved(&run, who),
-                (None, false) => self.oracle.may_have_approved(&run, who),
-                (accepted, true) => self.oracle.approved_early(&run, who, accepted.is_some()),
+                (Some(true), false) => self.oracle.approved(&run, person),
+                (None, false) => self.oracle.may_have_approved(&run, person),
+                (accepted, true) => self.oracle.approved_early(&run, person, accepted.is_some()),
             }
         }
         response
@@ -203,13 +204,13 @@ fn a_repeated_approval_of_a_rollout_gets_the_first_response_after_its_runs_have_
         let first = team.approve_plans(commit, APPROVER, &plans);
         team.work();
         assert_eq!(team.first_inputs(), [3, 3, 2]);
-        let send = |who: Person, attempt: &str| {
+        let send = |person: Person, attempt: &str| {
             let request = ApiRequest {
                 method: "POST".into(),
                 path: format!("/rollouts/{}/approve", sha(commit)),
                 headers: [("plumb-attempt".to_owned(), attempt.to_owned())].into(),
                 body: json!({"plans": plans}).to_string().into(),
-                principal: Some(Principal::from_stored(who)),
+                principal: Some(Principal::from_stored(person)),
                 ..ApiRequest::default()
             };
             process::run(team.answer(&request)).unwrap()
@@ -245,9 +246,9 @@ fn authors_and_people_without_the_permission_cannot_approve_early() {
         team.handle(push);
         let commit = team.head();
         let plans = team.offered(team.head(), APPROVER);
-        for who in ["ada", "bob", PLANNER] {
-            assert_eq!(team.offered(commit, who), [] as [Value; 0], "{who}");
-            let response = team.approve_plans(commit, who, &plans);
+        for person in ["ada", "bob", PLANNER] {
+            assert_eq!(team.offered(commit, person), [] as [Value; 0], "{person}");
+            let response = team.approve_plans(commit, person, &plans);
             assert_eq!(response["refused"].as_array().unwrap().len(), 2, "{response}");
         }
         let mut wrong = plans[1].clone();

@@ -283,14 +283,14 @@ fn a_comment_approves_the_merge_of_its_own_pull_request_only() {
             team.open("ada", Commit::new(team.head(), team.with(GUARDED, 0, 3), "ada"));
         let push = team.merge(&[number], MERGER, Method::Squash, 0);
         team.handle(push);
-        for (who, text, input) in [
+        for (person, text, input) in [
             ("ada", "plumb approve", 2),
             (MERGER, "plumb approve later", 2),
             (MERGER, "plumb approve", 3),
         ] {
-            let comment = team.comment(number, who, text);
+            let comment = team.comment(number, person, text);
             team.handle(comment);
-            assert_eq!(team.inputs(GUARDED), [input, 2], "{who}: {text}");
+            assert_eq!(team.inputs(GUARDED), [input, 2], "{person}: {text}");
         }
         let merged = team.head();
         team.push_own("bob", team.with(GUARDED, 0, 4));

@@ -219,8 +219,10 @@ fn seeds() -> Vec<u64> {
 
 #[test]
 fn every_estate_converges_on_its_branch_or_needs_a_person() {
-    let left = Mutex::new(seeds().into_iter());
-    let work = || std::iter::from_fn(|| left.lock().unwrap().next()).map(run).collect::<Vec<_>>();
+    let remaining_seeds = Mutex::new(seeds().into_iter());
+    let work = || {
+        std::iter::from_fn(|| remaining_seeds.lock().unwrap().next()).map(run).collect::<Vec<_>>()
+    };
     let results: Vec<_> = std::thread::scope(|scope| {
         let cores = std::thread::available_parallelism().map_or(1, usize::from);
         let threads: Vec<_> = (0..cores).map(|_| scope.spawn(work)).collect();

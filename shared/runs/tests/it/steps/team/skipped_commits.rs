@@ -61,8 +61,9 @@ fn a_superseded_change_that_is_taken_back_in_the_earlier_stage_needs_an_override
 #[test]
 fn a_change_that_its_own_push_takes_back_in_the_earlier_stage_needs_no_override() {
     scenario(TWO_STAGES, |team| {
-        let both = team.commit(Commit::new(team.head(), team.changing(&[GUARDED, OPEN], 3), "ada"));
-        let last = team.commit(Commit::new(both, team.changing(&[OPEN], 3), "ada"));
+        let shared_commit =
+            team.commit(Commit::new(team.head(), team.changing(&[GUARDED, OPEN], 3), "ada"));
+        let last = team.commit(Commit::new(shared_commit, team.changing(&[OPEN], 3), "ada"));
         let push = team.move_branch("ada", last);
         team.handle(push);
         team.check_continued();
@@ -223,10 +224,10 @@ fn the_need_for_an_override_and_the_authors_outlast_a_rebase_and_a_squash() {
     for (is_squashed, second_input) in [(false, 2), (true, 2), (true, 4)] {
         scenario(TWO_STAGES, |team| {
             let mut parent = team.head();
-            let both = team.changing(&[GUARDED, OPEN], 3);
+            let shared_tree = team.changing(&[GUARDED, OPEN], 3);
             team.skip_change();
             if !is_squashed {
-                parent = team.commit(Commit::new(parent, both, "bob"));
+                parent = team.commit(Commit::new(parent, shared_tree, "bob"));
             }
             let head = team.commit(Commit::new(parent, team.with(OPEN, 1, second_input), "bob"));
             let push = team.move_branch("bob", head);

@@ -35,23 +35,23 @@ impl Team {
     }
 
     /// Repeats the request until `api` responds.
-    pub(super) fn stop(&mut self, run: &RunReference, who: Person) {
+    pub(super) fn stop(&mut self, run: &RunReference, person: Person) {
         self.clock.advance(1);
         let path = format!("/runs/{}/stop", run.run);
         let body = json!({"estate": run.estate});
-        let response = std::iter::repeat_with(|| self.post(who, &path, &body)).flatten().next();
+        let response = std::iter::repeat_with(|| self.post(person, &path, &body)).flatten().next();
         let decision = response.unwrap().unwrap()["decision"].as_str().unwrap().to_owned();
-        self.note(format!("{who} stops {}: {decision}", run.run));
+        self.note(format!("{person} stops {}: {decision}", run.run));
         self.oracle.stopped(&self.describe(run), decision == "stopping");
     }
 
     /// Stops the estate's next apply, in most cases after `apply` has died at some write.
-    pub(super) fn stop_next_apply(&mut self, estate: usize, who: Person) {
+    pub(super) fn stop_next_apply(&mut self, estate: usize, person: Person) {
         let Some(run) = self.next_apply(estate) else { return };
         if self.pick(4) > 0 {
             self.kill_apply(&run, 1 + self.pick(16));
         }
-        self.stop(&run, who);
+        self.stop(&run, person);
     }
 }
 
@@ -150,8 +150,9 @@ fn only_the_requester_can_retry_a_run_with_options() {
         let run = team.only_waiting();
         assert!(team.reject(&run, super::MERGER));
         team.work();
-        let retry = |who| {
-            team.post(who, &format!("/runs/{}/retry", run.run), &json!({"estate": "open"})).unwrap()
+        let retry = |person| {
+            team.post(person, &format!("/runs/{}/retry", run.run), &json!({"estate": "open"}))
+                .unwrap()
         };
         assert!(matches!(retry(PLANNER), Err(ApiError::NotRetryable { .. })));
         retry(APPROVER).unwrap();

@@ -186,12 +186,12 @@ fn failed_releases_cause_no_deadlock() {
             block(ATTACHMENT, name, &format!("{on}\ndepends_on = [{ATTACHMENT}.{first}]"))
         };
         let blocks = [ENI, &attached("old"), &attached("a"), &then("b", ON_OTHER, "a")];
-        let one = scene.plan("ada", &blocks).await;
+        let first = scene.plan("ada", &blocks).await;
         let other =
             adding(scene, &[&block(ATTACHMENT, "c", ON_OTHER), &then("d", ON_ENI, "c")]).await;
         scene.takes("a", 10);
         scene.shared.failing_deletes.store(2, Ordering::SeqCst);
-        scene.both(&one, &other).await;
+        scene.both(&first, &other).await;
         assert_eq!(scene.cloud.groups(), "a base d old");
     });
 }

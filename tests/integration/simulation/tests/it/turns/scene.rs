@@ -96,7 +96,7 @@ pub(super) struct Scene {
 }
 
 impl Scene {
-    pub(super) async fn plan(&self, who: &'static str, blocks: &[&str]) -> Apply {
+    pub(super) async fn plan(&self, user: &'static str, blocks: &[&str]) -> Apply {
         let cloud = Arc::new(self.cloud.clone());
         let shared = &self.shared;
         let name = EstateName::new("default").unwrap();
@@ -132,7 +132,7 @@ impl Scene {
         };
         let outcome = Box::pin(handlers::plan::plan(&context, request)).await.unwrap();
         assert!(outcome.saved.plan.complete, "{blocks:?}\n{:?}", outcome.diagnostics);
-        Apply { who, plan: outcome.saved, context, is_saved: true, time_limit: None }
+        Apply { who: user, plan: outcome.saved, context, is_saved: true, time_limit: None }
     }
 
     /// Starts `work` after some seconds.

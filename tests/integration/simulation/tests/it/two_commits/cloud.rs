@@ -62,8 +62,11 @@ fn schema(arguments: &[&str], computed: &[&str]) -> TypedSchema {
 }
 
 static SCHEMA: LazyLock<Arc<ProviderSchema>> = LazyLock::new(|| {
-    let resource = |kind: Kind, own: &str| {
-        (Arc::from(kind.ty()), schema(&["tag", "a", "b", "generation", "content", own], &["id"]))
+    let resource = |kind: Kind, own_attribute: &str| {
+        (
+            Arc::from(kind.ty()),
+            schema(&["tag", "a", "b", "generation", "content", own_attribute], &["id"]),
+        )
     };
     Arc::new(ProviderSchema {
         provider: schema(&["region"], &[]),
@@ -201,10 +204,13 @@ impl Process {
         self: Arc<Self>,
         request: ImportResourceRequest,
     ) -> Reply<ImportResourceResponse> {
-        let found = self.find(&format!("{ID_PREFIX}{}", request.id)).map(|state| {
+        let imported = self.find(&format!("{ID_PREFIX}{}", request.id)).map(|state| {
             ImportedResource { ty: request.ty, state, private: Arc::from([]), identity: None }
         });
-        Ok(Response::ok(ImportResourceResponse { imported: Vec::from_iter(found), deferred: None }))
+        Ok(Response::ok(ImportResourceResponse {
+            imported: Vec::from_iter(imported),
+            deferred: None,
+        }))
     }
 
     async fn read_data_source(

@@ -168,9 +168,9 @@ pub(super) enum Source {
 
 impl Commit {
     pub(super) fn instances(&self, block: BlockId) -> BTreeSet<Tag> {
-        let Some(own) = self.blocks.get(&block) else { return BTreeSet::new() };
+        let Some(definition) = self.blocks.get(&block) else { return BTreeSet::new() };
         let mut paths = vec![Vec::new()];
-        for header in self.calls[..DEPTHS[block]].iter().chain([&own.header]) {
+        for header in self.calls[..DEPTHS[block]].iter().chain([&definition.header]) {
             let longer = |path: Vec<usize>| {
                 header.keys().into_iter().map(move |key| [&path[..], &[key]].concat())
             };
@@ -226,12 +226,12 @@ impl Commit {
             Span::All => format!("{} {:?}", header.first(), header.keys()),
         };
         let calls = Vec::from_iter(self.calls[..DEPTHS[read.block]].iter().map(selected));
-        let own = match block.kind {
+        let details = match block.kind {
             Kind::Data => {
                 format!("{} {} {}", selected(&block.header), self.describe(block.a), block.b)
             }
             _ => block.header.first(),
         };
-        format!("{read:?} {calls:?} {own}")
+        format!("{read:?} {calls:?} {details}")
     }
 }

@@ -71,12 +71,12 @@ impl Author {
                 commit.blocks.insert(id, block);
             }
         }
-        let mut all = vec![Term::Variable(0)];
+        let mut terms = vec![Term::Variable(0)];
         for block in commit.blocks.keys() {
-            all.push(Term::Read(Read { attribute: Attribute::B, ..self.read(*block) }));
+            terms.push(Term::Read(Read { attribute: Attribute::B, ..self.read(*block) }));
         }
-        all.retain(|_| self.dice.happens(600));
-        commit.outputs = [(0, all), (1, vec![self.term(&commit, DEPTHS.len())])].into();
+        terms.retain(|_| self.dice.happens(600));
+        commit.outputs = [(0, terms), (1, vec![self.term(&commit, DEPTHS.len())])].into();
         commit
     }
 

@@ -87,7 +87,7 @@ impl Writer<'_> {
             a = format!("local.a{id}");
         }
         let common = format!("{repeated}tag = \"{id}{keys}\"\na = {a}\nb = \"{b}\"\n");
-        let own = match kind {
+        let own_arguments = match kind {
             Kind::Data => {
                 return self.add(depth, format!("data \"{ty}\" \"{name}\" {{\n{common}}}"));
             }
@@ -95,7 +95,7 @@ impl Writer<'_> {
             Kind::Named => format!("name = \"{id}{keys}-{generation}\"\n"),
             Kind::Attachment => format!("network_interface_id = {a}\n"),
         };
-        let body = format!("{common}{own}generation = \"{generation}\"");
+        let body = format!("{common}{own_arguments}generation = \"{generation}\"");
         self.add(depth, format!("resource \"{ty}\" \"{name}\" {{\n{body}\n}}"));
         self.moves(depth, ty, header);
     }

@@ -154,8 +154,8 @@ impl Base {
             outcome.check_attachments()
         };
         let checked = checked.await;
-        let reasons = refusals.map(|all| {
-            Vec::from_iter(all.into_iter().map(|verdict| (verdict.address, verdict.message)))
+        let reasons = refusals.map(|verdicts| {
+            Vec::from_iter(verdicts.into_iter().map(|verdict| (verdict.address, verdict.message)))
         });
         let details = format!(
             "{}older: {older_edits:?}\nnewer: {edits:?}\nconsecutive: {is_consecutive}\n{reasons:?}",

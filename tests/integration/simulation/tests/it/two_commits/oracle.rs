@@ -156,19 +156,19 @@ impl Outcome<'_> {
             objects.retain(|other, _| !destroys(change) || Some(other) != id.as_ref());
         }
         for change in changes.iter().filter(|change| !change.after.is_null()) {
-            let found = self
+            let object = self
                 .after
                 .object(&change.address)
-                .filter(|found| {
+                .filter(|object| {
                     Attribute::ALL.map(Attribute::name).into_iter().all(|name| {
                         text(&change.after, name)
-                            .is_none_or(|shown| Some(shown) == text(found, name))
+                            .is_none_or(|shown| Some(shown) == text(object, name))
                     })
                 })
                 .ok_or_else(|| (Fault::LostChange, change.address.to_string()))?;
-            let id = text(found, "id").unwrap();
+            let id = text(object, "id").unwrap();
             records.insert(change.address.clone(), id.clone());
-            objects.insert(id, found.clone());
+            objects.insert(id, object.clone());
         }
         require(objects == self.after.cloud.objects, Fault::LostChange, "the objects")?;
         require(records == self.after.records, Fault::LostChange, "the records")
@@ -177,9 +177,9 @@ impl Outcome<'_> {
     pub(super) fn check_attachments(&self) -> Checked {
         let Cloud { objects, attached, .. } = &self.after.cloud;
         attached.iter().try_for_each(|(parent, listed)| {
-            let own =
+            let children =
                 objects.iter().filter(|(_, object)| text(object, PARENT).as_ref() == Some(parent));
-            require(own.map(|(id, _)| id).eq(listed), Fault::LostAttachment, parent)
+            require(children.map(|(id, _)| id).eq(listed), Fault::LostAttachment, parent)
         })
     }
 
@@ -197,14 +197,14 @@ impl Outcome<'_> {
     }
 
     fn check_output(&self, output: usize) -> Checked {
-        let found = &self.after.outputs[output];
+        let actual = &self.after.outputs[output];
         let mut authors = self.applied.clone();
         authors.retain(|plan| plan.shows(output));
         if authors.iter().any(|plan| plan.redefines(output)) {
             authors.retain(|plan| plan.redefines(output));
         }
         let holds = if authors.is_empty() {
-            *found == self.before.outputs[output]
+            *actual == self.before.outputs[output]
         } else {
             // An output may also have the result of a data source that the other plan has edited.
             authors.iter().all(|plan| {
@@ -213,13 +213,13 @@ impl Outcome<'_> {
                     .any(|other| self.output_fits(output, plan, &plan.with_data_sources_of(other)))
             })
         };
-        require(holds, Fault::LostOutput, format!("o{output} = {found:?}"))
+        require(holds, Fault::LostOutput, format!("o{output} = {actual:?}"))
     }
 
     /// Whether an output has the value that `plan` defines, if its terms are evaluated in `commit`.
     fn output_fits(&self, output: usize, plan: &Planned<'_>, commit: &Commit) -> bool {
         let found = &self.after.outputs[output];
-        let (Some(terms), Some(found)) = (plan.commit.outputs.get(&output), found) else {
+        let (Some(terms), Some(actual)) = (plan.commit.outputs.get(&output), found) else {
             return found.is_none() && !plan.commit.outputs.contains_key(&output);
         };
         let is_redefined = self.applied.iter().any(|plan| plan.redefines(output));
@@ -239,14 +239,14 @@ impl Outcome<'_> {
                     Source::Literal(_) => false,
                 };
                 // A plan cannot add its changes to an output whose definition it lacks.
-                if is_redefined && !is_own && before.is_subset(found) {
+                if is_redefined && !is_own && before.is_subset(actual) {
                     allowed.extend(before);
                 } else {
                     required.extend(self.after.value(&source));
                 }
             }
         }
-        required.is_subset(found) && found.is_subset(&allowed)
+        required.is_subset(actual) && actual.is_subset(&allowed)
     }
 
     /// The objects that a plan of the merged commit destroys, although that commit declares them.

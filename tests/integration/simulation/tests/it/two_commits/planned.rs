@@ -53,15 +53,15 @@ impl<'a> Planned<'a> {
     pub(super) fn with_data_sources_of(&self, other: &Planned<'_>) -> Commit {
         let mut commit = self.commit.clone();
         for (id, theirs) in &other.commit.blocks {
-            let own = commit.blocks.entry(*id).or_insert_with(|| theirs.clone());
+            let own_block = commit.blocks.entry(*id).or_insert_with(|| theirs.clone());
             let earlier = self.base.blocks.get(id).map(|block| (block.a, block.b));
-            if own.kind == Kind::Data && earlier == Some((own.a, own.b)) {
-                own.a = theirs.a;
-                own.b = theirs.b;
-                if let Term::Variable(index) = own.a
+            if own_block.kind == Kind::Data && earlier == Some((own_block.a, own_block.b)) {
+                own_block.a = theirs.a;
+                own_block.b = theirs.b;
+                if let Term::Variable(index) = own_block.a
                     && self.commit.variables[index] == self.base.variables[index]
                 {
-                    own.a = Term::Literal(other.commit.variables[index]);
+                    own_block.a = Term::Literal(other.commit.variables[index]);
                 }
             }
         }
@@ -131,14 +131,14 @@ impl<'a> Planned<'a> {
     }
 
     fn is_block_disturbed(&self, id: BlockId, other: &Planned<'_>) -> bool {
-        let own = self.commit.blocks.get(&id);
-        let reads = own.map(|block| self.commit.reads(block.a)).unwrap_or_default();
+        let own_block = self.commit.blocks.get(&id);
+        let reads = own_block.map(|block| self.commit.reads(block.a)).unwrap_or_default();
         let loses_input = [self.base, self.commit].into_iter().any(|commit| {
             let inputs =
                 commit.blocks.get(&id).map(|block| used(commit, block.a)).unwrap_or_default();
             inputs.into_iter().any(|input| other.deletes(input) || other.vacates(input))
         });
-        let is_data = own.is_some_and(|block| block.kind == Kind::Data);
+        let is_data = own_block.is_some_and(|block| block.kind == Kind::Data);
         other.vacates(id)
             || loses_input
             || reads.into_iter().any(|read| other.alters(read))

@@ -90,7 +90,7 @@ async fn a_loop_over_a_module_reads_its_set_of_instances() {
 
 #[tokio::test]
 async fn a_replacement_conflicts_with_every_new_use_of_its_object() {
-    let with = |generation: u32| {
+    let config_with = |generation: u32| {
         block("resource PLAIN key", &[&format!("generation = {generation}")])
             + &block("resource PLAIN carrier", &["a = PLAIN.key.id"])
             + &block("data DOCUMENT first", &["a = PLAIN.key.generation"])
@@ -103,41 +103,45 @@ async fn a_replacement_conflicts_with_every_new_use_of_its_object() {
         ("PLAIN.carrier.id", true),
     ] {
         for (header, name) in [("resource PLAIN user", "a"), ("output user", "value")] {
-            let user = with(1) + &block(header, &[&format!("{name} = {value}")]);
-            assert_eq!(orders(&with(1), &with(2), &user).await, [are_independent; 2], "{user}");
+            let user = config_with(1) + &block(header, &[&format!("{name} = {value}")]);
+            assert_eq!(
+                orders(&config_with(1), &config_with(2), &user).await,
+                [are_independent; 2],
+                "{user}"
+            );
         }
     }
 }
 
 #[tokio::test]
 async fn a_new_output_follows_a_removal_only_if_it_loops_over_the_resource() {
-    let with = |keys: &[&str]| block("resource PLAIN x", &[&each(keys)]);
+    let config_with = |keys: &[&str]| block("resource PLAIN x", &[&each(keys)]);
     for (value, expected) in [
         ("value = [for it in PLAIN.x : it.id]", [true, false]),
         ("value = PLAIN.x[lower(\"B\")].id", [false, false]),
         ("value = PLAIN.x[\"a\"].id", [true, true]),
     ] {
-        let base = with(&["a", "b"]);
+        let base = config_with(&["a", "b"]);
         let output = block("output o", &[value]);
-        let found = orders(&base, &with(&["a"]), &(base.clone() + &output)).await;
-        assert_eq!(found, expected, "{value}");
+        let outcomes = orders(&base, &config_with(&["a"]), &(base.clone() + &output)).await;
+        assert_eq!(outcomes, expected, "{value}");
     }
 }
 
 #[tokio::test]
 async fn a_key_has_one_record_in_each_destination() {
-    let named = |label: &str, name: &str, region: &str| {
+    let named_block = |label: &str, name: &str, region: &str| {
         block("provider aws", &[&format!("alias = {label:?}"), &format!("region = {region:?}")])
             + &block(
                 &format!("resource NAMED {label}"),
                 &[&format!("provider = aws.{label}"), &format!("name = {name:?}")],
             )
     };
-    let one = named("one", "x", "north");
-    let other = named("other", "x", "north");
+    let one = named_block("one", "x", "north");
+    let other = named_block("other", "x", "north");
     assert_eq!(orders("", &one, &other).await, [false; 2]);
-    assert_eq!(orders("", &one, &named("other", "x", "south")).await, [true; 2]);
-    let before = named("one", "y", "north");
+    assert_eq!(orders("", &one, &named_block("other", "x", "south")).await, [true; 2]);
+    let before = named_block("one", "y", "north");
     assert_eq!(orders(&before, &one, &(other + &before)).await, [false; 2]);
 }
 
@@ -161,7 +165,7 @@ async fn a_key_is_recognised_in_the_record_of_an_earlier_release() {
 
 #[tokio::test]
 async fn definitions_of_an_earlier_release_stay_comparable() {
-    let with = |x: u32, y: u32, image: u32| {
+    let config_with = |x: u32, y: u32, image: u32| {
         files(&format!(
             "resource PLAIN x {{ a = {x} }}\nresource PLAIN y {{ a = {y} }}\n\
              data DOCUMENT image {{ a = {image} }}\n\
@@ -169,10 +173,10 @@ async fn definitions_of_an_earlier_release_stay_comparable() {
         ))
     };
     let base = MemoryEstate::new(Dice::new(0));
-    assert_eq!(base.apply(&as_released(base.plan(&with(1, 1, 1)).await)).await, []);
-    let released = as_released(base.plan(&with(2, 1, 1)).await);
-    let current = base.plan(&with(1, 2, 1)).await;
-    let images = [base.plan(&with(1, 1, 2)).await, base.plan(&with(1, 1, 3)).await];
+    assert_eq!(base.apply(&as_released(base.plan(&config_with(1, 1, 1)).await)).await, []);
+    let released = as_released(base.plan(&config_with(2, 1, 1)).await);
+    let current = base.plan(&config_with(1, 2, 1)).await;
+    let images = [base.plan(&config_with(1, 1, 2)).await, base.plan(&config_with(1, 1, 3)).await];
     for (first, second, refusals, value) in [
         (&released, &current, 0, "221"),
         (&current, &released, 0, "221"),
@@ -215,7 +219,7 @@ async fn different_contents_do_not_make_different_objects() {
 #[tokio::test]
 async fn a_refused_update_neither_hides_a_use_nor_adds_one() {
     let key = |generation: u32| format!("resource PLAIN key {{ generation = {generation} }}\n");
-    let with = |a: &str, b: &str, input: u32| {
+    let config_with = |a: &str, b: &str, input: u32| {
         let user = block("resource PLAIN user", &[&format!("a = {a:?}"), &format!("b = {b}")]);
         files(&format!("{}{user}resource PLAIN input {{ a = {input} }}", key(1)))
     };
@@ -223,9 +227,9 @@ async fn a_refused_update_neither_hides_a_use_nor_adds_one() {
         let estate = MemoryEstate::new(Dice::new(0));
         assert_eq!(estate.apply(&estate.plan(&files(&key(1))).await).await, []);
         let replacement = estate.plan(&files(&key(2))).await;
-        assert_eq!(estate.apply(&estate.plan(&with(recorded, "1", 1)).await).await, []);
-        let update = estate.plan(&with(refused, "PLAIN.input.a", 1)).await;
-        assert_eq!(estate.apply(&estate.plan(&with(recorded, "1", 2)).await).await, []);
+        assert_eq!(estate.apply(&estate.plan(&config_with(recorded, "1", 1)).await).await, []);
+        let update = estate.plan(&config_with(refused, "PLAIN.input.a", 1)).await;
+        assert_eq!(estate.apply(&estate.plan(&config_with(recorded, "1", 2)).await).await, []);
         assert!(!estate.apply(&update).await.is_empty());
         assert_eq!(estate.apply(&replacement).await.is_empty(), applies, "{recorded}");
     }
@@ -247,7 +251,7 @@ async fn a_use_follows_its_record_through_state_mv() {
 
 #[tokio::test]
 async fn a_key_that_was_unknown_is_compared_before_its_create() {
-    let named = |label: &str, name: &str| {
+    let named_block = |label: &str, name: &str| {
         let after = format!("depends_on = [PLAIN.{label}]");
         block(&format!("data DOCUMENT {label}"), &[&format!("a = {name:?}"), &after])
             + &format!("resource PLAIN {label} {{}}\n")
@@ -255,8 +259,8 @@ async fn a_key_that_was_unknown_is_compared_before_its_create() {
     };
     for (name, is_taken) in [("x", true), ("y", false)] {
         let estate = MemoryEstate::new(Dice::new(0));
-        let other = estate.plan(&files(&named("other", name))).await;
-        assert_eq!(estate.apply(&estate.plan(&files(&named("one", "x"))).await).await, []);
+        let other = estate.plan(&files(&named_block("other", name))).await;
+        assert_eq!(estate.apply(&estate.plan(&files(&named_block("one", "x"))).await).await, []);
         let errors = format!("{:?}", estate.try_apply(&other).await.diagnostics);
         assert_eq!(errors.contains("aws_ecs_cluster.one"), is_taken, "{errors}");
         let address = "aws_ecs_cluster.other".parse().unwrap();
@@ -267,30 +271,31 @@ async fn a_key_that_was_unknown_is_compared_before_its_create() {
 #[tokio::test]
 async fn the_uses_of_many_wide_outputs_are_bounded_and_still_protect() {
     const SIZE: usize = 150;
-    let with = |count: usize| format!("resource PLAIN x {{ count = {count} }}\n");
+    let config_with = |count: usize| format!("resource PLAIN x {{ count = {count} }}\n");
     let outputs = (0..SIZE).map(|at| format!("output o{at} {{ value = local.ids[{at}] }}\n"));
-    let wide = with(SIZE) + "locals { ids = sort(PLAIN.x[*].id) }\n" + &String::from_iter(outputs);
+    let wide =
+        config_with(SIZE) + "locals { ids = sort(PLAIN.x[*].id) }\n" + &String::from_iter(outputs);
     let estate = MemoryEstate::new(Dice::new(0));
-    assert_eq!(estate.apply(&estate.plan(&files(&with(SIZE))).await).await, []);
+    assert_eq!(estate.apply(&estate.plan(&files(&config_with(SIZE))).await).await, []);
     let wide = estate.plan(&files(&wide)).await;
     let uses: usize = wide.assumptions().unwrap().output_uses.values().map(BTreeMap::len).sum();
     assert!(uses < SIZE * SIZE * 3 / 4, "{uses}");
     assert_eq!(estate.copy(Dice::new(1)).await.apply(&wide).await, []);
-    assert_eq!(estate.apply(&estate.plan(&files(&with(SIZE - 1))).await).await, []);
+    assert_eq!(estate.apply(&estate.plan(&files(&config_with(SIZE - 1))).await).await, []);
     assert_eq!(estate.apply(&wide).await[0].code, Some(RejectCode::Stale));
 }
 
 #[tokio::test]
 async fn only_a_successful_update_ends_a_use() {
     let key = |generation: u32| format!("resource PLAIN key {{ generation = {generation} }}\n");
-    let with = |a: &str| files(&format!("{}resource PLAIN user {{ a = {a:?} }}", key(1)));
+    let config_with = |a: &str| files(&format!("{}resource PLAIN user {{ a = {a:?} }}", key(1)));
     for (next, fails) in [(NextChange::Passes, false), (NextChange::Fails, true)] {
         let estate = MemoryEstate::new(Dice::new(0));
         assert_eq!(estate.apply(&estate.plan(&files(&key(1))).await).await, []);
         let replacement = estate.plan(&files(&key(2))).await;
-        assert_eq!(estate.apply(&estate.plan(&with("object-0001")).await).await, []);
+        assert_eq!(estate.apply(&estate.plan(&config_with("object-0001")).await).await, []);
         estate.change_cloud(|cloud| cloud.next_change = next);
-        let update = estate.try_apply(&estate.plan(&with("x")).await).await;
+        let update = estate.try_apply(&estate.plan(&config_with("x")).await).await;
         assert_eq!(update.diagnostics.has_errors(), fails);
         assert_eq!(estate.apply(&replacement).await.len(), usize::from(fails));
     }

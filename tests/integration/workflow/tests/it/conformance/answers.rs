@@ -98,12 +98,12 @@ pub(super) fn said(stream: &str) -> (BTreeSet<String>, Vec<String>) {
             }
             "apply_complete" | "apply_errored" | "provision_complete" | "provision_errored" => {
                 let hook = &message["hook"];
-                let what = hook["action"].as_str().or(hook["provisioner"].as_str());
+                let operation = hook["action"].as_str().or(hook["provisioner"].as_str());
                 let kind = kind.replace('_', " ");
                 let line = format!(
                     "{}: {} {}",
                     kind.strip_prefix("apply ").unwrap_or(&kind),
-                    what.unwrap_or_default(),
+                    operation.unwrap_or_default(),
                     text(&hook["resource"]["addr"])
                 );
                 if !done.contains(&line) {

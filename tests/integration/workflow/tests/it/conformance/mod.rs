@@ -25,8 +25,8 @@ fn difference(group: &str, common: &Case, case: &Case, variables: &str) -> Optio
                 }
                 if found != *expected {
                     let expected = expected.join("\n    ");
-                    let found = found.join("\n    ");
-                    return Some(format!("  $ {command}\n    {expected}\n  but\n    {found}\n"));
+                    let actual = found.join("\n    ");
+                    return Some(format!("  $ {command}\n    {expected}\n  but\n    {actual}\n"));
                 }
             }
         }
@@ -71,11 +71,11 @@ macro_rules! groups {
         fn every_file_of_cases_is_compared() {
             let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../data/conformance/configurations");
             let files = std::fs::read_dir(folder).unwrap();
-            let mut found: Vec<String> = files
+            let mut names: Vec<String> = files
                 .map(|file| file.unwrap().path().file_stem().unwrap().to_str().unwrap().into())
                 .collect();
-            found.sort();
-            assert_eq!(found, [$(stringify!($group)),*]);
+            names.sort();
+            assert_eq!(names, [$(stringify!($group)),*]);
         }
     };
 }

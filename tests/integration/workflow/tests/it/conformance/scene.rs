@@ -109,8 +109,8 @@ impl Scene {
             }
             ["read", name] => {
                 let text = std::fs::read_to_string(self.path(name)).unwrap();
-                let there = |line: &&str| !line.is_empty() && !line.starts_with('#');
-                text.lines().filter(there).map(str::to_owned).collect()
+                let has_content = |line: &&str| !line.is_empty() && !line.starts_with('#');
+                text.lines().filter(has_content).map(str::to_owned).collect()
             }
             [verb @ ("plan" | "apply" | "destroy"), arguments @ ..] => {
                 self.planned(verb, arguments, &variables)
@@ -145,10 +145,10 @@ impl Scene {
     }
 
     /// Makes a plan, applies it if the step asks for that, and returns the result as lines.
-    fn planned(&self, verb: &str, given: &[&str], environment: &[(&str, &str)]) -> Vec<String> {
+    fn planned(&self, verb: &str, options: &[&str], environment: &[(&str, &str)]) -> Vec<String> {
         let mut arguments =
             vec!["plan", "-json", "-input=false", "-detailed-exitcode", "-out=saved"];
-        arguments.extend(given.iter().copied().filter(|one| *one != "-in-order"));
+        arguments.extend(options.iter().copied().filter(|option| *option != "-in-order"));
         arguments.extend((verb == "destroy").then_some("-destroy"));
         let result = self.run(&arguments, environment);
         let mut lines = vec![format!("exit {}", result.code)];
@@ -162,7 +162,7 @@ impl Scene {
         }
         let result = self.run(&["apply", "-json", "-input=false", "saved"], environment);
         let (summaries, mut done) = said(&result.stdout);
-        if !given.contains(&"-in-order") {
+        if !options.contains(&"-in-order") {
             done.sort();
         }
         lines.push(format!("exit {}", result.code));
@@ -206,8 +206,8 @@ impl Scene {
 
     /// Replaces the random parts of a line.
     fn plain(&mut self, line: &str) -> String {
-        let here = self.directory.path().canonicalize().unwrap();
-        let mut rest = line.replace(here.to_str().unwrap(), "DIRECTORY");
+        let directory = self.directory.path().canonicalize().unwrap();
+        let mut rest = line.replace(directory.to_str().unwrap(), "DIRECTORY");
         let mut plain = String::new();
         while let Some(at) = (0..rest.len()).find(|at| is_uuid(rest.as_bytes(), *at)) {
             let count = self.ids.len() + 1;

@@ -7,16 +7,16 @@ use std::collections::BTreeSet;
 
 /// A resource block whose objects have its name. `depends_on` keeps the arguments the same whatever
 /// happens to a dependency.
-fn thing(name: &str, dependency: Option<&str>, more: &str) -> String {
+fn thing(name: &str, dependency: Option<&str>, extra_body: &str) -> String {
     let on = dependency.map(|name| format!("test_thing.{name}")).unwrap_or_default();
     format!(
-        "resource \"test_thing\" \"{name}\" {{\n name = \"{name}\"\n depends_on = [{on}]\n {more}\n}}\n"
+        "resource \"test_thing\" \"{name}\" {{\n name = \"{name}\"\n depends_on = [{on}]\n {extra_body}\n}}\n"
     )
 }
 
 /// `network` <- `group` <- `rule` and `sibling`, and one unrelated resource.
 fn chain(rule: Option<&str>) -> String {
-    let rule = rule.map(|more| thing("rule", Some("group"), more)).unwrap_or_default();
+    let rule = rule.map(|extra_body| thing("rule", Some("group"), extra_body)).unwrap_or_default();
     let others = [
         thing("network", None, ""),
         thing("group", Some("network"), ""),

@@ -115,10 +115,12 @@ fn an_archive_that_another_plan_has_rewritten_refuses_the_plan() {
 #[test]
 fn an_archive_of_which_only_the_hash_is_read_matters_only_to_a_provisioner() {
     let hash = "name = data.archive_file.code.result";
-    for (more, applies) in [("", true), ("provisioner \"local-exec\" { command = \":\" }", false)] {
-        let estate = archived(&format!("{hash}\n{more}"));
+    for (extra_body, applies) in
+        [("", true), ("provisioner \"local-exec\" { command = \":\" }", false)]
+    {
+        let estate = archived(&format!("{hash}\n{extra_body}"));
         estate.write("code.zip", "other");
-        assert_eq!(run(&estate, &["apply", "plan.bin"]).status.success(), applies, "{more}");
+        assert_eq!(run(&estate, &["apply", "plan.bin"]).status.success(), applies, "{extra_body}");
     }
 }
 

@@ -77,12 +77,12 @@ fn assert_holds(estate: &Estate, arguments: &[&str]) -> Vec<String> {
 /// Asserts that there is one refusal, that it is about `place`, and that `apply` refuses too and
 /// changes nothing.
 #[track_caller]
-fn assert_refused(estate: &Estate, place: &str, says: &str) {
+fn assert_refused(estate: &Estate, location: &str, says: &str) {
     let output = validate(estate, &[]);
     assert_eq!(output.status.code(), Some(4), "{}", output.said());
     let refusals = findings(&output, "reject");
     let is_expected =
-        |refusal: &str| refusal.starts_with(&format!("{place}:")) && refusal.contains(says);
+        |refusal: &str| refusal.starts_with(&format!("{location}:")) && refusal.contains(says);
     assert!(matches!(&*refusals, [only] if is_expected(only)), "{refusals:#?}");
     let copy = estate.copy();
     let before = estate.things();
@@ -298,8 +298,8 @@ resource "test_thing" "member" {
         (json!({"stays": "", "joins": "", "leaves": ""}), "leaves", "not destroy"),
     ] {
         estate.drift("team", "tags", tags);
-        let place = format!("data.test_thing.team.tags[\"{key}\"]");
-        assert_refused(&estate, &place, &format!("would {says} test_thing.member[\"{key}\"]"));
+        let location = format!("data.test_thing.team.tags[\"{key}\"]");
+        assert_refused(&estate, &location, &format!("would {says} test_thing.member[\"{key}\"]"));
     }
     estate.drift("team", "tags", json!({"stays": "other", "joins": "values"}));
     assert_holds(&estate, &[]);
@@ -458,9 +458,9 @@ fn a_value_of_another_run_is_shown_only_if_that_run_recorded_it_as_plain() {
         if let Some(tags) = unrecorded {
             estate.drift("a", "tags", tags);
         }
-        let said = validate(&estate, &[]).said();
-        assert_eq!(said.contains("theirs"), is_shown, "{theirs}: {said}");
-        assert_eq!(said.contains("(sensitive value)"), !is_shown, "{theirs}: {said}");
+        let printed = validate(&estate, &[]).said();
+        assert_eq!(printed.contains("theirs"), is_shown, "{theirs}: {printed}");
+        assert_eq!(printed.contains("(sensitive value)"), !is_shown, "{theirs}: {printed}");
     }
 }
 

@@ -72,7 +72,7 @@ fn configuration(random: &mut Random) -> String {
             .unwrap();
         objects.push(format!("test_thing.{name}"));
     }
-    let known = objects.clone();
+    let known_objects = objects.clone();
     for index in 0..=random.below(3) {
         let name = format!("changed{index}");
         let size = expression(random, &objects, 2);
@@ -80,7 +80,7 @@ fn configuration(random: &mut Random) -> String {
         let count = match random.below(6) {
             0 => "var.generation - 1".to_owned(),
             1 => "2 - var.generation".to_owned(),
-            2 => format!("1 + {} % 2", expression(random, &known, 1)),
+            2 => format!("1 + {} % 2", expression(random, &known_objects, 1)),
             _ => {
                 objects.push(format!("test_thing.{name}[0]"));
                 "1".to_owned()
@@ -164,19 +164,19 @@ fn check(seed: u64) -> Vec<bool> {
         }
         save_plan(&reference, &["-var=generation=2"]);
         let fresh = (change_digest(&reference, "plan.bin"), reviewed_changes(&reference));
-        let same = fresh == saved;
+        let is_same = fresh == saved;
         let case = format!("seed {seed}, {drifts:?}\n{configuration}");
         assert_eq!(
             validated.status.code(),
-            Some(if same { 0 } else { 4 }),
+            Some(if is_same { 0 } else { 4 }),
             "{case}{}",
             validated.said()
         );
-        if same {
+        if is_same {
             let applied = estate.run(&["apply", "plan.bin"]);
             assert!(applied.status.success(), "{case}{}", applied.said());
         }
-        accepted.push(same);
+        accepted.push(is_same);
     }
     accepted
 }

@@ -27,7 +27,7 @@ pub(super) fn for_seeds<T: Send>(count: usize, check: fn(usize) -> Vec<T>) -> Ve
             };
             for (seed, thread) in Vec::from_iter(seeds.iter().map(start)) {
                 match thread.join() {
-                    Ok(found) => results.extend(found),
+                    Ok(batch) => results.extend(batch),
                     Err(_) => failed.push(seed),
                 }
             }

@@ -53,7 +53,7 @@ fn push_branches(server: &GiteaServer) -> [String; 3] {
 async fn a_pull_request_without_push_access_is_not_planned(server: &GiteaServer) {
     server.push_refs(READER, &format!("{}:refs/for/main/idea", server.sha(RENAME)));
     let opened = server.webhook(|event| event["number"] == 2 && event["action"] == "opened");
-    assert!(matches!(event(&opened), Event::Nothing(why) if why.contains("forks")));
+    assert!(matches!(event(&opened), Event::Nothing(reason) if reason.contains("forks")));
     assert_eq!(server.client().pull_request_head(2).await.unwrap(), None);
 }
 

@@ -59,8 +59,8 @@ async fn a_promoted_commit_has_a_pull_request_on_each_branch(server: &GiteaServe
     for branch in ["staging", "production"] {
         let number = open(server, branch, &root, &head).await;
         merge(server, number, "fast-forward-only").await;
-        let found = server.client().pull_request_of(&on(server, branch, &head)).await;
-        assert_eq!(found.unwrap(), Some(number), "{branch}");
+        let pull_request = server.client().pull_request_of(&on(server, branch, &head)).await;
+        assert_eq!(pull_request.unwrap(), Some(number), "{branch}");
     }
 }
 

@@ -226,9 +226,9 @@ async fn compares_commits(server: &impl Server) {
             }
         }
     }
-    let known = server.sha(FORK);
+    let known_sha = server.sha(FORK);
     let missing = git::sha(0xffff);
-    for (base, head) in [(&known, &missing), (&missing, &known)] {
+    for (base, head) in [(&known_sha, &missing), (&missing, &known_sha)] {
         assert_eq!(host.compare(base, head).await.unwrap_err().kind, Absent);
     }
     assert_eq!(host.archive(&missing, LIMIT).await.unwrap_err().kind, Absent);
@@ -303,8 +303,12 @@ async fn reports_a_merge(server: &impl Server, number: u64) {
     assert_eq!(merged.comment.unwrap().body, format!("{PLANS}\nsecond"));
     // A deployment gets its own comment, or else that of an earlier release.
     for (id, expected) in [("a1", Some(signature("a1"))), ("a", None)] {
-        let found = host.merged_pull_request(last, &signature(id).prefix(PLANS)).await.unwrap();
-        assert_eq!(Signature::from_comment(&found.unwrap().comment.unwrap().body), expected);
+        let merged_request =
+            host.merged_pull_request(last, &signature(id).prefix(PLANS)).await.unwrap();
+        assert_eq!(
+            Signature::from_comment(&merged_request.unwrap().comment.unwrap().body),
+            expected
+        );
     }
     // Carol has approved an earlier commit.
     let standing = (merged.reviews.iter())

@@ -164,7 +164,7 @@ fn notes(hosted: &Hosted, number: usize) -> Value {
             "created_at": moment(time), "updated_at": moment(time),
         })
     };
-    let own = hosted
+    let own_notes = hosted
         .comments_on(number)
         .map(|(id, comment)| note(id, "plumbline", &comment.body, comment.updated));
     let reviews =
@@ -176,7 +176,7 @@ fn notes(hosted: &Hosted, number: usize) -> Value {
             };
             note(id, review.by, body, review.submitted)
         });
-    own.chain(reviews).collect()
+    own_notes.chain(reviews).collect()
 }
 
 pub(super) fn webhook(hosted: &Hosted, event: &Event, id: usize) -> ApiRequest {

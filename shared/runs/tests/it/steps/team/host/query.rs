@@ -30,9 +30,9 @@ impl Query {
     }
 
     /// The requested page, and whether another follows.
-    pub(super) fn page<'a, T>(&self, all: &'a [T], default_size: usize) -> (&'a [T], bool) {
+    pub(super) fn page<'a, T>(&self, items: &'a [T], default_size: usize) -> (&'a [T], bool) {
         let size = self.get("per_page").map_or(default_size, super::number).min(MAX_PAGE_SIZE);
-        let mut pages = all.chunks(size).skip(self.page_number() - 1);
+        let mut pages = items.chunks(size).skip(self.page_number() - 1);
         (pages.next().unwrap_or_default(), pages.next().is_some())
     }
 }

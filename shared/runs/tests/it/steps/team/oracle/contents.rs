@@ -121,7 +121,7 @@ impl Oracle {
         let history = &self.estates[estate];
         let inputs = |commit: usize| git.tree(commit)[estate];
         let name = ESTATES[estate];
-        let wanted = inputs(git.head);
+        let head_inputs = inputs(git.head);
         if let Some(real) = real {
             // A stopped apply may have changed either resource.
             let possible = history.stopped.iter().map(|run| run.commit).chain([history.applied]);
@@ -135,14 +135,14 @@ impl Oracle {
             real.map(|_| inputs(history.applied)),
             "{name} shows a wrong applied commit"
         );
-        if real == Some(wanted) {
+        if real == Some(head_inputs) {
             return;
         }
         let runs = list["runs"].as_array().unwrap();
         let situation = runs.iter().find_map(|run| self.why_behind(git, estate, run, upstream));
         let Some(situation) = situation else {
             panic!(
-                "an estate is behind its branch, and no run says why: {name} has {real:?}, not {wanted:?}"
+                "an estate is behind its branch, and no run says why: {name} has {real:?}, not {head_inputs:?}"
             )
         };
         assert_ne!(list["behind"], 0, "an estate is not shown as behind: {name} has {real:?}");
@@ -159,20 +159,20 @@ impl Oracle {
         upstream: Upstream,
     ) -> Option<&'static str> {
         let history = &self.estates[estate];
-        let wanted = git.tree(git.head)[estate];
-        let is_of_head = shown_inputs(git, &run["commit"]["sha"], estate) == Some(wanted)
+        let head_content = git.tree(git.head)[estate];
+        let is_of_head = shown_inputs(git, &run["commit"]["sha"], estate) == Some(head_content)
             && run["mode"] == "deploy";
         let is_among = |runs: &[Run]| runs.iter().any(|other| run["run"] == *other.id);
         let (explains, situation) = match run["status"].as_str().unwrap() {
             "applied" if !run["rollback_of"].is_null() => {
-                (history.contents.rolled_back_from == Some(wanted), "behind: rolled back")
+                (history.contents.rolled_back_from == Some(head_content), "behind: rolled back")
             }
             _ if !is_of_head => return None,
             _ if is_among(&history.stopped) => (true, "behind: stopped"),
             "waiting_for_approval" => (true, "behind: waits for an approval"),
             "fetched" => (upstream.may_wait, "behind: waits for another estate"),
             "failed" if run["code"] == "blocked" => (upstream.may_be_blocked, "behind: blocked"),
-            "failed" => (wanted.contains(&BROKEN), "behind: broken"),
+            "failed" => (head_content.contains(&BROKEN), "behind: broken"),
             "cancelled" => (is_among(&history.rejected), "behind: cancelled"),
             "declined" => (is_among(&history.rejected), "behind: rejected"),
             // A stale plan is repeated once, unless a person has applied another commit meanwhile.

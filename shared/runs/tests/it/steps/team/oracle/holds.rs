@@ -68,11 +68,12 @@ impl Oracle {
 
     /// A rollback or a destroy was applied.
     pub(super) fn undone_by(&mut self, run: &Run, verb: &'static str) {
-        let made = self.runs[&run.id].started;
+        let started_at = self.runs[&run.id].started;
         let effective = self.tick();
         let git = &self.host.lock().git;
         let heads = [git.tree(git.head)[run.estate]].into();
-        self.estates[run.estate].holds.decision = Some(Decision { verb, made, effective, heads });
+        self.estates[run.estate].holds.decision =
+            Some(Decision { verb, made: started_at, effective, heads });
     }
 
     /// Asserts that a held estate applies only what a person has since approved or requested.

@@ -81,10 +81,10 @@ impl Oracle {
     /// earlier stage that its push has not passed.
     pub(super) fn skipped_change(&self, run: &Run) -> Option<(usize, usize)> {
         let git = &self.host.lock().git;
-        let own = &self.estates[run.estate];
-        let new = &inputs(git, run.commit, run.estate) - &own.contents.applied_inputs;
+        let own_estate = &self.estates[run.estate];
+        let new = &inputs(git, run.commit, run.estate) - &own_estate.contents.applied_inputs;
         for earlier in self.setup.earlier(run.estate) {
-            for commit in git.edits(run.estate, own.applied, run.commit) {
+            for commit in git.edits(run.estate, own_estate.applied, run.commit) {
                 let is_skipped = self.spans(git, run, commit).into_iter().all(|span| {
                     !span.inputs(git, run.estate).is_disjoint(&new)
                         && !self.may_have_passed(git, span, earlier)

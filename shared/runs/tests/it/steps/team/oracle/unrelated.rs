@@ -84,10 +84,10 @@ impl Oracle {
     }
 
     /// Whether a person has written or pushed a commit.
-    fn has_part_in(&self, hosted: &Hosted, who: Person, commit: usize) -> bool {
+    fn has_part_in(&self, hosted: &Hosted, person: Person, commit: usize) -> bool {
         let git = &hosted.git;
-        let mut pushes = self.moves.iter().filter(|push| push.pusher == who);
-        self.authors_of(hosted, commit).contains(who)
+        let mut pushes = self.moves.iter().filter(|push| push.pusher == person);
+        self.authors_of(hosted, commit).contains(person)
             || pushes
                 .any(|push| git.contains(push.after, commit) && !git.contains(push.before, commit))
     }
@@ -105,12 +105,12 @@ impl Oracle {
     }
 
     /// Asserts that a person who is refused as an author has had a part in a related commit.
-    pub(super) fn check_involved(&self, run: &Run, who: Person) {
+    pub(super) fn check_involved(&self, run: &Run, person: Person) {
         let hosted = self.host.lock();
         let git = &hosted.git;
         let is_involved = |estate: usize, base: usize| {
             let commits = self.related_commits(git, estate, base, run.commit);
-            commits.into_iter().any(|commit| self.has_part_in(&hosted, who, commit))
+            commits.into_iter().any(|commit| self.has_part_in(&hosted, person, commit))
         };
         // The run may have replaced one that the estate upstream has caused.
         let may_be_author = !self.is_ordinary(run)
@@ -118,7 +118,7 @@ impl Oracle {
             || (git.has_upstream(run.estate) && is_involved(GUARDED, 0));
         assert!(
             may_be_author,
-            "{who} is taken for an author because of an unrelated commit: {run:?}"
+            "{person} is taken for an author because of an unrelated commit: {run:?}"
         );
     }
 }

@@ -90,21 +90,21 @@ impl Team {
                 continue;
             }
             let run = &waiting[self.pick(waiting.len())];
-            let who = self.one_of(&PEOPLE);
+            let person = self.one_of(&PEOPLE);
             let commit = self.describe(run).commit;
             let pull_request = self.host.lock().git.commits[commit].pull_request;
             if !self.oracle.setup.stages.estates.is_empty() && self.pick(3) > 0 {
                 match self.pick(4) {
-                    0 => drop(self.approve_overriding(run, who)),
-                    _ => drop(self.approve_rollout(commit, self.one_of(&[who, APPROVER]))),
+                    0 => drop(self.approve_overriding(run, person)),
+                    _ => drop(self.approve_rollout(commit, self.one_of(&[person, APPROVER]))),
                 }
                 continue;
             }
             match (self.pick(8), pull_request) {
-                (0, _) => drop(self.reject(run, who)),
+                (0, _) => drop(self.reject(run, person)),
                 (1..=4, Some(number)) => self.command(number),
                 (5, Some(number)) => self.command(self.pick(number + 1)),
-                _ => drop(self.approve(run, who)),
+                _ => drop(self.approve(run, person)),
             }
         }
     }
@@ -118,8 +118,8 @@ impl Team {
             "plumb approve guarded tomorrow",
             "plumb plan reviewed",
         ]);
-        let who = self.one_of(&[MERGER, self.one_of(&PEOPLE)]);
-        let event = self.comment(number, who, text);
+        let person = self.one_of(&[MERGER, self.one_of(&PEOPLE)]);
+        let event = self.comment(number, person, text);
         self.send(event);
     }
 
@@ -263,7 +263,7 @@ impl Team {
         self.push_directly(self.edit(self.tree(), estate));
         self.pass_time(self.one_of(&[3, 20, 30]));
         let head = self.head();
-        let who = self.one_of(&DEVELOPERS);
+        let person = self.one_of(&DEVELOPERS);
         let hosted = self.host.lock();
         let git = &hosted.git;
         let mut earlier = git.history(git.parent(head));
@@ -273,9 +273,9 @@ impl Team {
         let tree = git.tree(target);
         drop(hosted);
         if self.pick(3) == 0 {
-            target = self.commit(Commit::new(target, self.edit(tree, estate), who));
+            target = self.commit(Commit::new(target, self.edit(tree, estate), person));
         }
-        let event = self.move_branch(who, target);
+        let event = self.move_branch(person, target);
         self.send(event);
         if self.pick(4) == 0 {
             return self.oracle.count("force pushes that stay");

@@ -67,8 +67,8 @@ impl Team {
         let first = self.oracle.setup.stages.estates[0][0];
         let before = self.head();
         let old = self.tree();
-        let all = Vec::from_iter(0..ESTATES.len());
-        self.push_directly(self.changing(&all, self.new_input()));
+        let all_estates = Vec::from_iter(0..ESTATES.len());
+        self.push_directly(self.changing(&all_estates, self.new_input()));
         self.approve_runs_of(first);
         self.submit(PLANNER, first, json!({"commit": sha(before)}));
         self.approve_runs_of(first);
@@ -76,7 +76,7 @@ impl Team {
             self.push_directly(self.with(first, 0, old[first][0]));
             self.work();
         }
-        self.carry_on(self.one_of(&all));
+        self.carry_on(self.one_of(&all_estates));
     }
 
     fn approve_runs_of(&mut self, estate: usize) {
