@@ -48,8 +48,8 @@ impl Api<'_> {
         let estates = self.readable_estates(request)?;
         let budget = ReadBudget::for_request(&*self.environment.clock);
         let reader = DriftReader { environment: &self.environment, states: &self.states, budget };
-        let found = reader.read(&estates).await?;
-        let mut report = DriftReport::new(found.estates);
+        let overview = reader.read(&estates).await?;
+        let mut report = DriftReport::new(overview.estates);
         for estate in &mut report.estates {
             self.refresh_findings(&named(&estate.estate)?, &mut estate.findings);
         }
@@ -62,15 +62,15 @@ impl Api<'_> {
         }
         if request.is_from_browser() {
             let mut site = self.site(request)?;
-            site.loading = found.loading;
-            site.live_version = (found.loading > 0).then(|| found.loading.to_string());
+            site.loading = overview.loading;
+            site.live_version = (overview.loading > 0).then(|| overview.loading.to_string());
             let forms =
                 |estate: &str, finding: &Finding| self.finding_forms(request, estate, finding);
             return Ok(ApiResponse::served(site.drift_page(&report, &forms)));
         }
         // A program would mistake an incomplete report for the absence of drift.
-        if found.loading > 0 {
-            return Err(ApiError::Loading { loading: found.loading, estates: estates.len() });
+        if overview.loading > 0 {
+            return Err(ApiError::Loading { loading: overview.loading, estates: estates.len() });
         }
         let response = encode(request, &report);
         if response_size::fits(&response.body) {

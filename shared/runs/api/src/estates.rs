@@ -101,14 +101,15 @@ impl Api<'_> {
         estate: &EstateReference,
     ) -> Result<Dependencies, ApiError> {
         self.permitted(request, Action::Read, estate)?;
-        let mut found = Graph::read(&self.states, &self.deployment).await?.dependencies(estate);
+        let mut dependencies =
+            Graph::read(&self.states, &self.deployment).await?.dependencies(estate);
         let is_visible = |other: &Dependency| {
             named(&other.estate)
                 .is_ok_and(|estate| self.permitted(request, Action::Read, &estate).is_ok())
         };
-        found.upstream.retain(is_visible);
-        found.downstream.retain(is_visible);
-        Ok(found)
+        dependencies.upstream.retain(is_visible);
+        dependencies.downstream.retain(is_visible);
+        Ok(dependencies)
     }
 
     async fn inventory(

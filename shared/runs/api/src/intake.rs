@@ -160,8 +160,8 @@ fn instances<'i>(index: &'i ResourceIndex, call: &Call) -> BTreeMap<&'i str, Ref
     let mut instances = BTreeMap::new();
     for (digest, reference) in &call.references {
         for address in index.addresses(digest) {
-            let known = instances.entry(address).or_insert(*reference);
-            *known = (*reference).max(*known);
+            let recorded_reference = instances.entry(address).or_insert(*reference);
+            *recorded_reference = (*reference).max(*recorded_reference);
         }
     }
     for (address, reference) in &mut instances {

@@ -107,8 +107,8 @@ pub struct ApiResponse {
 
 impl ApiResponse {
     /// A response with status 500 and this message.
-    pub fn failed(why: &str) -> ApiResponse {
-        ApiResponse::json(500, &Refusal { error: why.to_owned() })
+    pub fn failed(reason: &str) -> ApiResponse {
+        ApiResponse::json(500, &Refusal { error: reason.to_owned() })
     }
 
     pub(crate) fn json(status: u16, body: &impl serde::Serialize) -> ApiResponse {
@@ -257,8 +257,8 @@ impl<'a> Api<'a> {
         estate: &EstateReference,
     ) -> Result<&'r Principal, ApiError> {
         let principal = request.principal.as_ref().ok_or(ApiError::Nobody)?;
-        let known = self.deployment.estates.contains_key(estate.0.as_str());
-        if known && self.deployment.permits(principal, action, &estate.0) {
+        let is_configured = self.deployment.estates.contains_key(estate.0.as_str());
+        if is_configured && self.deployment.permits(principal, action, &estate.0) {
             Ok(principal)
         } else {
             Err(ApiError::Forbidden { action, estate: estate.0.to_string() })

@@ -13,8 +13,8 @@ pub(super) fn named(name: &str) -> Result<EstateReference, ApiError> {
 
 /// The response to a delivery that starts no run. The reason appears only in the host's delivery
 /// log.
-pub(super) fn nothing(why: &str) -> ApiResponse {
-    ApiResponse::json(200, &Delivered { reason: Some(why.to_owned()), ..Delivered::default() })
+pub(super) fn nothing(reason: &str) -> ApiResponse {
+    ApiResponse::json(200, &Delivered { reason: Some(reason.to_owned()), ..Delivered::default() })
 }
 
 /// The author of a run that a principal requested.

@@ -112,8 +112,8 @@ impl Api<'_> {
         if let Some(address) = origin.commit_author {
             let person = self.deployment.person([address.as_str()]);
             let requester = self.deployment.git_logins(&origin.author.principal());
-            let mut named = change.authors.iter().map(String::as_str).chain(requester);
-            if !named.any(|login| person.has_login(login)) {
+            let mut people = change.authors.iter().map(String::as_str).chain(requester);
+            if !people.any(|login| person.has_login(login)) {
                 change.authors.insert(address);
             }
         }
@@ -139,27 +139,27 @@ impl Api<'_> {
         let principal = request.principal.as_ref().ok_or(ApiError::Nobody)?;
         let estates = self.searchable_estates(request, principal)?;
         let budget = ReadBudget::for_request(&*self.environment.clock);
-        let mut found = self.states.search(&estates, query, &budget).await?;
-        if found.coverage.loading > 0 {
-            let loading = found.coverage.loading;
+        let mut results = self.states.search(&estates, query, &budget).await?;
+        if results.coverage.loading > 0 {
+            let loading = results.coverage.loading;
             let estates = estates.len();
             return Err(ApiError::Loading { loading, estates });
         }
-        let more_resources = found.resources.len().saturating_sub(MAX_RESULTS);
-        found.resources.truncate(MAX_RESULTS);
-        let shown: BTreeSet<_> = found.resources.iter().map(|(estate, _)| estate).collect();
+        let more_resources = results.resources.len().saturating_sub(MAX_RESULTS);
+        results.resources.truncate(MAX_RESULTS);
+        let shown: BTreeSet<_> = results.resources.iter().map(|(estate, _)| estate).collect();
         try_join_all(shown.into_iter().map(|estate| self.journal_reading(principal, estate)))
             .await?;
         Ok(SearchResults {
-            resources: found
+            resources: results
                 .resources
                 .into_iter()
                 .map(|(estate, resource)| names(&estate, resource))
                 .collect(),
             more_resources,
-            more_estates: found.coverage.skipped,
-            unpublished_estates: found.coverage.unpublished,
-            masked_estates: found.coverage.masked,
+            more_estates: results.coverage.skipped,
+            unpublished_estates: results.coverage.unpublished,
+            masked_estates: results.coverage.masked,
         })
     }
 

@@ -43,28 +43,28 @@ impl Api<'_> {
             refusal(&state, "it started before the deployment was updated; use `plumb submit`")
         })?;
         if !is_retryable(state.status()) {
-            let why = format!(
+            let reason = format!(
                 "its status is \"{}\"; retry a run that has failed, timed out, or was rejected, declined or cancelled",
                 state.status()
             );
-            return Err(refusal(&state, &why));
+            return Err(refusal(&state, &reason));
         }
         let Retry { mode, source, principal, actions } = self.permitted_retry(request, &state)?;
         let run = match self.next_retry(request, &state).await? {
             NextRetry::Id(run) => run,
-            NextRetry::Started(own) => {
-                self.execute(&own).await?;
-                return Ok(begun(request, "../../", &own));
+            NextRetry::Started(existing_retry) => {
+                self.execute(&existing_retry).await?;
+                return Ok(begun(request, "../../", &existing_retry));
             }
         };
         // A repair of drift leaves out later commits on purpose.
         if mode == Mode::Deploy && !earlier.wants_applied_commit {
             let ledger = self.states.ledger(&state).await?;
             if let Some(later) = ledger.later_commit(&state.facts()) {
-                let why = format!(
+                let reason = format!(
                     "the later commit {later} has changed the estate, and may revert this one; use `plumb submit -apply` with the branch"
                 );
-                return Err(refusal(&state, &why));
+                return Err(refusal(&state, &reason));
             }
         }
         let mut origin = self.new_origin(run, estate, mode, source, principal);
@@ -125,8 +125,8 @@ impl Api<'_> {
                 state.request.source.clone()
             }
             (RunSource::Commit(_), _) if mode == Mode::Plan => {
-                let why = "it previews a pull request; comment `plumb plan` there";
-                return Err(refusal(state, why));
+                let reason = "it previews a pull request; comment `plumb plan` there";
+                return Err(refusal(state, reason));
             }
             _ if state.request.wants_applied_commit => self.branch(estate)?,
             // Retry the same commit, because the branch may have moved since.
@@ -164,6 +164,6 @@ pub(super) fn is_retryable(status: Status) -> bool {
     status.is_final() && !status.is_success() && status != Status::Superseded
 }
 
-fn refusal(state: &Run, why: &str) -> ApiError {
-    ApiError::NotRetryable { run: state.id.to_string(), why: why.to_owned() }
+fn refusal(state: &Run, reason: &str) -> ApiError {
+    ApiError::NotRetryable { run: state.id.to_string(), why: reason.to_owned() }
 }

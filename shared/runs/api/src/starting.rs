@@ -255,7 +255,7 @@ impl Api<'_> {
     ) -> Result<Option<StoredRun>, ApiError> {
         match self.states.stored_run(estate, run).await {
             Err(RunStateError::Absent { .. }) => Ok(None),
-            found => Ok(Some(found?)),
+            result => Ok(Some(result?)),
         }
     }
 
@@ -300,11 +300,13 @@ impl Api<'_> {
             self.execute(&state).await?;
             return Ok(ApiResponse::json(202, &Started { run: run.to_string() }));
         }
-        let made =
+        let plan_run =
             self.states.read_with_rendering(&estate, &RunId::from_stored(&*body.run)).await?;
-        let mut origin =
-            made.origin().cloned().ok_or_else(|| ApiError::NoOrigin { run: body.run.clone() })?;
-        let reference = made
+        let mut origin = plan_run
+            .origin()
+            .cloned()
+            .ok_or_else(|| ApiError::NoOrigin { run: body.run.clone() })?;
+        let reference = plan_run
             .progress
             .plan
             .clone()
@@ -312,13 +314,14 @@ impl Api<'_> {
                 reference.id.as_str() == plan && reference.plan_digest == body.plan_digest
             })
             .ok_or_else(|| ApiError::NoPlan { run: body.run.clone(), plan: plan.to_owned() })?;
-        let facts = RunFacts { trigger: Trigger::SavedPlan, ..made.facts() };
-        origin.rollback = self.states.ledger(&made).await?.rollback_of(&facts).or(origin.rollback);
+        let facts = RunFacts { trigger: Trigger::SavedPlan, ..plan_run.facts() };
+        origin.rollback =
+            self.states.ledger(&plan_run).await?.rollback_of(&facts).or(origin.rollback);
         if origin.needs_approval(self.deployment.approvals(&estate.0)) {
             self.permitted(request, Action::Approve, &estate)?;
-            approval::check_author(&self.states, &self.deployment, &made, principal).await?;
+            approval::check_author(&self.states, &self.deployment, &plan_run, principal).await?;
         }
-        self.check_stages(&made, body.overrides).await?;
+        self.check_stages(&plan_run, body.overrides).await?;
         let new = origin.applying(run, reference.clone(), self.environment.clock.seconds());
         // Record the approval first, so that the run is already approved if another request has to
         // start it.

@@ -58,7 +58,7 @@ impl Api<'_> {
         let trigger = match event {
             Event::Runs(trigger) => trigger,
             Event::Command(comment) => return self.command(&comment).await,
-            Event::Nothing(why) => return Ok(nothing(why)),
+            Event::Nothing(reason) => return Ok(nothing(reason)),
         };
         let repetition =
             self.states.record_pull_request(&trigger.commit, trigger.before.as_deref()).await?;
@@ -117,9 +117,10 @@ impl Api<'_> {
         estates: Option<&[&str]>,
     ) -> Result<Vec<RunId>, ApiError> {
         let selected = self.deployment.estates.iter();
-        let named: Option<BTreeSet<&str>> = estates.map(|names| names.iter().copied().collect());
-        let selected = selected.filter(|(name, settings)| match &named {
-            Some(named) => named.contains(name.as_str()),
+        let requested_names: Option<BTreeSet<&str>> =
+            estates.map(|names| names.iter().copied().collect());
+        let selected = selected.filter(|(name, settings)| match &requested_names {
+            Some(requested_names) => requested_names.contains(name.as_str()),
             None => settings.schedule.is_none(),
         });
         let looks: Vec<NewRun> = selected
@@ -128,17 +129,17 @@ impl Api<'_> {
             })
             .collect::<Result<_, ApiError>>()?;
         let references = looks.iter().map(NewRun::reference).collect();
-        let named = [&["sweep", time][..], estates.unwrap_or_default()].concat();
-        let id = derived_id(&named);
+        let id_parts = [&["sweep", time][..], estates.unwrap_or_default()].concat();
+        let id = derived_id(&id_parts);
         // Store the list first, so that it has every run even if the rest is interrupted.
         let listed = self.states.begin_sweep(&id, references).await?;
         let runs: Vec<RunId> = listed.into_iter().map(|run| run.run).collect();
         if runs.is_empty() {
             return Ok(runs);
         }
-        let known: BTreeSet<&RunId> = runs.iter().collect();
+        let known_runs: BTreeSet<&RunId> = runs.iter().collect();
         let estates_of_looks = looks.iter().map(|look| look.estate.clone()).collect();
-        let begun = looks.into_iter().filter(|look| known.contains(&look.run));
+        let begun = looks.into_iter().filter(|look| known_runs.contains(&look.run));
         let begun = iter(begun.map(|look| self.states.begin_run(self.states.new_origin(&look))));
         begun.buffer_unordered(AT_ONCE).try_for_each(|_| ready(Ok(()))).await?;
         let list = sweep::key(&id).map_err(RunStateError::from)?;

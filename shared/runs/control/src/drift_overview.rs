@@ -90,8 +90,8 @@ impl Findings {
             findings.checks.push(StoredCheck { run, total, objects });
         }
         for (object, rows) in findings.objects.iter_mut().zip(attributes) {
-            if let Some(left) = room.checked_sub(json_size(rows)) {
-                room = left;
+            if let Some(remaining) = room.checked_sub(json_size(rows)) {
+                room = remaining;
                 object.rows.clone_from(rows);
             }
         }
@@ -194,11 +194,11 @@ impl DriftReader<'_> {
         }
         let room = (ROOM / cache.entries.len().max(1)).max(MIN_ROOM);
         let mut reads = Vec::new();
-        for (estate, known) in &cache.entries {
+        for (estate, cached_findings) in &cache.entries {
             if let Some(summary) = overview.estates.get(estate)
-                && !drifted_runs(summary).all(|run| known.has(run))
+                && !drifted_runs(summary).all(|run| cached_findings.has(run))
             {
-                reads.push(self.complete(estate, summary, known, room));
+                reads.push(self.complete(estate, summary, cached_findings, room));
             }
         }
         let read: Vec<_> = iter(reads).buffer_unordered(AT_ONCE).try_collect().await?;
@@ -218,13 +218,13 @@ impl DriftReader<'_> {
         &self,
         estate: &EstateReference,
         summary: &EstateSummary,
-        known: &Findings,
+        cached_findings: &Findings,
         room: usize,
     ) -> Result<(EstateReference, Findings), DriftError> {
         let mut checks = Vec::new();
         let runs: Vec<&str> = drifted_runs(summary).collect();
         for run in runs {
-            match known.check(run) {
+            match cached_findings.check(run) {
                 Some(check) => checks.push(check),
                 None if self.budget.is_exhausted() => {}
                 None => checks.push(self.read_check(estate, run).await?),

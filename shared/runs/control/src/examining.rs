@@ -95,8 +95,8 @@ impl Examiner<'_> {
         if log.head() != base {
             return Ok(log);
         }
-        let found = self.moves(&log, base, head, |_| true).await;
-        let moves = found.as_ref().ok();
+        let known_moves = self.moves(&log, base, head, |_| true).await;
+        let moves = known_moves.as_ref().ok();
         let now = self.now();
         let add = |stored: &mut StoredLog| {
             stored.set_lease(None, 0);
@@ -112,7 +112,7 @@ impl Examiner<'_> {
             stored.moved = now;
         };
         let stored = self.states.change_log(self.branch, base, add).await?;
-        found.map(|_| stored.log)
+        known_moves.map(|_| stored.log)
     }
 
     /// Waits until no other function examines the branch, or one has moved the log from `base`.
@@ -168,9 +168,9 @@ impl Examiner<'_> {
                 stops.iter().position(|stop| stop == head || boundaries.contains(stop.as_str()));
             stops.drain(..end.unwrap_or(0));
         }
-        let whole = self.describe(base, head, range).await?;
-        if stops.len() < 2 || !matters(&whole) {
-            return Ok(Some(vec![whole]));
+        let whole_move = self.describe(base, head, range).await?;
+        if stops.len() < 2 || !matters(&whole_move) {
+            return Ok(Some(vec![whole_move]));
         }
         let ranges: Vec<_> = [base]
             .into_iter()
@@ -188,7 +188,8 @@ impl Examiner<'_> {
             }
             // A commit that lacks the one before it has never been the head, and lands with a
             // merge.
-            let removed = if moves.is_empty() { whole.removed.clone() } else { Some([].into()) };
+            let removed =
+                if moves.is_empty() { whole_move.removed.clone() } else { Some([].into()) };
             let range = range.filter(|range| removed_by(range) == removed);
             has_skipped = range.is_none();
             if let Some(range) = range {
@@ -203,7 +204,7 @@ impl Examiner<'_> {
             }
             step.push.clone_from(&push);
         }
-        Ok(Some(if has_skipped { vec![whole] } else { moves }))
+        Ok(Some(if has_skipped { vec![whole_move] } else { moves }))
     }
 
     /// `None` if the host will never compare the two commits.

@@ -116,8 +116,8 @@ async fn work(
         }
     } else if changes::is_unrelated_proposal(step, &*repository, &commit).await? {
         Box::pin(proposal::examine_unrelated(step, &*repository, &commit)).await?;
-        let why = "The pull request does not change any files that this estate uses.";
-        let output = StepOutput::default().line(why);
+        let reason = "The pull request does not change any files that this estate uses.";
+        let output = StepOutput::default().line(reason);
         step.note(output, |state| state.progress.code = Some(UNTOUCHED.to_owned())).await?;
         return Ok(Answer::NothingToDo { run: step.run.clone() });
     }
@@ -147,14 +147,14 @@ async fn pin(
     repository: &dyn Repository,
     revision: &Revision,
 ) -> Result<Commit, StepError> {
-    let found = match step.state.commit().cloned() {
+    let resolved_commit = match step.state.commit().cloned() {
         // An earlier attempt of this step has already resolved the revision. `origin::pin` below
         // must still run, because that attempt may have crashed after storing the commit in the
         // run's `Origin` but before writing the run state.
         Some(commit) => commit,
         None => resolve(step, repository, revision).await?,
     };
-    origin::pin(step, found).await
+    origin::pin(step, resolved_commit).await
 }
 
 /// The commit of a revision, or the applied one if the run asks for that and the branch has it.
@@ -169,7 +169,7 @@ async fn resolve(
         let applied = Revision { name: RevisionName::Hash(applied.to_owned()), ..revision.clone() };
         match repository::resolve(repository, &applied, step.run.mode).await {
             Err(RepositoryError::OffBranch { .. }) => {}
-            found => return Ok(found?),
+            result => return Ok(result?),
         }
     }
     Ok(repository::resolve(repository, revision, step.run.mode).await?)
@@ -265,14 +265,15 @@ async fn refusals(
     oversized: Option<&Oversized>,
 ) -> Result<Diagnostics, StepError> {
     let deployment = step.environment.deployment().await?;
-    let mut found = gaps::check(gaps, used, bundle, source, step.settings(&deployment)?);
-    if !found.has_errors() {
-        found.extend(missing_estate::check_directory(step, bundle));
+    let mut diagnostics = gaps::check(gaps, used, bundle, source, step.settings(&deployment)?);
+    if !diagnostics.has_errors() {
+        diagnostics.extend(missing_estate::check_directory(step, bundle));
     }
-    found.extend(oversized.and_then(|oversized| oversized.check(&bundle.settings, source)));
+    diagnostics.extend(oversized.and_then(|oversized| oversized.check(&bundle.settings, source)));
     if let Some(name) = &bundle.settings.prepare {
         let refusal = deployment.command(name, &step.run.estate.0).err();
-        found.extend(refusal.map(|reason| Diagnostic::error("Command is not allowed", reason)));
+        diagnostics
+            .extend(refusal.map(|reason| Diagnostic::error("Command is not allowed", reason)));
     }
-    Ok(found)
+    Ok(diagnostics)
 }

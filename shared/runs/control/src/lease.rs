@@ -34,8 +34,8 @@ pub(crate) trait Leased: Serialize {
     }
 
     /// For a holder that may take its own lease again, such as a run that repeats a step.
-    fn is_held_by_other(&self, own: &Self::Holder, now: i64) -> bool {
-        self.lease().is_some_and(|(holder, expires)| holder != own && expires > now)
+    fn is_held_by_other(&self, own_holder: &Self::Holder, now: i64) -> bool {
+        self.lease().is_some_and(|(holder, expires)| holder != own_holder && expires > now)
     }
 }
 

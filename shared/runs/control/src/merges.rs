@@ -70,9 +70,9 @@ impl Merges {
     pub(crate) async fn number_of(&self, sha: &str) -> Result<Option<u64>, HostError> {
         let commit = Commit { sha: sha.to_owned(), ..self.commit.clone() };
         loop {
-            let found = pull_request_of(&self.states, &*self.host, &commit).await?;
-            if found.is_some() || self.states.clock().seconds() - self.requested >= LAG {
-                return Ok(found);
+            let pull_request = pull_request_of(&self.states, &*self.host, &commit).await?;
+            if pull_request.is_some() || self.states.clock().seconds() - self.requested >= LAG {
+                return Ok(pull_request);
             }
             let Some(pause) = PAUSES.get(self.pauses_used.fetch_add(1, Ordering::Relaxed)) else {
                 return Ok(None);
@@ -105,8 +105,8 @@ impl Merges {
             if response.requested < self.requested { 0 } else { CHANGING_LIFETIME }
         };
         let subject = ["discussion", &self.commit.repository, &merge.number.to_string()];
-        let own = signature.prefix(PLANS);
-        let request = self.host.discussion(merge, &own);
+        let own_prefix = signature.prefix(PLANS);
+        let request = self.host.discussion(merge, &own_prefix);
         let discussion = shared(&self.states, key(&subject), lifetime, request).await?;
         merge.clone().with(discussion, &marker(estate)).map(Some)
     }

@@ -18,12 +18,12 @@ use vcs::repository::{RefKind, Repositories, Repository};
 
 /// Records `found` as the commit that the run's branch or tag resolves to, unless an earlier
 /// attempt has recorded one. Returns the recorded commit, so that all attempts use the same.
-pub(crate) async fn pin(step: &mut Step<'_>, found: Commit) -> Result<Commit, StepError> {
+pub(crate) async fn pin(step: &mut Step<'_>, resolved_commit: Commit) -> Result<Commit, StepError> {
     step.change_origin(|origin| {
-        origin.commit.get_or_insert_with(|| found.clone());
+        origin.commit.get_or_insert_with(|| resolved_commit.clone());
     })
     .await?;
-    let commit = step.state.commit().cloned().unwrap_or(found);
+    let commit = step.state.commit().cloned().unwrap_or(resolved_commit);
     step.note(StepOutput::default(), |state| {
         state.request_copy_mut().commit = Some(commit.clone())
     })

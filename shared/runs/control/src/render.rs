@@ -136,16 +136,16 @@ async fn render_signed(
     let mut pull_request = None;
     let mut contributions = None;
     if needs_approval && (policy.by_review || !policy.author_may_approve) {
-        let found =
+        let collected =
             contributions.insert(review::contributions(step, hosts, &ledger, policy).await?);
-        authorship = Some(found.authorship(&step.state));
+        authorship = Some(collected.authorship(&step.state));
         if let Some(commit) = step.state.commit() {
             let edit = step.states.last_edit(step.run.estate.0.as_str(), commit).await?;
-            pull_request = found.merged_pull_request(commit, &edit);
+            pull_request = collected.merged_pull_request(commit, &edit);
         }
     } else if review::passes_authors_on(step, deployment).await? {
-        let found = Contributions::collect(&step.states, hosts, &step.state, &ledger).await;
-        authorship = Some(found.authorship(&step.state));
+        let collected = Contributions::collect(&step.states, hosts, &step.state, &ledger).await;
+        authorship = Some(collected.authorship(&step.state));
     }
     let masked = SavedPlan { plan: masks.applied_to(&plan.plan), ..plan.clone() };
     if needs_approval
@@ -197,8 +197,8 @@ async fn render_preview(step: &mut Step<'_>, response: &Value) -> Result<Answer,
     if Box::pin(previews::was_premature(step, &read)).await? {
         return Ok(Answer::Continue { run: step.run.clone() });
     }
-    let GivenOutputs(given) = GivenOutputs::read(&step.states, &step.state).await?;
-    planned_after.retain(|estate| given.contains_key(estate) && ending == Ending::Planned);
+    let GivenOutputs(given_outputs) = GivenOutputs::read(&step.states, &step.state).await?;
+    planned_after.retain(|estate| given_outputs.contains_key(estate) && ending == Ending::Planned);
     let failed = matches!(ending, Ending::Failed { .. });
     let is_undeclared = step.origin()?.is_undeclared;
     if ending != Ending::Planned || outputs.is_some() {

@@ -51,9 +51,9 @@ pub async fn report_sweep(
     let mut new_findings = 0;
     let mut resolved_findings = 0;
     let mut transitions = iter(transitions).buffer_unordered(AT_ONCE);
-    while let Some(found) = transitions.try_next().await? {
-        new_findings += found.new.len();
-        resolved_findings += found.resolved.len();
+    while let Some(estate_transitions) = transitions.try_next().await? {
+        new_findings += estate_transitions.new.len();
+        resolved_findings += estate_transitions.resolved.len();
     }
     drop(transitions);
     let looks = runs.into_iter().map(|run| seen(environment, &states, run, api));

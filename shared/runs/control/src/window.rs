@@ -163,7 +163,7 @@ impl<'a> Windows<'a> {
         WindowReference { id, estate }: &WindowReference,
     ) -> Result<(), StepError> {
         let index = ResourceIndex::read(self.states, estate).await?;
-        let all = index.map_or(0, |index| index.instances);
+        let instance_count = index.map_or(0, |index| index.instances);
         let started = self.now();
         let close = |marks: &mut Marks| {
             let Some(window) = marks.pacing.window.take_if(|window| window.id == *id) else {
@@ -174,7 +174,7 @@ impl<'a> Windows<'a> {
             let targets = marks.pending.take();
             let reads = match &targets {
                 Some(Targets::Instances(instances)) => instances.len(),
-                Some(Targets::WholeEstate) | None => all,
+                Some(Targets::WholeEstate) | None => instance_count,
             };
             marks.pacing.check = Some(StartedCheck { run, started, gap, reads, targets });
         };

@@ -162,11 +162,11 @@ impl Deployment {
 impl TryFrom<working::Deployment> for Deployment {
     type Error = DeploymentError;
 
-    fn try_from(mut all: working::Deployment) -> Result<Deployment, DeploymentError> {
+    fn try_from(mut deployment: working::Deployment) -> Result<Deployment, DeploymentError> {
         // The stages are dropped here, and settings that were deserialized without `parse` do not
         // have their approval rules yet.
-        all.require_own_approvals();
-        let repositories = all.repositories.into_iter().map(|(name, table)| {
+        deployment.require_own_approvals();
+        let repositories = deployment.repositories.into_iter().map(|(name, table)| {
             let table =
                 RepositoryTable::released(table).map_err(|problem| DeploymentError::Entry {
                     table: format!("repositories.{name:?}"),
@@ -176,15 +176,15 @@ impl TryFrom<working::Deployment> for Deployment {
         });
         Ok(Deployment {
             repositories: repositories.collect::<Result<_, DeploymentError>>()?,
-            estates: convert(all.estates),
-            principals: all.principals,
-            approvals: all.approvals,
-            provider_sources: all.provider_sources,
-            notifications: all.notifications,
-            drift: all.drift,
-            durations: all.durations,
-            login: all.login,
-            caller: all.caller,
+            estates: convert(deployment.estates),
+            principals: deployment.principals,
+            approvals: deployment.approvals,
+            provider_sources: deployment.provider_sources,
+            notifications: deployment.notifications,
+            drift: deployment.drift,
+            durations: deployment.durations,
+            login: deployment.login,
+            caller: deployment.caller,
         })
     }
 }

@@ -61,7 +61,7 @@ fn action(event: Event) -> WebhookAction {
             WebhookAction::Again(PlanAgain { repository, pull_request, comment, login })
         }
         Event::Command(_) => WebhookAction::Nothing("the comment does not ask for all plans"),
-        Event::Nothing(why) => WebhookAction::Nothing(why),
+        Event::Nothing(reason) => WebhookAction::Nothing(reason),
     }
 }
 

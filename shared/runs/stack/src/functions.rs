@@ -72,14 +72,15 @@ impl Function {
     /// Whether the function meets a condition such as `worker !applies`. Every word must hold, and
     /// `!` negates one.
     pub(crate) fn meets(&self, condition: &str) -> Result<bool, String> {
-        condition.split(' ').try_fold(true, |all, word| {
+        condition.split(' ').try_fold(true, |all_hold, word| {
             let holds = self.is(word.trim_start_matches('!'))? != word.starts_with('!');
-            Ok(all && holds)
+            Ok(all_hold && holds)
         })
     }
 
     fn is(&self, word: &str) -> Result<bool, String> {
-        let has = |wanted| matches!(self.kind, Worker(traits, _) if traits.contains(&wanted));
+        let has =
+            |wanted_trait| matches!(self.kind, Worker(traits, _) if traits.contains(&wanted_trait));
         Ok(match word {
             "step" => !matches!(self.kind, Api),
             "worker" => self.is_worker(),

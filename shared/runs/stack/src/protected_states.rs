@@ -40,18 +40,18 @@ pub fn generate(definition: &str) -> Result<String, String> {
 
 /// The states from which a worker can be reached without another selection.
 fn leading_to_workers(states: &Map<String, Value>) -> BTreeSet<&str> {
-    let mut found = BTreeSet::new();
+    let mut leading_states = BTreeSet::new();
     let mut open = workers();
     let texts: Vec<_> = states.iter().map(|(name, state)| (name, state.to_string())).collect();
     while let Some(reference) = open.pop() {
         for (name, _) in texts.iter().filter(|(_, text)| text.contains(&reference)) {
             let mut rules = states[*name]["Choices"].as_array().into_iter().flatten();
-            if found.insert(name.as_str()) && !rules.any(is_selection) {
+            if leading_states.insert(name.as_str()) && !rules.any(is_selection) {
                 open.extend(transitions_to(name));
             }
         }
     }
-    found
+    leading_states
 }
 
 fn is_selection(rule: &Value) -> bool {

@@ -88,8 +88,9 @@ impl RunStates {
         let batches: Vec<_> = [last].into_iter().chain(earlier.chunks(AT_ONCE)).collect();
         for batch in batches {
             let reads = batch.iter().map(|entry| self.document::<AnnouncedRuns>(&entry.key));
-            let found = try_join_all(reads).await?;
-            if let Some(run) = found.into_iter().find_map(|announced| announced?.into_run(id, now))
+            let records = try_join_all(reads).await?;
+            if let Some(run) =
+                records.into_iter().find_map(|announced| announced?.into_run(id, now))
             {
                 return Ok(Some(run));
             }

@@ -232,7 +232,7 @@ pub async fn check_author(
     if deployment.approvals(&state.estate.0).author_may_approve {
         return Ok(());
     }
-    let own = |author: &str| ApprovalError::OwnChange {
+    let own_change_error = |author: &str| ApprovalError::OwnChange {
         principal: principal.clone(),
         author: author.to_owned(),
     };
@@ -242,7 +242,7 @@ pub async fn check_author(
     if let Some(requester) = state.request.requester() {
         let logins = deployment.git_logins(requester);
         if requester == principal || logins.iter().any(|login| approver.has_login(login)) {
-            return Err(own(requester.as_str()));
+            return Err(own_change_error(requester.as_str()));
         }
         // A person who is logged in may have requested the run as another principal, with a token
         // or AWS credentials.
@@ -254,7 +254,7 @@ pub async fn check_author(
     authors
         .iter()
         .find(|author| approver.has_login(author))
-        .map_or(Ok(()), |author| Err(own(author)))
+        .map_or(Ok(()), |author| Err(own_change_error(author)))
 }
 
 /// The logins and addresses of the authors of a run's plan.
@@ -281,8 +281,9 @@ pub async fn authors_with(
     }
     let Authorship { mut logins, merged_commits, .. } = authorship.unwrap_or_else(|| {
         // Without looked-up pull requests, every pusher counts as an author.
-        let named = state.request.logins().map(str::to_owned).chain(state.request.pushed_by());
-        Authorship { logins: named.collect(), ..Authorship::default() }
+        let named_logins =
+            state.request.logins().map(str::to_owned).chain(state.request.pushed_by());
+        Authorship { logins: named_logins.collect(), ..Authorship::default() }
     });
     let direct = ledger
         .contributions(&state.facts())

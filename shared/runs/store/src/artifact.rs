@@ -78,12 +78,12 @@ pub async fn get(
     let absent = || ArtifactError::Absent { key: key.clone(), location: store.location() };
     let content = store.get(&Key::new(key.as_str())?).await?.ok_or_else(absent)?;
     match digest(&content) {
-        found if found == *expected => Ok(content),
-        found => Err(ArtifactError::Altered {
+        actual if actual == *expected => Ok(content),
+        actual => Err(ArtifactError::Altered {
             key: key.clone(),
             location: store.location(),
             expected: expected.clone(),
-            found,
+            found: actual,
         }),
     }
 }

@@ -83,7 +83,7 @@ where
     let mut reads = Vec::new();
     for estate in estates {
         let version = versions.get(&(source.key)(estate)?).cloned().unwrap_or_else(Version::absent);
-        if cache.get(estate).is_none_or(|(known, _)| *known != version) {
+        if cache.get(estate).is_none_or(|(cached_version, _)| *cached_version != version) {
             cache.remove(estate);
             let Some(value) = read(estate, !version.is_absent()) else { continue };
             reads.push(async move {
@@ -98,6 +98,6 @@ where
         // If another reader has written first, its copies are as good.
         let _ = store.put_if_version(&source.cache, encode(&cache), &cache_version).await;
     }
-    let found = estates.iter().filter_map(|estate| cache.remove_entry(estate));
-    Ok(found.map(|(estate, (_, value))| (estate, value)).collect())
+    let entries = estates.iter().filter_map(|estate| cache.remove_entry(estate));
+    Ok(entries.map(|(estate, (_, value))| (estate, value)).collect())
 }

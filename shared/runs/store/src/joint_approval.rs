@@ -80,12 +80,12 @@ pub async fn join(
     principal: &Principal,
 ) -> Result<Option<Principal>, ApprovalError> {
     let logins = deployment.git_logins(principal);
-    let own = Vote {
+    let own_vote = Vote {
         plan_digest: plan_digest.to_owned(),
         logins: logins.iter().copied().map(str::to_owned).collect(),
     };
     let vote = |votes: &mut Option<Votes>| {
-        votes.get_or_insert_default().0.insert(principal.to_string(), own.clone());
+        votes.get_or_insert_default().0.insert(principal.to_string(), own_vote.clone());
     };
     let votes = states.change_document(&keys::joint_approval(&run.estate, &run.id)?, vote).await?;
     let caller = deployment.person(logins);

@@ -75,13 +75,13 @@ pub fn add_missed(
     gaps: &mut Vec<Gap>,
     Deployment { stages, .. }: &Deployment,
     run: &Run,
-    own: &Ledger,
+    own_ledger: &Ledger,
     earlier: &BTreeMap<EstateReference, Ledger>,
 ) {
     let facts = run.facts();
     let listed = BTreeSet::from_iter(gaps.iter().map(|gap| gap.estate.clone()));
     for estate in earlier.keys().filter(|estate| !listed.contains(*estate)) {
-        let pushes = own.missed_by(&facts, estate);
+        let pushes = own_ledger.missed_by(&facts, estate);
         if !pushes.is_empty() {
             gaps.push(Gap::new(
                 estate.clone(),
@@ -126,9 +126,9 @@ pub async fn check_again(
     }
     let facts = &run.facts();
     let ledgers = states.ledgers(&earlier).await?;
-    let own =
+    let own_ledger =
         states.record_in_ledger(run, Event::StagesRead { run: facts, earlier: &ledgers }).await?;
-    if brings_no_commit(run, &own) {
+    if brings_no_commit(run, &own_ledger) {
         return Ok(unchanged);
     }
     let mut gaps = Vec::new();
@@ -144,15 +144,15 @@ pub async fn check_again(
         let log = states.branch_log(&Branch::from_commit(commit)).await?;
         gaps = behind(deployment, &ledgers, log.as_ref(), &commit.sha);
         gaps.retain(|gap| gap.reason == GapReason::RolledBack);
-        add_missed(&mut gaps, deployment, run, &own, &ledgers);
+        add_missed(&mut gaps, deployment, run, &own_ledger, &ledgers);
     }
     let mut promotion = unchanged.promotion.unwrap_or_default();
     let has_grown =
-        gaps.iter().any(|new| promotion.gaps.iter().all(|known| known.estate != new.estate));
+        gaps.iter().any(|new| promotion.gaps.iter().all(|gap| gap.estate != new.estate));
     // A plan that was made ahead of a stage stays so. The other reasons were just judged again.
     let is_judged = |gap: &Gap| matches!(gap.reason, GapReason::RolledBack | GapReason::Reverted);
     promotion.gaps.retain(|gap| ledgers.contains_key(&gap.estate) && !is_judged(gap));
-    gaps.retain(|new| promotion.gaps.iter().all(|known| known.estate != new.estate));
+    gaps.retain(|new| promotion.gaps.iter().all(|gap| gap.estate != new.estate));
     add_titles(states, &mut gaps, &ledgers).await?;
     promotion.add(gaps);
     record(states, run, Some(&promotion)).await?;

@@ -36,17 +36,17 @@ impl RunStates {
         limit: usize,
         is_last: impl Fn(&StoredRun) -> bool + Send + Sync,
     ) -> Result<Vec<StoredRun>, RunStateError> {
-        let mut found = Vec::new();
+        let mut newest = Vec::new();
         for runs in self.listed(estate, limit).await?.chunks(AT_ONCE) {
             for state in self.read_all(estate, runs).await? {
                 let last = is_last(&state);
-                found.push(state);
+                newest.push(state);
                 if last {
-                    return Ok(found);
+                    return Ok(newest);
                 }
             }
         }
-        Ok(found)
+        Ok(newest)
     }
 
     /// Adds the newest event-triggered drift checks to the result of [`RunStates::newest_runs`],

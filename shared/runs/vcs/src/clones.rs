@@ -198,8 +198,9 @@ impl LocalClone {
 
     /// Runs git and returns its output. It is an error if that exceeds `limit` bytes.
     async fn git(&self, arguments: &[&str], limit: u64) -> Result<Bytes, HostError> {
-        let failed =
-            |why: String| self.failed(format!("cannot be read: {why}"), HostErrorKind::Permanent);
+        let failed = |reason: String| {
+            self.failed(format!("cannot be read: {reason}"), HostErrorKind::Permanent)
+        };
         let io = |error: std::io::Error| failed(format!("cannot run git: {error}"));
         let mut git = Command::new(self.program())
             .args(["-C", &self.folder])

@@ -28,11 +28,11 @@ pub(crate) async fn list(
     let tips = [head, base];
     let mut pages = [0, 0];
     for _ in 0..MAX_PAGES {
-        let own = [graph.only_in(head, base), graph.only_in(base, head)];
-        if own.iter().any(|commits| commits.len() > MAX_COMMITS) {
+        let exclusive_commits = [graph.only_in(head, base), graph.only_in(base, head)];
+        if exclusive_commits.iter().any(|commits| commits.len() > MAX_COMMITS) {
             return Ok(Listing::TooLong);
         }
-        let side = match own.map(|commits| graph.commits(&commits)) {
+        let side = match exclusive_commits.map(|commits| graph.commits(&commits)) {
             [Some(added), Some(removed)] => return Ok(Listing::Complete { added, removed }),
             [None, Some(_)] => 0,
             [Some(_), None] => 1,

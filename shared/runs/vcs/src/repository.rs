@@ -227,9 +227,9 @@ pub async fn read_file(
     if let Some(content) = found(repository.file(sha, path, MAX_FILE_BYTES).await)?.flatten() {
         return Ok(Some(content));
     }
-    let unreadable = |why: &str| HostError {
+    let unreadable = |reason: &str| HostError {
         host: "the repository".to_owned(),
-        problem: format!("cannot serve {path} of commit {sha}: {why}"),
+        problem: format!("cannot serve {path} of commit {sha}: {reason}"),
         kind: HostErrorKind::Permanent,
     };
     let damaged = |error: BundleError| unreadable(&error.to_string());

@@ -52,7 +52,9 @@ impl SubmoduleSource {
     /// The name among `allowed` of this repository.
     pub fn among<'a>(&self, allowed: &'a [String], deployment: &Deployment) -> Option<&'a str> {
         let is_this = |name: &&String| match self {
-            SubmoduleSource::Hosted(wanted) => comparable(name).eq_ignore_ascii_case(wanted),
+            SubmoduleSource::Hosted(hosted_name) => {
+                comparable(name).eq_ignore_ascii_case(hosted_name)
+            }
             SubmoduleSource::Folder(wanted) => {
                 let api = deployment
                     .repositories

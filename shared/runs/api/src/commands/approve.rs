@@ -109,7 +109,7 @@ impl Api<'_> {
                 let count = results.iter().filter(|(is_approved, _)| *is_approved).count();
                 let mut reply = match results.len() {
                     1 => String::new(),
-                    all => format!("Approved: {count} of {all} plans.\n\n"),
+                    total => format!("Approved: {count} of {total} plans.\n\n"),
                 };
                 if is_incomplete {
                     reply.push_str(REPEAT);

@@ -91,18 +91,18 @@ impl Api<'_> {
         CommandComment { repository, pull_request, .. }: &CommandComment,
         estates: &BTreeSet<EstateReference>,
     ) -> Result<Option<Commit>, ApiError> {
-        let mut known = self.states.pull_request(repository, *pull_request).await?;
+        let mut known_commit = self.states.pull_request(repository, *pull_request).await?;
         if estates.is_empty() {
             return Ok(None);
         }
         // Earlier releases kept no such record, but gave every estate of the branch a run.
         for estate in estates.iter().take(MAX_UNCOMPARED_RUNS) {
-            if known.is_none() {
-                known =
+            if known_commit.is_none() {
+                known_commit =
                     self.states.pull_request_from_runs(estate, repository, *pull_request).await?;
             }
         }
-        Ok(known)
+        Ok(known_commit)
     }
 }
 

@@ -105,8 +105,9 @@ struct Login<'a> {
 impl Login<'_> {
     /// The address that browsers use. It never comes from the request's headers.
     fn address(&self) -> Result<&str, LoginError> {
-        let own = self.api.environment.local.as_ref().and(self.request.address.as_deref());
-        let address = self.settings.address.as_deref().or(own).ok_or_else(|| {
+        let local_address =
+            self.api.environment.local.as_ref().and(self.request.address.as_deref());
+        let address = self.settings.address.as_deref().or(local_address).ok_or_else(|| {
             let problem = "login.address is missing; set it to the stack's output Pages";
             LoginError::Settings(problem.to_owned())
         })?;

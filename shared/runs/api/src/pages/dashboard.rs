@@ -118,8 +118,8 @@ impl Api<'_> {
         let mut runs = Vec::new();
         for (estate, summary) in &sources.overview.estates {
             let displaced = sources.displaced.get(estate).into_iter().flatten();
-            let own = summary.recent_runs().chain(displaced);
-            runs.extend(own.map(|run| self.listed_run(request, sources, estate, run)));
+            let estate_runs = summary.recent_runs().chain(displaced);
+            runs.extend(estate_runs.map(|run| self.listed_run(request, sources, estate, run)));
         }
         rollout_rows(runs)
     }

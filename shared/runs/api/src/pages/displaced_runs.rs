@@ -32,7 +32,7 @@ impl Api<'_> {
         if !overview.estates.values().any(EstateSummary::is_full) {
             return Ok(displaced);
         }
-        let known: BTreeMap<_, _> = overview
+        let known_runs: BTreeMap<_, _> = overview
             .estates
             .values()
             .flat_map(EstateSummary::recent_runs)
@@ -43,7 +43,7 @@ impl Api<'_> {
             .rev()
             .filter(|row| row.commit.is_some())
             .take(MAX_ROLLOUTS)
-            .filter_map(|row| known.get(row.runs.first()?.run.as_str())?.commit.as_ref())
+            .filter_map(|row| known_runs.get(row.runs.first()?.run.as_str())?.commit.as_ref())
             .collect();
         let ids: Vec<_> =
             commits.iter().map(|commit| TallyId::for_commit(commit, Mode::Deploy)).collect();
@@ -54,7 +54,7 @@ impl Api<'_> {
                 if matches!(
                     event.kind,
                     EventKind::Succeeded | EventKind::Failed | EventKind::Stopped
-                ) && !known.contains_key(event.run.as_str())
+                ) && !known_runs.contains_key(event.run.as_str())
                     && let Ok(estate) = named(&event.estate)
                     && overview.estates.contains_key(&estate)
                 {

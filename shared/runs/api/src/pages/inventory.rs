@@ -16,15 +16,15 @@ impl Api<'_> {
         let outputs = available(self.outputs(request, estate).await)?;
         let resources = available(self.resources(request, estate).await)?;
         Ok(Inventory {
-            as_of: outputs.iter().chain(&resources).map(|found| found.updated).min(),
+            as_of: outputs.iter().chain(&resources).map(|inventory| inventory.updated).min(),
             unlisted_resources: resources
                 .as_ref()
-                .map_or(0, |found| found.total.saturating_sub(found.resources.len())),
-            outputs: outputs.map_or_else(Listing::Unavailable, |found| {
-                Listing::Items(found.outputs.into_iter().map(output).collect())
+                .map_or(0, |inventory| inventory.total.saturating_sub(inventory.resources.len())),
+            outputs: outputs.map_or_else(Listing::Unavailable, |inventory| {
+                Listing::Items(inventory.outputs.into_iter().map(output).collect())
             }),
-            resources: resources.map_or_else(Listing::Unavailable, |found| {
-                Listing::Items(found.resources.into_iter().map(resource).collect())
+            resources: resources.map_or_else(Listing::Unavailable, |inventory| {
+                Listing::Items(inventory.resources.into_iter().map(resource).collect())
             }),
         })
     }
@@ -32,11 +32,11 @@ impl Api<'_> {
 
 /// An inventory, or the sentence to show in its place.
 fn available(
-    found: Result<Option<inventory::Inventory>, ApiError>,
+    result: Result<Option<inventory::Inventory>, ApiError>,
 ) -> Result<Result<inventory::Inventory, String>, ApiError> {
-    match found {
-        Ok(found) => {
-            Ok(found.ok_or_else(|| "These appear after the estate's next run.".to_owned()))
+    match result {
+        Ok(inventory) => {
+            Ok(inventory.ok_or_else(|| "These appear after the estate's next run.".to_owned()))
         }
         Err(ApiError::Forbidden { action, .. }) => {
             Ok(Err(format!("To see these, you need the \"{action}\" action on this estate.")))

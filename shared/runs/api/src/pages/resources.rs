@@ -59,7 +59,7 @@ impl Api<'_> {
             ("Provider", resource.provider),
         ];
         let attributes = match resource.attributes {
-            Some(all) => Listing::Items(all.into_iter().map(attribute).collect()),
+            Some(attributes) => Listing::Items(attributes.into_iter().map(attribute).collect()),
             None if removed => Listing::Unavailable("The estate no longer records it.".to_owned()),
             None => Listing::Unavailable(
                 "No object is recorded, or no run has had the schema that tells which attributes are sensitive."
@@ -109,8 +109,8 @@ impl Api<'_> {
             let branch = String::new();
             let commit = Commit { repository, sha, branch, pull_request };
             match commit_links(&self.deployment, &commit, Label::Long) {
-                found if found.is_empty() => links.push(Link::text(&label)),
-                found => links.extend(found),
+                host_links if host_links.is_empty() => links.push(Link::text(&label)),
+                host_links => links.extend(host_links),
             }
         }
         let person = |principal: String| {

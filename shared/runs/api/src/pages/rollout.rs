@@ -163,7 +163,7 @@ impl Api<'_> {
                 part.offer =
                     Some(RolloutOffer { field: field(digest), needs_override: *needs_override });
             }
-            Offer::Refused(why) => part.refusal = Some(why.clone()),
+            Offer::Refused(reason) => part.refusal = Some(reason.clone()),
         }
         Ok(part)
     }
@@ -193,9 +193,10 @@ fn plans_to_read(members: &[Member]) -> Vec<bool> {
     for (position, member) in order {
         let early =
             member.early.plan.as_ref().and_then(|plan| Some(plan.rendering.as_ref()?.counts()));
-        let own = member.run.as_ref().and_then(|run| run.progress.changes);
-        if let Some(left) = room.checked_sub(own.or(early).unwrap_or_default().total()) {
-            room = left;
+        let run_changes = member.run.as_ref().and_then(|run| run.progress.changes);
+        if let Some(remaining) = room.checked_sub(run_changes.or(early).unwrap_or_default().total())
+        {
+            room = remaining;
             fitting[position] = true;
         }
     }

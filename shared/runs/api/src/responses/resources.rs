@@ -103,7 +103,7 @@ impl SearchResults {
         caveats
             .into_iter()
             .filter(|(count, ..)| *count > 0)
-            .map(|(count, what, remedy)| format!("{what}: {count}. {remedy}"))
+            .map(|(count, label, remedy)| format!("{label}: {count}. {remedy}"))
             .collect()
     }
 }

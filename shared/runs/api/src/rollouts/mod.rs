@@ -283,11 +283,11 @@ impl Rollout {
     /// The rollout's title. An automatic run may be for a later commit, and so have that commit's
     /// title.
     pub(crate) fn title(&self, members: &[Member]) -> Option<String> {
-        let mut own = members
+        let mut runs_of_commit = members
             .iter()
             .filter_map(|member| member.run.as_ref())
             .filter(|run| run.commit().is_some_and(|commit| commit.sha == self.commit.sha));
-        own.find_map(|run| run.request.title.as_ref()).map(ToString::to_string)
+        runs_of_commit.find_map(|run| run.request.title.as_ref()).map(ToString::to_string)
     }
 }
 

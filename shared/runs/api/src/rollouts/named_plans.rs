@@ -80,8 +80,9 @@ impl Api<'_> {
         let id = RunId::from_stored(&*plan.run);
         self.permitted(request, Action::Approve, &estate)?;
         let run = self.states.read_with_rendering(&estate, &id).await?;
-        let commit =
-            run.commit().map(|own| Commit { sha: sha.to_ascii_lowercase(), ..own.clone() });
+        let commit = run
+            .commit()
+            .map(|run_commit| Commit { sha: sha.to_ascii_lowercase(), ..run_commit.clone() });
         if !commit.is_some_and(|commit| {
             TallyId::all_of(&run.request).contains(&TallyId::for_commit(&commit, run.request.mode))
         }) {

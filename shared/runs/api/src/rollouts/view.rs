@@ -63,7 +63,7 @@ impl Api<'_> {
             Offer::Approve { digest, needs_override } => {
                 (Some(Approvable { digest: digest.clone(), needs_override: *needs_override }), None)
             }
-            Offer::Refused(why) => (None, Some(why.clone())),
+            Offer::Refused(reason) => (None, Some(reason.clone())),
         };
         RolloutEstate {
             estate: member.estate.0.to_string(),

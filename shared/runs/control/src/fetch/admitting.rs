@@ -164,31 +164,32 @@ async fn place(
     ledger: &Ledger,
     commit: &str,
 ) -> Result<Result<CommitPosition, Unplaced>, StepError> {
-    if let Some(place) = log.place(commit) {
-        return Ok(Ok(place));
+    if let Some(position) = log.place(commit) {
+        return Ok(Ok(position));
     }
     if contains(repository, log.head(), commit).await? != Some(true) {
         return Ok(Err(Unplaced::OffBranch));
     }
-    let mut place =
+    let mut position =
         CommitPosition { later: [].into(), within: log.move_with(commit).map(str::to_owned) };
     if let Some(applied) = ledger.applied_commit() {
         match contains(repository, commit, applied).await? {
             Some(true) => {}
             Some(false) => {
-                place.later.insert(applied.to_owned());
+                position.later.insert(applied.to_owned());
             }
             None => return Ok(Err(Unplaced::UnknownOrder)),
         }
     }
     for other in ledger.history().rev().collect::<Vec<_>>() {
-        if !place.later.contains(other) && contains(repository, commit, other).await? == Some(true)
+        if !position.later.contains(other)
+            && contains(repository, commit, other).await? == Some(true)
         {
             break;
         }
-        place.later.insert(other.to_owned());
+        position.later.insert(other.to_owned());
     }
-    Ok(Ok(place))
+    Ok(Ok(position))
 }
 
 /// Whether `commit` is `other` or descends from it. `None` if the host cannot say.

@@ -126,13 +126,14 @@ pub(super) async fn for_commit(
     commit: &Commit,
     (files, links): (BundleFiles, Links),
 ) -> Result<Checkout, StepError> {
-    let mut whole = WholeCommit::assemble(step, repositories, repository, commit, files).await?;
-    if whole.is_partial {
-        let selected = Box::pin(whole.select(step)).await?;
-        whole.notes.extend(describe(&selected));
-        whole.files = selected;
+    let mut whole_commit =
+        WholeCommit::assemble(step, repositories, repository, commit, files).await?;
+    if whole_commit.is_partial {
+        let selected = Box::pin(whole_commit.select(step)).await?;
+        whole_commit.notes.extend(describe(&selected));
+        whole_commit.files = selected;
     }
-    let WholeCommit { mut files, notes, marks_gaps, oversized, .. } = whole;
+    let WholeCommit { mut files, notes, marks_gaps, oversized, .. } = whole_commit;
     if marks_gaps {
         files.mark_gaps();
     }
@@ -190,17 +191,17 @@ fn describe(files: &BundleFiles) -> Option<String> {
     let order = |(path, kind): (&str, FileKind)| {
         (kind != FileKind::Directory, path.matches('/').count(), format!("{path:?}"))
     };
-    let all: BTreeSet<_> = files.markers().map(order).collect();
-    let mut named: Vec<_> = all.iter().take(NAMED).map(|(.., path)| path.clone()).collect();
-    if all.len() > NAMED {
-        named.push(format!("and {} more", all.len() - NAMED));
+    let omitted: BTreeSet<_> = files.markers().map(order).collect();
+    let mut names: Vec<_> = omitted.iter().take(NAMED).map(|(.., path)| path.clone()).collect();
+    if omitted.len() > NAMED {
+        names.push(format!("and {} more", omitted.len() - NAMED));
     }
-    (!all.is_empty()).then(|| {
+    (!omitted.is_empty()).then(|| {
         format!(
             "This is a partial checkout, without {}. A provider or program that opens one of these \
              fails with \"too many links\" or \"too many levels of symbolic links\". To include \
              it, add it to the estate's `paths` in deployment.toml.",
-            named.join(", ")
+            names.join(", ")
         )
     })
 }

@@ -76,12 +76,13 @@ pub(super) fn paths<'f>(files: &'f BundleFiles, project: &str) -> BTreeSet<&'f s
             );
         }
     }
-    let named = patterns.iter().flat_map(|pattern| matching(files, &pattern.to_string_lossy()));
+    let matching_files =
+        patterns.iter().flat_map(|pattern| matching(files, &pattern.to_string_lossy()));
     files
         .iter()
         .map(|(path, _)| path)
         .filter(|path| is_always_kept(path))
-        .chain(named)
+        .chain(matching_files)
         .flat_map(|path| [Some(path), files.original(path).map(|original| original.0)])
         .flatten()
         .collect()

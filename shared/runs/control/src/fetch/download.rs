@@ -83,12 +83,12 @@ async fn complete_archive(
     let tree = repository.tree(sha).await.map_err(RepositoryError::from)?;
     let archive =
         repository.archive(sha, MAX_ARCHIVE_BYTES).await.map_err(RepositoryError::from)?;
-    let whole = async {
+    let from_archive = async {
         complete(repository, CommitFiles::from_archive(&archive, Bounds::default())?, &tree).await
     };
-    match whole.await {
+    match from_archive.await {
         Err(StepError::Bundle(BundleError::TooLarge { .. })) => {}
-        whole => return whole,
+        result => return result,
     }
     let outline = CommitFiles::outline(&archive, sha, definition_files::is_always_kept)?;
     let outline = complete(repository, outline, &tree).await?;

@@ -64,20 +64,20 @@ impl<'a> Unpacked<'a> {
         let sha = &commit.sha;
         let repository = repositories.open(name).await?;
         let (files, _) = download::commit_files(step, &*repository, name, sha).await?;
-        let whole =
+        let whole_commit =
             WholeCommit::assemble(step, repositories, repository.clone(), commit, files).await?;
-        let (mut files, outline) = if whole.is_too_large {
-            let definitions = whole.definitions(step).await?;
-            (definitions, Some(whole.files))
+        let (mut files, outline) = if whole_commit.is_too_large {
+            let definitions = whole_commit.definitions(step).await?;
+            (definitions, Some(whole_commit.files))
         } else {
-            (whole.files, None)
+            (whole_commit.files, None)
         };
-        if whole.marks_gaps {
+        if whole_commit.marks_gaps {
             files.mark_gaps();
         }
         let pinned = PinnedSources::new(repositories, repository, commit.clone());
         let unpacked = Unpacked::write(step, files, root, sources)?;
-        Ok(Unpacked { outline, oversized: whole.oversized, pinned, ..unpacked })
+        Ok(Unpacked { outline, oversized: whole_commit.oversized, pinned, ..unpacked })
     }
 
     /// Like [`Unpacked::commit`], for a source archive.
@@ -152,7 +152,7 @@ impl<'a> Unpacked<'a> {
                     });
                     pinned_module = Some(files.collect::<Memory>());
                 }
-                Ok(Pin::Refused(found)) => diagnostics.extend(found),
+                Ok(Pin::Refused(refusals)) => diagnostics.extend(refusals),
                 Err(error) => interruptions.push(error),
             }
         }
@@ -176,7 +176,7 @@ impl<'a> Unpacked<'a> {
         let read = |modules: Modules<'_>| {
             source::read_into(self.sources.clone(), &inputs, modules, Queries::Ignored)
         };
-        let (mut source, mut found) = read(Modules::All);
+        let (mut source, mut read_diagnostics) = read(Modules::All);
         let configuration = source.configuration.clone();
         let cache = self.packages_for(estate);
         let installing =
@@ -188,7 +188,7 @@ impl<'a> Unpacked<'a> {
                 return (source, Loaded::RootModule, errors);
             }
             Ok(Some((manifest, warnings))) => {
-                (source, found) = read(Modules::Installed(&manifest));
+                (source, read_diagnostics) = read(Modules::Installed(&manifest));
                 diagnostics = warnings;
             }
             Err(error) => {
@@ -200,19 +200,20 @@ impl<'a> Unpacked<'a> {
             // The program may yet correct the errors.
             return (source, Loaded::RootModule, diagnostics);
         }
-        let loaded = if found.has_errors() { Loaded::Nothing } else { Loaded::Everything };
-        diagnostics.extend(found);
+        let loaded =
+            if read_diagnostics.has_errors() { Loaded::Nothing } else { Loaded::Everything };
+        diagnostics.extend(read_diagnostics);
         (source, loaded, diagnostics)
     }
 
     fn packages_for(&self, estate: &DeployedEstate) -> Arc<PackageCache> {
-        let mut all = self.packages.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some((_, cache)) = all.iter().find(|(table, _)| *table == estate.modules) {
+        let mut packages = self.packages.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some((_, cache)) = packages.iter().find(|(table, _)| *table == estate.modules) {
             return cache.clone();
         }
-        let folder = self.root.join(PACKAGES).join(all.len().to_string());
+        let folder = self.root.join(PACKAGES).join(packages.len().to_string());
         let cache = Arc::new(PackageCache::in_folder(folder));
-        all.push((estate.modules.clone(), cache.clone()));
+        packages.push((estate.modules.clone(), cache.clone()));
         cache
     }
 

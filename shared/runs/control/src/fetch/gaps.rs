@@ -22,14 +22,14 @@ const NAMED: usize = 20;
 
 /// Lines for the run's output that name what was left out.
 pub(super) fn describe(gaps: &[Gap]) -> Vec<String> {
-    let named = gaps.iter().take(NAMED).map(|Gap { path, kind }| match kind {
+    let sentences = gaps.iter().take(NAMED).map(|Gap { path, kind }| match kind {
         GapKind::BrokenLink => {
             format!("The target of the symbolic link {path} is not a file in this commit.")
         }
         kind => format!("Skipped {path}: {}.", cause(*kind)),
     });
     let more = gaps.len().saturating_sub(NAMED);
-    named.chain((more > 0).then(|| format!("Skipped {more} more paths."))).collect()
+    sentences.chain((more > 0).then(|| format!("Skipped {more} more paths."))).collect()
 }
 
 /// An error for each path that was left out of the source archive and that the estate uses. `used`
@@ -66,7 +66,7 @@ pub(super) fn check_in(gaps: &[Gap], files: &BundleFiles, root: &Path) -> Diagno
         return Diagnostics::new();
     }
     let mut uses = Uses::default();
-    let mut named = Vec::new();
+    let mut paths = Vec::new();
     let mut waiting = vec![root.to_owned()];
     while let Some(module) = waiting.pop() {
         if !uses.modules.insert(module.clone()) {
@@ -75,17 +75,17 @@ pub(super) fn check_in(gaps: &[Gap], files: &BundleFiles, root: &Path) -> Diagno
         for (path, file) in files.below(&module.to_string_lossy()) {
             if is_configuration(path) && Path::new(path).parent() == Some(&module) {
                 let text = String::from_utf8_lossy(&file.content);
-                for found in named_paths::in_text(&text, &module, root) {
-                    if let NamedPath::Exact(path) = &found {
+                for named_path in named_paths::in_text(&text, &module, root) {
+                    if let NamedPath::Exact(path) = &named_path {
                         waiting.push(path.clone());
                     }
-                    named.push(found);
+                    paths.push(named_path);
                 }
             }
         }
     }
     uses.parents = root.ancestors().map(Into::into).collect();
-    named.into_iter().for_each(|path| uses.add(path));
+    paths.into_iter().for_each(|path| uses.add(path));
     uses.refusals(gaps)
 }
 
@@ -105,8 +105,8 @@ struct Uses {
 }
 
 impl Uses {
-    fn add(&mut self, named: NamedPath) {
-        match named {
+    fn add(&mut self, named_path: NamedPath) {
+        match named_path {
             NamedPath::Exact(path) => self.add_path(path),
             NamedPath::Pattern { directory, pattern } => self.add_pattern(directory, pattern),
         }

@@ -41,7 +41,7 @@ pub(super) async fn supersede(
     if !pushes.is_outdated(&commit.sha, head) {
         return Ok(None);
     }
-    let why = "A later push has replaced this commit of the pull request. If the comment there \
+    let reason = "A later push has replaced this commit of the pull request. If the comment there \
                shows an earlier commit, comment `plumb plan`.";
-    step.failed(SUPERSEDED, StepOutput::default().line(why)).await.map(Some)
+    step.failed(SUPERSEDED, StepOutput::default().line(reason)).await.map(Some)
 }

@@ -84,7 +84,7 @@ async fn package_sources(
         logins.push(GitLogin { host: host.clone(), username: login.username.clone(), password });
     }
     let inherited = environment.inherited.iter().filter(|(name, _)| {
-        GIT_VARIABLES.iter().chain(&Proxies::VARIABLES).any(|known| name == known)
+        GIT_VARIABLES.iter().chain(&Proxies::VARIABLES).any(|variable| name == variable)
     });
     let https = network.https.clone();
     Ok(PackageSources {
@@ -136,16 +136,17 @@ pub(super) async fn add(
         return Ok(InstallDiagnostics { diagnostics, sources });
     }
     let folder = bundle.directory.strip_prefix(&bundle.root).unwrap_or(Path::new("")).join(FOLDER);
-    let mut found = match bundle.root.join(&folder) {
+    let mut installed_files = match bundle.root.join(&folder) {
         fetched if fetched.is_dir() => folder_files(&fetched, Bounds::default())?,
         // Nothing was installed if all calls are local or in invalid files. The caller reports
         // such files when it loads the archive.
         _ => Vec::new(),
     };
     let manifest = manifest.to_json().into_bytes();
-    found.push(("modules.json".into(), BundleFile { content: manifest.into(), executable: false }));
+    installed_files
+        .push(("modules.json".into(), BundleFile { content: manifest.into(), executable: false }));
     let below = |path: PathBuf| folder.join(path).to_string_lossy().into_owned();
-    files.extend(found.into_iter().map(|(path, file)| (below(path), file)));
+    files.extend(installed_files.into_iter().map(|(path, file)| (below(path), file)));
     Ok(InstallDiagnostics { diagnostics, sources })
 }
 
@@ -164,8 +165,9 @@ pub(super) async fn install(
         return Ok(None);
     }
     let sources = &*configuration.sources;
-    let (module, found) = read_module_as(inputs.dialect(), inputs.files, Path::new(""), sources);
-    if found.has_errors() {
+    let (module, module_diagnostics) =
+        read_module_as(inputs.dialect(), inputs.files, Path::new(""), sources);
+    if module_diagnostics.has_errors() {
         return Ok(None);
     }
     let packages = package_sources(step, network).await?;

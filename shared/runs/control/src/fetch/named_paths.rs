@@ -24,23 +24,23 @@ pub(super) fn descends(pattern: &str) -> bool {
 /// The repository paths that `text`, a configuration file in the directory `module`, may refer to.
 /// Each relative path is tried against both `module` and `root`, the directory of the root module.
 pub(super) fn in_text(text: &str, module: &Path, root: &Path) -> Vec<NamedPath> {
-    let mut found = Vec::new();
+    let mut paths = Vec::new();
     let is_code = |line: &&str| !line.starts_with('#') && !line.starts_with("//");
     for line in text.lines().map(str::trim_start).filter(is_code) {
         let about_paths = PATH_WORDS.iter().any(|word| line.contains(word));
         // Strings nest in interpolations, so every piece between two quotes is a candidate.
         for piece in line.split('"').skip(1) {
             if about_paths || piece.contains('/') {
-                found.extend([module, root].iter().filter_map(|base| in_string(piece, line, base)));
+                paths.extend([module, root].iter().filter_map(|base| in_string(piece, line, base)));
             }
         }
         // An argument such as `source_dir = path.module` reads the module's whole directory.
-        let whole = line.trim_end().replace(['"', '$', '{', '}'], "");
-        if whole.contains("source_dir") && whole.ends_with("path.module") {
-            found.push(NamedPath::Pattern { directory: module.to_owned(), pattern: "**".into() });
+        let bare_line = line.trim_end().replace(['"', '$', '{', '}'], "");
+        if bare_line.contains("source_dir") && bare_line.ends_with("path.module") {
+            paths.push(NamedPath::Pattern { directory: module.to_owned(), pattern: "**".into() });
         }
     }
-    found
+    paths
 }
 
 fn in_string(text: &str, line: &str, base: &Path) -> Option<NamedPath> {

@@ -70,12 +70,12 @@ pub(super) enum Pin {
 
 impl<'a> PinnedSources<'a> {
     pub(super) fn new(
-        all: &'a dyn Repositories,
+        repositories: &'a dyn Repositories,
         repository: Arc<dyn Repository>,
         commit: Commit,
     ) -> PinnedSources<'a> {
-        let own = Some(OwnRepository { all, repository, commit });
-        PinnedSources { own, commits: Mutex::default() }
+        let own_repository = Some(OwnRepository { all: repositories, repository, commit });
+        PinnedSources { own: own_repository, commits: Mutex::default() }
     }
 
     /// Adds the pinned sources of the estate's unit and of its dependencies to `files`.
@@ -94,7 +94,7 @@ impl<'a> PinnedSources<'a> {
         match self.of_unit(step, &unit).await? {
             Pin::None => {}
             Pin::Fetched(pinned) => pinned.add_to(files, &unit, &pinned.commit.files)?,
-            Pin::Refused(found) => diagnostics = found,
+            Pin::Refused(refusals) => diagnostics = refusals,
         }
         // Terragrunt may copy the source of a dependency too, but only to learn its backend.
         for dependency in unit.all_dependencies(&environment) {
@@ -154,13 +154,14 @@ impl<'a> PinnedSources<'a> {
         if !is_pinned {
             return Ok(false);
         }
-        let (Some(own), GitRepository::Url(url)) = (&self.own, &source.repository) else {
+        let (Some(own_repository), GitRepository::Url(url)) = (&self.own, &source.repository)
+        else {
             return Ok(false);
         };
         let deployment = step.environment.deployment().await?;
-        let name = &own.commit.repository;
-        let named = SubmoduleSource::parse(url, name);
-        Ok(named.is_some_and(|address| {
+        let name = &own_repository.commit.repository;
+        let submodule_source = SubmoduleSource::parse(url, name);
+        Ok(submodule_source.is_some_and(|address| {
             address.among(std::slice::from_ref(name), &deployment).is_some()
         }))
     }
@@ -170,7 +171,7 @@ impl<'a> PinnedSources<'a> {
         step: &Step<'_>,
         revision: &str,
     ) -> Result<Result<Arc<PinnedCommit>, String>, StepError> {
-        let Some(own) = &self.own else {
+        let Some(own_repository) = &self.own else {
             let problem = "an upload has no other commits. Set `repository` for the estate in deployment.toml, or use a source without `git::`";
             return Ok(Err(problem.to_owned()));
         };
@@ -179,12 +180,12 @@ impl<'a> PinnedSources<'a> {
             return Ok(Err(problem.to_owned()));
         }
         let mut commits = self.commits.lock().await;
-        if let Some(known) = commits.get(revision) {
-            return Ok(known.clone());
+        if let Some(cached) = commits.get(revision) {
+            return Ok(cached.clone());
         }
-        let found = Box::pin(own.download(step, revision)).await?.map(Arc::new);
-        commits.insert(revision.to_owned(), found.clone());
-        Ok(found)
+        let downloaded = Box::pin(own_repository.download(step, revision)).await?.map(Arc::new);
+        commits.insert(revision.to_owned(), downloaded.clone());
+        Ok(downloaded)
     }
 }
 
@@ -202,13 +203,14 @@ impl OwnRepository<'_> {
         let (files, _) =
             download::commit_files(step, &**repository, &commit.repository, &sha).await?;
         let pinned = Commit { sha, ..commit.clone() };
-        let whole = WholeCommit::assemble(step, *all, repository.clone(), &pinned, files).await?;
-        if whole.is_too_large {
+        let whole_commit =
+            WholeCommit::assemble(step, *all, repository.clone(), &pinned, files).await?;
+        if whole_commit.is_too_large {
             return Ok(Err(format!(
                 "{revision} is too large to unpack. Use a source without `git::`"
             )));
         }
-        let mut files = whole.files;
+        let mut files = whole_commit.files;
         Ok(Ok(PinnedCommit { gaps: files.take_gaps(), files }))
     }
 

@@ -128,9 +128,9 @@ impl Proposal<'_> {
     /// Estates that the branch declares too are left out, because they may belong to another
     /// deployment or to the CLI.
     async fn record_new_estates(&self, step: &mut Step<'_>) -> Result<(), StepError> {
-        let Some(own) = &self.declarations else { return Ok(()) };
+        let Some(proposed_declarations) = &self.declarations else { return Ok(()) };
         let deployment = step.environment.deployment().await?;
-        let mut new = Vec::from_iter(&own.estates);
+        let mut new = Vec::from_iter(&proposed_declarations.estates);
         new.retain(|(name, _)| !deployment.estates.contains_key(*name));
         if !new.is_empty() {
             let changed = self.changed(step).await?;
@@ -141,12 +141,12 @@ impl Proposal<'_> {
         }
         let branch = self.branch(step).await?.unwrap_or_default();
         new.retain(|(name, _)| !branch.estates.contains_key(*name));
-        let named: BTreeMap<String, String> = new
+        let directories: BTreeMap<String, String> = new
             .into_iter()
             .take(MAX_NEW_ESTATES)
             .map(|(name, declaration)| (name.clone(), declaration.directory.clone()))
             .collect();
-        step.change_origin(|origin| origin.new_estates.clone_from(&named)).await
+        step.change_origin(|origin| origin.new_estates.clone_from(&directories)).await
     }
 
     /// A missing estate counts against the pull request only if that may have removed it.
@@ -167,16 +167,18 @@ impl Proposal<'_> {
         if paths.is_empty() {
             return Ok(None);
         }
-        let all = self.changed(step).await?;
-        let changed = all.without(&ChangedPaths::from_iter([project_settings::FILE]));
+        let changed_paths = self.changed(step).await?;
+        let changed = changed_paths.without(&ChangedPaths::from_iter([project_settings::FILE]));
         let ledger = step.states.stored_ledger(&step.run.estate).await?.unwrap_or_default();
         if ledger.impact(paths, &changed) == Impact::Affected {
             return Ok(None);
         }
-        if all.lists(project_settings::FILE) {
+        if changed_paths.lists(project_settings::FILE) {
             let branch = self.branch(step).await?;
-            let (Some(branch), Some(own)) = (branch, &self.declarations) else { return Ok(None) };
-            let settings = SettingsChange::between(&branch.text, &own.text);
+            let (Some(branch), Some(proposed_declarations)) = (branch, &self.declarations) else {
+                return Ok(None);
+            };
+            let settings = SettingsChange::between(&branch.text, &proposed_declarations.text);
             // The settings of another estate can break this one, which may read its outputs.
             let changes_others = branch.estates.keys().any(|name| settings.affects(name));
             if settings.affects(step.run.estate.0.as_str())

@@ -67,8 +67,8 @@ pub(super) async fn install(
     let has_lock_file = bundle.directory.join(Locks::FILE).exists();
     let environment = step.environment;
     let deployment = environment.deployment().await?;
-    let mut wanted = requirements.keys().chain(bundle.locks.0.keys());
-    let credentials = if wanted.any(|provider| deployment.has_source_for(provider)) {
+    let mut needed_providers = requirements.keys().chain(bundle.locks.0.keys());
+    let credentials = if needed_providers.any(|provider| deployment.has_source_for(provider)) {
         registry_credentials(step, &deployment).await?
     } else {
         Default::default()
@@ -126,7 +126,7 @@ impl Mirroring<'_> {
                 MirroredArchive::find(self.mirror, key).await?
             }
             Err(MirrorError::Absent { .. }) => return Ok(()),
-            found => found?,
+            result => result?,
         };
         if !lock.hashes.is_empty()
             && let Some(lists) = self.part_lists

@@ -55,11 +55,12 @@ async fn gone_estate(
     directory: &Path,
 ) -> Result<Option<EstateReference>, StepError> {
     let deployment = step.environment.deployment().await?;
-    let own = step.settings(&deployment)?;
+    let own_settings = step.settings(&deployment)?;
     for other in step.states.estates_with_ledgers().await? {
         let name = other.0.as_str();
         let is_gone = deployment.estates.get(name).is_none_or(|settings| {
-            (&settings.repository, &settings.branch) == (&own.repository, &own.branch)
+            (&settings.repository, &settings.branch)
+                == (&own_settings.repository, &own_settings.branch)
                 && !bundle.estates.contains_key(name)
         });
         if !is_gone || is_trial(&other.0) {

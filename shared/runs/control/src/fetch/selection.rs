@@ -45,12 +45,12 @@ impl Part {
     /// configuration could neither test for the path nor write to it.
     fn files_or_neighbour<'f>(&self, files: &'f BundleFiles) -> Vec<(&'f str, &'f BundleFile)> {
         let (Part::Whole(path) | Part::OwnFiles(path)) = self;
-        let mut found = self.files(files);
-        if found.is_empty() {
+        let mut selected = self.files(files);
+        if selected.is_empty() {
             let mut above = path.ancestors().filter(|folder| !folder.as_os_str().is_empty());
-            found.extend(above.find_map(|folder| files.below(&folder.to_string_lossy()).next()));
+            selected.extend(above.find_map(|folder| files.below(&folder.to_string_lossy()).next()));
         }
-        found
+        selected
     }
 }
 
@@ -128,9 +128,9 @@ fn named(definitions: &BundleFiles, estate: &OpenBundle) -> BTreeSet<Part> {
                 continue;
             }
             let module = Path::new(name).parent().unwrap_or(&root);
-            let found =
+            let paths =
                 named_paths::in_text(&String::from_utf8_lossy(&file.content), module, &root);
-            waiting.extend(found.into_iter().map(|found| match found {
+            waiting.extend(paths.into_iter().map(|named_path| match named_path {
                 // If the path is the estate's directory or lies above it, keep only the files
                 // directly in it. Such a path is usually a module source or a prefix of other
                 // paths, so its whole tree is not needed.

@@ -51,7 +51,7 @@ impl Repository for Opened {
                 Err(HostError { host, problem, kind: HostErrorKind::Absent }) => {
                     Ok(Target::Absent { host, problem })
                 }
-                found => found.map(Target::Commit),
+                result => result.map(Target::Commit),
             }
         };
         match shared(&self.states, keys::ref_lookup(id.as_str()), |_| 0, request).await? {

@@ -43,20 +43,20 @@ async fn look_up(
     commit: &Commit,
 ) -> Option<(Title, Option<Title>)> {
     let download = async {
-        let mut found = repository.describe(&commit.sha).await;
-        if found.is_err()
+        let mut response = repository.describe(&commit.sha).await;
+        if response.is_err()
             && let Some(local) = &step.environment.local
         {
             let environment = step.environment.inherited.clone();
-            found = clones::describe(&local.folder, environment, &commit.sha).await;
+            response = clones::describe(&local.folder, environment, &commit.sha).await;
         }
-        let found = found.map_err(RepositoryError::from)?;
-        let found = Title::from_message(&found.message)
-            .map(|title| (title, Title::from_message(&found.author)));
+        let description = response.map_err(RepositoryError::from)?;
+        let title_and_author = Title::from_message(&description.message)
+            .map(|title| (title, Title::from_message(&description.author)));
         // Strings always have a JSON form.
-        Ok(serde_json::to_vec(&found).unwrap_or_default().into())
+        Ok(serde_json::to_vec(&title_and_author).unwrap_or_default().into())
     };
     let name = format!("{} description", commit.repository);
-    let found = cache::get_or_download(step, &name, &[&commit.sha], download).await.ok()?;
-    serde_json::from_slice(&found).ok()
+    let cached = cache::get_or_download(step, &name, &[&commit.sha], download).await.ok()?;
+    serde_json::from_slice(&cached).ok()
 }

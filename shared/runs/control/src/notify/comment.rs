@@ -67,8 +67,8 @@ pub fn comment(report: &Report) -> String {
 
 pub(super) fn folded(text: &str, room: usize) -> String {
     const END: &str = "\n… (truncated; see the run for the full output)";
-    let whole = text.chars().count() <= room;
-    let shown: String = if whole {
+    let fits_whole = text.chars().count() <= room;
+    let shown: String = if fits_whole {
         text.to_owned()
     } else {
         text.chars().take(room.saturating_sub(END.len())).chain(END.chars()).collect()

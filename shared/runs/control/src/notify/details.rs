@@ -252,17 +252,17 @@ fn path(state: &Run, approval: Option<&Approval>, report: &RunReport) -> Vec<Pat
         Some(approval) if agreed => approval.principal.to_string(),
         _ => String::new(),
     };
-    let found = report.plan.as_ref().map(summary_line).unwrap_or_default();
+    let plan_summary = report.plan.as_ref().map(summary_line).unwrap_or_default();
     let by_author = state.request.author.principal().to_string();
     let requested = ("Requested", true, by_author);
     let steps = match state.request.mode {
-        Mode::Plan => vec![requested, ("Planned", planned, found)],
+        Mode::Plan => vec![requested, ("Planned", planned, plan_summary)],
         Mode::Drift => {
-            vec![requested, ("Compared", planned, found)]
+            vec![requested, ("Compared", planned, plan_summary)]
         }
         Mode::Deploy => vec![
             requested,
-            ("Planned", planned, found),
+            ("Planned", planned, plan_summary),
             ("Approved", approved, by),
             ("Validated", validated, String::new()),
             ("Applied", applied, String::new()),

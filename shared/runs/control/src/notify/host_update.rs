@@ -116,7 +116,7 @@ pub(super) fn unless_forbidden(
 ) -> Result<Option<u64>, HostError> {
     match pull_request {
         Err(error) if error.kind == HostErrorKind::Forbidden => Ok(None),
-        found => found,
+        result => result,
     }
 }
 

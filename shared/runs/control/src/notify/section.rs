@@ -186,24 +186,24 @@ fn deferred_result(state: &Run, details: &RunReport) -> String {
         .iter()
         .map(|estate| estate.0.as_str().replace(|c: char| !is_plain(c), "?"))
         .collect();
-    let known = match &details.plan {
+    let known_part = match &details.plan {
         Some(plan) if plan.has_changes() => {
             format!("{}; the rest is", capitalized(&summary_line(plan)))
         }
         Some(_) => "Partly deferred:".to_owned(),
         None => "Deferred:".to_owned(),
     };
-    format!("{known} planned after {}", names.join(", "))
+    format!("{known_part} planned after {}", names.join(", "))
 }
 
 /// The text of a section, and whether it is the short form. A plan that a comment could approve is
 /// whole if it fits. Others leave room for more estates.
 fn text(report: &Report, details: &RunReport) -> (String, bool) {
     let is_pending = report.mode != Mode::Plan && !report.status.is_final();
-    let whole =
+    let full_body =
         is_pending.then(|| whole_body(details)).filter(|text| text.len() <= MAX_COMMENT_LENGTH);
-    let is_shortened = whole.is_none();
-    let mut text = whole.unwrap_or_default();
+    let is_shortened = full_body.is_none();
+    let mut text = full_body.unwrap_or_default();
     if is_shortened {
         push_body(details, MAX_COMMENT_LENGTH, &mut text);
     }

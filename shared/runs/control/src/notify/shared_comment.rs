@@ -116,24 +116,24 @@ impl<'a> CommentInput<'a> {
     /// The comment's lines about estates that get no table row: unchanged, unaffected and
     /// unfinished ones. Also returns the unchanged estates that fit into those lines by name.
     fn quiet_lines(&self) -> (String, BTreeSet<&'a str>) {
-        let with = |weight| {
+        let estates_with_weight = |weight| {
             self.sections
                 .iter()
                 .filter(|section| section.weight == weight && section.exemption.is_none())
                 .map(|section| section.estate.as_str())
                 .collect::<Vec<&'a str>>()
         };
-        let unchanged = with(Weight::Unchanged);
-        let untouched = with(Weight::Untouched).len() + self.unaffected;
+        let unchanged = estates_with_weight(Weight::Unchanged);
+        let untouched = estates_with_weight(Weight::Untouched).len() + self.unaffected;
         let mut room = self.room / 8;
-        let named: BTreeSet<&str> = unchanged
+        let named_estates: BTreeSet<&str> = unchanged
             .iter()
             .take_while(|name| take(&mut room, code(name).len() + 2))
             .copied()
             .collect();
         let mut lines = String::new();
         if !unchanged.is_empty() {
-            lines.push_str(&format!("No changes: {}.\n\n", names(&unchanged, named.len())));
+            lines.push_str(&format!("No changes: {}.\n\n", names(&unchanged, named_estates.len())));
         }
         if untouched > 0 {
             lines.push_str(&format!("Not affected: {}.\n\n", estates(untouched)));
@@ -148,7 +148,7 @@ impl<'a> CommentInput<'a> {
             lines.extend(self.exempt_line(exemption));
         }
         lines.push_str(self.new_estates);
-        (lines, named)
+        (lines, named_estates)
     }
 
     fn exempt_line(&self, exemption: Exemption) -> Option<String> {
@@ -221,9 +221,10 @@ fn fold(section: &Section, is_alone: bool) -> String {
     )
 }
 
-fn names(all: &[&str], max_names: usize) -> String {
-    let more = all.len().checked_sub(max_names).filter(|more| *more > 0);
-    all.iter()
+fn names(estate_names: &[&str], max_names: usize) -> String {
+    let more = estate_names.len().checked_sub(max_names).filter(|more| *more > 0);
+    estate_names
+        .iter()
         .take(max_names)
         .map(|name| code(name))
         .chain(more.map(|more| format!("and {more} more")))

@@ -86,14 +86,14 @@ impl SweepReport {
             let resolved = self.resolved_findings;
             return format!("Drift findings in {estate}: {new} new, {resolved} resolved");
         }
-        let all = self.estates;
+        let total = self.estates;
         let drifted = self.drifted;
         let not_checked = self.not_checked;
         let checked = match not_checked {
             0 => String::new(),
-            some => format!(", {some} could not be checked"),
+            count => format!(", {count} could not be checked"),
         };
         let differ = if drifted == 1 { "has" } else { "have" };
-        format!("Drift: {drifted} of {all} estates {differ} drifted{checked}")
+        format!("Drift: {drifted} of {total} estates {differ} drifted{checked}")
     }
 }

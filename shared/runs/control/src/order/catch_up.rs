@@ -66,9 +66,9 @@ impl<'a> Coordinator<'a> {
         });
         // The branches share one reading of the ledgers. If it fails, each reads its own, and a
         // damaged ledger stops only one.
-        let all = self.states.renew_ledgers().await.ok();
+        let all_ledgers = self.states.renew_ledgers().await.ok();
         let work: Vec<_> =
-            branches.iter().map(|branch| self.check_branch(branch, all.as_ref())).collect();
+            branches.iter().map(|branch| self.check_branch(branch, all_ledgers.as_ref())).collect();
         let results: Vec<_> = iter(work).buffer_unordered(PARALLELISM).collect().await;
         results.into_iter().collect()
     }
@@ -76,9 +76,11 @@ impl<'a> Coordinator<'a> {
     async fn check_branch(&self, branch: &Branch, all: Option<&Ledgers>) -> Result<(), StepError> {
         let estates = branch.estates(&self.deployment);
         let ledgers = match all {
-            Some(all) => estates
+            Some(all_ledgers) => estates
                 .iter()
-                .map(|estate| (estate.clone(), all.get(estate).cloned().unwrap_or_default()))
+                .map(|estate| {
+                    (estate.clone(), all_ledgers.get(estate).cloned().unwrap_or_default())
+                })
                 .collect(),
             None => self.states.ledgers(&estates).await?,
         };

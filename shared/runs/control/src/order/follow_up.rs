@@ -128,16 +128,17 @@ impl Coordinator<'_> {
     /// The others will find nothing to do.
     async fn end_duplicates(&self, ended: &Ended, ledger: &Ledger) -> Result<(), StepError> {
         let state = &ended.state;
-        let own = ended.state.facts();
-        if !ended.is_complete() || own.scope != Scope::Full || own.commit.is_none() {
+        let ended_facts = ended.state.facts();
+        if !ended.is_complete() || ended_facts.scope != Scope::Full || ended_facts.commit.is_none()
+        {
             return Ok(());
         }
-        let same = ledger
+        let runs_of_commit = ledger
             .runs()
             .iter()
-            .filter(|open| open.scope == Scope::Full && open.commit == own.commit);
+            .filter(|open| open.scope == Scope::Full && open.commit == ended_facts.commit);
         let event = lifecycle::Event::SupersededBy(state.id.clone());
-        for other in self.states.runs_in_flight(&state.estate, same).await? {
+        for other in self.states.runs_in_flight(&state.estate, runs_of_commit).await? {
             let is_older = other.unverified_request().requested < state.request.requested;
             // A plan that was made after the apply is still valid.
             if is_older
@@ -367,7 +368,7 @@ impl Coordinator<'_> {
         &self,
         state: &Run,
         ledger: &Ledger,
-        of_head: Option<Rollout>,
+        head_rollout: Option<Rollout>,
     ) -> Result<Option<Rollout>, RunStateError> {
         let is_stale = state.progress.code.as_deref() == Some(RejectCode::Stale.as_str());
         let newer = match (state.status(), state.superseded_by()) {
@@ -376,7 +377,7 @@ impl Coordinator<'_> {
             (Status::Rejected, _) if is_stale => self.newer_run(state, ledger).await?,
             _ => return Ok(None),
         };
-        Ok(newer.map(|newer| newer.unverified_request().rollout()).or(of_head))
+        Ok(newer.map(|newer| newer.unverified_request().rollout()).or(head_rollout))
     }
 
     /// If the ended run did not bring the whole estate up to date, finds another run of the estate

@@ -247,14 +247,14 @@ impl Coordinator<'_> {
         rollout: &Rollout,
         graph: &Graph,
     ) -> Result<Option<UpstreamRun>, StepError> {
-        let own = BTreeSet::from([rollout.clone()]);
+        let own_rollouts = BTreeSet::from([rollout.clone()]);
         let predecessors = graph.predecessors(&state.estate);
         let candidate = Candidate {
             state,
             ledger: &Ledger::default(),
             predecessors,
-            rollouts: own.clone(),
-            own,
+            rollouts: own_rollouts.clone(),
+            own: own_rollouts,
             takes_over_waiting: false,
         };
         Ok(match self.judge(&candidate).await? {
@@ -373,12 +373,12 @@ impl Coordinator<'_> {
 
 /// The rollouts of the pushes that may have changed a run's estate and are not applied.
 fn unapplied_rollouts(run: &Run, ledger: &Ledger) -> Vec<Rollout> {
-    let Some(own) = run.commit() else { return Vec::new() };
+    let Some(own_commit) = run.commit() else { return Vec::new() };
     ledger
         .unapplied_pushes()
         .into_iter()
         .take(MAX_ROLLOUTS)
-        .map(|sha| Rollout::for_commit(&Commit { sha: sha.to_owned(), ..own.clone() }))
+        .map(|sha| Rollout::for_commit(&Commit { sha: sha.to_owned(), ..own_commit.clone() }))
         .collect()
 }
 

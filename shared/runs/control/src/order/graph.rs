@@ -139,14 +139,14 @@ impl Graph {
         tables: &BTreeMap<String, EstateTable>,
         requested: i64,
     ) {
-        let named = |name: &str| EstateReference::try_from(name.to_owned()).ok();
+        let parse_name = |name: &str| EstateReference::try_from(name.to_owned()).ok();
         for (name, _) in deployment.following(&commit.repository, &commit.branch) {
-            let Some((estate, table)) = named(name).zip(tables.get(name)) else { continue };
+            let Some((estate, table)) = parse_name(name).zip(tables.get(name)) else { continue };
             let declared: Estates = table
                 .depends_on
                 .iter()
                 .filter(|name| deployment.estates.contains_key(*name))
-                .filter_map(|name| named(name))
+                .filter_map(|name| parse_name(name))
                 .collect();
             let upstream = self.estates.entry(estate).or_default();
             if upstream.declared != declared && upstream.declared_at <= requested {
@@ -164,8 +164,8 @@ impl Graph {
         tables: &BTreeMap<String, EstateTable>,
     ) -> Graph {
         self.declare(deployment, commit, tables, PROPOSED);
-        let changed = self.estates.iter().filter(|(_, own)| own.declared_at == PROPOSED).map(
-            |(estate, own)| (estate.clone(), Upstream { read: Estates::new(), ..own.clone() }),
+        let changed = self.estates.iter().filter(|(_, entry)| entry.declared_at == PROPOSED).map(
+            |(estate, entry)| (estate.clone(), Upstream { read: Estates::new(), ..entry.clone() }),
         );
         Graph { written: 0, estates: changed.collect() }
     }
@@ -173,11 +173,11 @@ impl Graph {
     /// Adds the reads of a pull request, and takes over its declarations.
     pub(super) fn with_proposed(mut self, proposed: &Graph, deployment: &Deployment) -> Graph {
         for (estate, new) in &proposed.estates {
-            let own = self.estates.entry(estate.clone()).or_default();
-            own.read.extend(new.read.iter().cloned());
+            let entry = self.estates.entry(estate.clone()).or_default();
+            entry.read.extend(new.read.iter().cloned());
             if new.declared_at == PROPOSED {
-                own.declared = new.declared.clone();
-                own.declared_at = PROPOSED;
+                entry.declared = new.declared.clone();
+                entry.declared_at = PROPOSED;
             }
         }
         self.within(deployment)
@@ -194,13 +194,13 @@ impl Graph {
 
     /// Whether the plans of `estate` have read the outputs of `upstream`.
     pub(super) fn has_read(&self, estate: &EstateReference, upstream: &EstateReference) -> bool {
-        self.estates.get(estate).is_some_and(|own| own.read.contains(upstream))
+        self.estates.get(estate).is_some_and(|entry| entry.read.contains(upstream))
     }
 
     /// Whether `estate` depends directly on `upstream`.
     pub(super) fn depends_on(&self, estate: &EstateReference, upstream: &EstateReference) -> bool {
         self.has_read(estate, upstream)
-            || self.estates.get(estate).is_some_and(|own| own.declared.contains(upstream))
+            || self.estates.get(estate).is_some_and(|entry| entry.declared.contains(upstream))
     }
 
     /// The estates that depend on an estate, directly or not.
@@ -219,13 +219,13 @@ impl Graph {
         let edges = self.edges(Upstream::all, Direction::Down);
         let next = |estate: &EstateReference| edges.get(estate).into_iter().flatten().copied();
         let mut open: Vec<_> = estates.flat_map(next).collect();
-        let mut found = Estates::new();
+        let mut downstream = Estates::new();
         while let Some(estate) = open.pop() {
-            if found.insert(estate.clone()) {
+            if downstream.insert(estate.clone()) {
                 open.extend(next(estate));
             }
         }
-        found
+        downstream
     }
 
     /// Sorts estates so that each comes after those that it depends on. In a cycle, the dependency
@@ -269,7 +269,8 @@ impl Graph {
     /// The direct dependencies of an estate.
     pub fn dependencies(&self, estate: &EstateReference) -> Dependencies {
         let own = self.estates.get(estate).into_iter();
-        let upstream = own.flat_map(|own| own.all().map(|other| own.dependency(other, other)));
+        let upstream =
+            own.flat_map(|entry| entry.all().map(|other| entry.dependency(other, other)));
         let downstream = self
             .estates
             .iter()
@@ -284,8 +285,8 @@ impl Graph {
         direction: Direction,
     ) -> Edges<'g> {
         let mut edges = Edges::new();
-        for (estate, own) in &self.estates {
-            for other in upstream(own) {
+        for (estate, entry) in &self.estates {
+            for other in upstream(entry) {
                 let (from, to) = match direction {
                     Direction::Up => (estate, other),
                     Direction::Down => (other, estate),
@@ -310,14 +311,14 @@ fn reachable<'g>(from: &EstateReference, edges: &Edges<'g>) -> Vec<&'g EstateRef
     let next = |estate: &EstateReference| edges.get(estate).into_iter().flatten().copied();
     let mut open: VecDeque<&EstateReference> = next(from).collect();
     let mut seen = BTreeSet::new();
-    let mut found = Vec::new();
+    let mut reached = Vec::new();
     while let Some(estate) = open.pop_front() {
         if estate != from && seen.insert(estate) {
-            found.push(estate);
+            reached.push(estate);
             open.extend(next(estate));
         }
     }
-    found
+    reached
 }
 
 /// Stores the `depends_on` settings of a commit's `plumb.toml` in the dependency graph. Call it

@@ -77,11 +77,11 @@ impl Coordinator<'_> {
     ) -> Result<Promotion, StepError> {
         let states = &self.states;
         let facts = &run.facts();
-        let mut own =
+        let mut own_ledger =
             states.record_in_ledger(run, Event::StagesRead { run: facts, earlier }).await?;
         let compared = &mut Compared::new();
         for (estate, ledger) in earlier {
-            for doubt in own.doubts(facts, estate, ledger) {
+            for doubt in own_ledger.doubts(facts, estate, ledger) {
                 let files = match &doubt.files {
                     DoubtedFiles::Listed(files) => files.clone(),
                     DoubtedFiles::ChangedSince(before) => {
@@ -93,11 +93,11 @@ impl Coordinator<'_> {
                     || !files
                         .overlaps(&self.changed(run, [&doubt.base, &doubt.head], compared).await?)
                 {
-                    own = states.record_in_ledger(run, Event::DoubtResolved(&doubt)).await?;
+                    own_ledger = states.record_in_ledger(run, Event::DoubtResolved(&doubt)).await?;
                 }
             }
         }
-        add_missed(&mut gaps, &self.deployment, run, &own, earlier);
+        add_missed(&mut gaps, &self.deployment, run, &own_ledger, earlier);
         add_titles(states, &mut gaps, earlier).await?;
         let mut promotion = Promotion::default();
         promotion.add(gaps);

@@ -147,7 +147,7 @@ impl Coordinator<'_> {
         run: &Run,
         awaited: &[&EstateReference],
     ) -> Result<Vec<UpstreamRun>, RunStateError> {
-        let mut found = Vec::new();
+        let mut upstream_runs = Vec::new();
         for rollout in own_rollouts(run) {
             let tally = self.states.tally(&TallyId::rollout(&rollout)).await?;
             for estate in awaited {
@@ -155,12 +155,12 @@ impl Coordinator<'_> {
                 if let Some((Some(run), phase)) = standing.filter(|(_, phase)| !phase.has_ended()) {
                     let upstream =
                         UpstreamRun::new((*estate).clone(), run.clone(), rollout.clone());
-                    found.push((*phase != Phase::Held, upstream));
+                    upstream_runs.push((*phase != Phase::Held, upstream));
                 }
             }
         }
-        found.sort_by_key(|(ends_early, _)| *ends_early);
-        Ok(found.into_iter().map(|(_, upstream)| upstream).collect())
+        upstream_runs.sort_by_key(|(ends_early, _)| *ends_early);
+        Ok(upstream_runs.into_iter().map(|(_, upstream)| upstream).collect())
     }
 
     /// Finds a run of an earlier stage, in the same rollout, that blocks `run` even though its

@@ -210,7 +210,7 @@ impl Starter<'_> {
         if request.mode == Mode::Deploy {
             match Box::pin(self.examine(repositories, &request)).await {
                 Err(error) if error.is_retryable() => return Err(error),
-                found => moves = found.ok().flatten(),
+                result => moves = result.ok().flatten(),
             }
         } else if request.files.is_none() {
             match compare(repositories, &mut request).await {
@@ -234,9 +234,9 @@ impl Starter<'_> {
         let mut unaffected = Vec::new();
         if request.mode == Mode::Plan {
             let Commit { repository, branch, .. } = &request.commit;
-            let all = self.deployment.following(repository, branch).into_iter();
+            let followers = self.deployment.following(repository, branch).into_iter();
             unaffected.extend(
-                all.filter_map(|(name, _)| EstateReference::try_from(name.to_owned()).ok()),
+                followers.filter_map(|(name, _)| EstateReference::try_from(name.to_owned()).ok()),
             );
             unaffected.retain(|estate| !touched.contains(estate) && !reached.contains(estate));
             // Runs send the commit's combined status and replace the comment of an earlier commit,

@@ -101,11 +101,16 @@ async fn exceptions(
     let record = step.states.findings_record(estate).await?;
     let acknowledged: BTreeSet<&str> = record
         .findings()
-        .filter(|finding| finding.acknowledgement.as_ref().is_some_and(|given| given.until > now))
+        .filter(|finding| {
+            finding
+                .acknowledgement
+                .as_ref()
+                .is_some_and(|acknowledgement| acknowledgement.until > now)
+        })
         .map(|finding| &*finding.id)
         .collect();
     for finding in findings {
-        let why = if deployment.drift.mutes(&estate.0, finding) {
+        let reason = if deployment.drift.mutes(&estate.0, finding) {
             "is muted".to_owned()
         } else if acknowledged.contains(&*finding.id) {
             "is acknowledged".to_owned()
@@ -116,7 +121,7 @@ async fn exceptions(
         } else {
             continue;
         };
-        reasons.push(format!("It reverts {}, which {why}.", finding.title()));
+        reasons.push(format!("It reverts {}, which {reason}.", finding.title()));
     }
     Ok(reasons)
 }

@@ -146,10 +146,11 @@ fn messages(part: &StepReport) -> Vec<Message> {
         .iter()
         .filter(|verdict| matches!(verdict.outcome, Outcome::Warn | Outcome::Reject))
         .map(|verdict| (verdict.is_reject(), &verdict.message));
-    let all = objections.chain(part.messages.iter().map(|message| (message.error, &message.text)));
+    let all_messages =
+        objections.chain(part.messages.iter().map(|message| (message.error, &message.text)));
     let shorten = |(error, text): (bool, &String)| Message {
         error,
         text: text.chars().take(MAX_MESSAGE_LENGTH).collect(),
     };
-    all.take(MAX_MESSAGES).map(shorten).collect()
+    all_messages.take(MAX_MESSAGES).map(shorten).collect()
 }

@@ -159,7 +159,11 @@ impl<'p> Ownership<'p> {
         ownership
     }
 
-    async fn compare(&mut self, step: &Step<'_>, own: &[Transfer<'p>]) -> Result<(), StepError> {
+    async fn compare(
+        &mut self,
+        step: &Step<'_>,
+        own_transfers: &[Transfer<'p>],
+    ) -> Result<(), StepError> {
         let estate = &step.run.estate;
         let origin = step.origin()?;
         let deployment = step.environment.deployment().await?;
@@ -167,20 +171,20 @@ impl<'p> Ownership<'p> {
         // out a run with plan options, such as a destroy, because its changes are not the ones that
         // the commit describes.
         let commit = if origin.options.is_empty() { origin.commit.as_ref() } else { None };
-        let of_commit = commit.map(|commit| Transfers::for_commit(&step.states, commit));
-        let (imports, removals) = split(own);
+        let commit_transfers = commit.map(|commit| Transfers::for_commit(&step.states, commit));
+        let (imports, removals) = split(own_transfers);
         let planned = planned_imports(step, &deployment, commit, &imports, &removals).await?;
-        let importers = match &of_commit {
+        let importers = match &commit_transfers {
             Some(transfers) => exchange(transfers, estate, imports, removals).await?,
             None => BTreeMap::new(),
         };
-        let owners = self.owners(step, &deployment, own).await?;
+        let owners = self.owners(step, &deployment, own_transfers).await?;
         let mut removals = BTreeMap::new();
         let mut nameable = BTreeMap::new();
-        for Transfer { change, object, removal } in own {
-            let mut found = Vec::new();
+        for Transfer { change, object, removal } in own_transfers {
+            let mut overlaps = Vec::new();
             for owner in owners.get(object).into_iter().flatten() {
-                if let (None, Some(transfers)) = (removal, &of_commit)
+                if let (None, Some(transfers)) = (removal, &commit_transfers)
                     && !removals.contains_key(&owner.0)
                 {
                     removals.insert(&owner.0, transfers.removals(&owner.0).await?);
@@ -194,29 +198,29 @@ impl<'p> Ownership<'p> {
                         (None, Some(Removal::Destroy)) => Overlap::ImportsDestroyed,
                         (None, Some(Removal::Forget)) => Overlap::MovesIn,
                     };
-                found.push((overlap, owner, None));
+                overlaps.push((overlap, owner, None));
             }
             for importer in importers.get(object).into_iter().flatten() {
                 match removal {
-                    Some(Removal::Forget) => found.push((Overlap::MovesOut, importer, None)),
-                    // Skip an importing estate that is already in `found`. It has applied its
+                    Some(Removal::Forget) => overlaps.push((Overlap::MovesOut, importer, None)),
+                    // Skip an importing estate that is already in `overlaps`. It has applied its
                     // import, so it was reported above as managing the object.
                     Some(Removal::Destroy)
-                        if found.iter().all(|(_, other, _)| other.0 != importer.0) =>
+                        if overlaps.iter().all(|(_, other, _)| other.0 != importer.0) =>
                     {
-                        found.push((Overlap::DestroysImported, importer, None));
+                        overlaps.push((Overlap::DestroysImported, importer, None));
                     }
                     Some(Removal::Destroy) | None => {}
                 }
             }
             for (importer, plan) in planned.get(object).into_iter().flatten() {
                 if *removal == Some(Removal::Destroy)
-                    && found.iter().all(|(_, other, _)| other.0 != importer.0)
+                    && overlaps.iter().all(|(_, other, _)| other.0 != importer.0)
                 {
-                    found.push((Overlap::DestroysImported, importer, Some(plan)));
+                    overlaps.push((Overlap::DestroysImported, importer, Some(plan)));
                 }
             }
-            for (overlap, (other, address), plan) in found {
+            for (overlap, (other, address), plan) in overlaps {
                 let is_named =
                     *nameable.entry(other).or_insert_with(|| may_name(&deployment, estate, other));
                 self.has_unnamed_estate |= !is_named;
@@ -241,9 +245,9 @@ impl<'p> Ownership<'p> {
         &mut self,
         step: &Step<'_>,
         deployment: &Deployment,
-        own: &[Transfer<'_>],
+        own_transfers: &[Transfer<'_>],
     ) -> Result<BTreeMap<ObjectIdentity, Vec<Other>>, StepError> {
-        let objects: BTreeSet<&ObjectIdentity> = own
+        let objects: BTreeSet<&ObjectIdentity> = own_transfers
             .iter()
             .filter(|transfer| transfer.removal != Some(Removal::Forget))
             .map(|transfer| &transfer.object)
@@ -259,11 +263,11 @@ impl<'p> Ownership<'p> {
             return Ok(owners);
         }
         let budget = ReadBudget::for_request(&*step.environment.clock);
-        let found = step.states.owners(&others, &objects, &budget).await?;
-        let left_out = found.coverage.loading + found.coverage.skipped;
+        let ownership = step.states.owners(&others, &objects, &budget).await?;
+        let left_out = ownership.coverage.loading + ownership.coverage.skipped;
         self.problem =
             (left_out > 0).then(|| format!("the limit on requests left out {left_out} of them"));
-        for (estate, names) in found.resources {
+        for (estate, names) in ownership.resources {
             if let Some(object) = names.object {
                 owners.entry(object).or_default().push((estate, names.address));
             }
@@ -323,10 +327,10 @@ impl<'p> Ownership<'p> {
 type Imports = BTreeMap<ObjectIdentity, String>;
 type Removals = BTreeMap<ObjectIdentity, Removal>;
 
-fn split(own: &[Transfer<'_>]) -> (Imports, Removals) {
+fn split(own_transfers: &[Transfer<'_>]) -> (Imports, Removals) {
     let mut imports = BTreeMap::new();
     let mut removals = BTreeMap::new();
-    for Transfer { change, object, removal } in own {
+    for Transfer { change, object, removal } in own_transfers {
         match removal {
             Some(removal) => removals.extend([(object.clone(), *removal)]),
             None => imports.extend([(object.clone(), change.address.to_string())]),
@@ -389,13 +393,17 @@ async fn exchange(
 /// Whether the plans of `own` may mention the estate `other`: everyone who can read those plans
 /// must be allowed to read `other` too. That includes the readers of the repository of `own`, who
 /// see the plans in comments.
-fn may_name(deployment: &Deployment, own: &EstateReference, other: &EstateReference) -> bool {
+fn may_name(
+    deployment: &Deployment,
+    own_estate: &EstateReference,
+    other: &EstateReference,
+) -> bool {
     let repository = |estate: &EstateReference| {
         deployment.estates.get(estate.0.as_str()).and_then(|table| table.repository.as_ref())
     };
     let read = deployment::Action::Read;
     let mut readers =
-        deployment.principals.values().filter(|principal| principal.may(read, &own.0));
-    repository(own).is_none_or(|own| repository(other) == Some(own))
+        deployment.principals.values().filter(|principal| principal.may(read, &own_estate.0));
+    repository(own_estate).is_none_or(|own_repository| repository(other) == Some(own_repository))
         && readers.all(|reader| reader.may(read, &other.0))
 }

@@ -56,24 +56,25 @@ impl Contributions {
         run: &Run,
         ledger: &Ledger,
     ) -> Contributions {
-        let mut found = Contributions::default();
+        let mut contributions = Contributions::default();
         match open(states, hosts, run).await {
-            Ok(merges) => found.merges = merges,
-            Err(error) => found.unread_authors = Some(error),
+            Ok(merges) => contributions.merges = merges,
+            Err(error) => contributions.unread_authors = Some(error),
         }
         for change in ledger.contributions(&run.facts()).into_iter().rev() {
-            let index = found.look_up(change.commit.as_deref()).await.unwrap_or_else(|error| {
-                found.unread_authors = Some(error.into());
-                None
-            });
-            let index = index.unwrap_or_else(|| found.add(change.authors, None));
-            let contribution = &mut found.list[index];
+            let index =
+                contributions.look_up(change.commit.as_deref()).await.unwrap_or_else(|error| {
+                    contributions.unread_authors = Some(error.into());
+                    None
+                });
+            let index = index.unwrap_or_else(|| contributions.add(change.authors, None));
+            let contribution = &mut contributions.list[index];
             contribution.commits.extend(change.commit);
             contribution.is_refused |= change.is_declined;
             contribution.is_undone |= change.is_undone;
         }
-        found.list.reverse();
-        found
+        contributions.list.reverse();
+        contributions
     }
 
     fn add(&mut self, authors: BTreeSet<String>, merge: Option<Merge>) -> usize {
@@ -93,7 +94,9 @@ impl Contributions {
         }
         self.lookups += 1;
         let Some(number) = merges.number_of(sha).await? else { return Ok(None) };
-        if let Some(index) = self.list.iter().position(|known| known.number() == Some(number)) {
+        if let Some(index) =
+            self.list.iter().position(|contribution| contribution.number() == Some(number))
+        {
             return Ok(Some(index));
         }
         let merge = merges.merge(number).await?;
@@ -117,7 +120,7 @@ impl Contributions {
 
     /// The authors of a run's plan.
     pub(crate) fn authorship(&self, run: &Run) -> Authorship {
-        let own = run.commit().and_then(|commit| self.for_commit(commit));
+        let own_contribution = run.commit().and_then(|commit| self.for_commit(commit));
         let mut logins: BTreeSet<_> =
             self.list.iter().flat_map(|contribution| &contribution.authors).cloned().collect();
         if run.kind() != RunKind::Push {
@@ -130,7 +133,7 @@ impl Contributions {
                 .flat_map(|contribution| &contribution.commits)
                 .cloned()
                 .collect(),
-            is_merged: own.is_some_and(|own| own.merge.is_some()),
+            is_merged: own_contribution.is_some_and(|contribution| contribution.merge.is_some()),
         }
     }
 }

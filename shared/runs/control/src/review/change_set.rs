@@ -81,7 +81,7 @@ impl ChangeSet {
     pub(super) fn is_part_of(&self, other: &ChangeSet) -> bool {
         self.0
             .iter()
-            .all(|(name, own)| other.0.get(name).is_some_and(|c| c.hashes() == own.hashes()))
+            .all(|(name, change)| other.0.get(name).is_some_and(|c| c.hashes() == change.hashes()))
     }
 }
 
@@ -165,25 +165,25 @@ fn displayed(report: PlanReport) -> BTreeMap<String, Displayed> {
     let mut room = MAX_LINE_BYTES;
     let mut describe = |json: serde_json::Result<Vec<u8>>, verb, rows: &[DiffRow]| {
         let lines = lines(rows);
-        let left = room.checked_sub(lines.iter().map(String::len).sum());
-        room = left.unwrap_or(room);
+        let remaining = room.checked_sub(lines.iter().map(String::len).sum());
+        room = remaining.unwrap_or(room);
         // A report is strings and numbers, which always have a JSON form.
         let hash = Hasher::new().add(json.unwrap_or_default()).hex();
-        Displayed { hash, verb, lines: left.map(|_| lines) }
+        Displayed { hash, verb, lines: remaining.map(|_| lines) }
     };
-    let mut all = BTreeMap::new();
+    let mut displayed_changes = BTreeMap::new();
     for change in report.changes {
         // Leave `resource` out of the hash. It is an index into the report, so it would differ
         // between two plans that have this same change but different other changes.
         let change = ChangeReport { resource: None, ..change };
         let shown = describe(serde_json::to_vec(&change), change.verb(), &change.rows);
-        all.insert(object_name(&change.address, change.deposed.as_deref()), shown);
+        displayed_changes.insert(object_name(&change.address, change.deposed.as_deref()), shown);
     }
     for output in report.outputs {
         let shown = describe(serde_json::to_vec(&output), "change", &output.rows);
-        all.insert(output_name(&output.name), shown);
+        displayed_changes.insert(output_name(&output.name), shown);
     }
-    all
+    displayed_changes
 }
 
 /// Formats the rows of a diff as lines such as `~ tags.Name = "a" -> "b"`. Each has the attribute's

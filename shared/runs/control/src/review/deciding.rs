@@ -63,7 +63,7 @@ pub(crate) async fn decide(
         if let Some(error) = &contributions.unread_authors {
             return Err(unreadable(error));
         }
-        if contributions.for_commit(commit).is_some_and(|own| own.is_refused) {
+        if contributions.for_commit(commit).is_some_and(|contribution| contribution.is_refused) {
             return Err(refusal(DECLINED));
         }
         let edit = states.last_edit(origin.estate.0.as_str(), commit).await?;
@@ -163,20 +163,23 @@ impl Search<'_> {
         }
         let request = self.with_reviews(&merge).await?.ok_or_else(|| refusal(NOT_MERGED))?;
         let earlier = self.earlier(merge.number).await?;
-        let own = self.reviewed(&request, &earlier.authors).await?;
-        let differences =
-            differences::describe(&own.shown.changes, &own.planned, &earlier.approved);
+        let own_review = self.reviewed(&request, &earlier.authors).await?;
+        let differences = differences::describe(
+            &own_review.shown.changes,
+            &own_review.planned,
+            &earlier.approved,
+        );
         if !differences.is_empty() {
             let number = request.number;
             let reason =
                 format!("its changes differ from those reviewed in pull request #{number}");
             return Err(Stop::Refused([vec![heading(&reason)], differences].concat()));
         }
-        let holder = self.store.reserve(&own.shown.run, &self.origin.run).await?;
+        let holder = self.store.reserve(&own_review.shown.run, &self.origin.run).await?;
         if holder != self.origin.run {
             return Err(refusal(&format!("the review was already used by run {holder}")));
         }
-        let mut reviews = vec![own.review];
+        let mut reviews = vec![own_review.review];
         for (preview, review) in earlier.reviews {
             // Mark the earlier pull request's review as used, but continue even if another run has
             // already used it. The run of that earlier merge may have, and may still be applying.
@@ -206,8 +209,8 @@ impl Search<'_> {
 
     /// Considers all unapplied work outside the pull request `own`, even later work: that may have
     /// changed a script that the estate's `paths` setting does not list.
-    async fn earlier(&self, own: u64) -> Result<Earlier, Stop> {
-        let is_other = |contribution: &&Contribution| contribution.number() != Some(own);
+    async fn earlier(&self, own_number: u64) -> Result<Earlier, Stop> {
+        let is_other = |contribution: &&Contribution| contribution.number() != Some(own_number);
         let others: Vec<_> = self.contributions.list.iter().filter(is_other).collect();
         let mut earlier = Earlier::default();
         for (age, other) in others.into_iter().rev().enumerate().rev() {

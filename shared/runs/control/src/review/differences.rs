@@ -74,15 +74,15 @@ fn changed(name: &str, old: &Change, new: &Change) -> String {
 
 fn only_in(lines: &[String], other: &[String], label: &str) -> String {
     let other: BTreeSet<&String> = other.iter().collect();
-    let own: Vec<&String> = lines.iter().filter(|line| !other.contains(line)).collect();
+    let unique_lines: Vec<&String> = lines.iter().filter(|line| !other.contains(line)).collect();
     let mut text = String::new();
-    for line in own.iter().take(MAX_LINES) {
+    for line in unique_lines.iter().take(MAX_LINES) {
         let end = line.char_indices().nth(MAX_LINE_LENGTH).map(|(end, _)| end);
         let line = end.map_or_else(|| (*line).clone(), |end| format!("{}…", &line[..end]));
         text.push_str(&format!("\n  {label} {line}"));
     }
-    if own.len() > MAX_LINES {
-        text.push_str(&format!("\n  {label} ({} more lines)", own.len() - MAX_LINES));
+    if unique_lines.len() > MAX_LINES {
+        text.push_str(&format!("\n  {label} ({} more lines)", unique_lines.len() - MAX_LINES));
     }
     text
 }

@@ -49,7 +49,7 @@ pub(super) struct Words(String);
 impl Words {
     pub(super) fn from_name(name: &str) -> Words {
         let words = name.split(|c: char| !c.is_alphanumeric()).filter(|word| !word.is_empty());
-        Words(words.fold(" ".to_owned(), |all, word| all + &word.to_lowercase() + " "))
+        Words(words.fold(" ".to_owned(), |text, word| text + &word.to_lowercase() + " "))
     }
 
     /// Whether the words of `part` follow each other here.
@@ -105,12 +105,13 @@ impl Directory {
         terms: &BTreeSet<Term>,
         min_terms: usize,
     ) -> Vec<&EstateReference> {
-        let wanted: HashSet<&[u8]> = terms.iter().map(|term| term.0.as_bytes()).collect();
+        let wanted_terms: HashSet<&[u8]> = terms.iter().map(|term| term.0.as_bytes()).collect();
         self.terms
             .iter()
             .filter(|(_, packed)| {
-                let own = packed.as_bytes().chunks(LENGTH);
-                own.filter(|term| wanted.contains(term)).take(min_terms).count() == min_terms
+                let estate_terms = packed.as_bytes().chunks(LENGTH);
+                estate_terms.filter(|term| wanted_terms.contains(term)).take(min_terms).count()
+                    == min_terms
             })
             .map(|(estate, _)| estate)
             .collect()

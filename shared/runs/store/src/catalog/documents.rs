@@ -77,9 +77,9 @@ impl Manifest {
         states: &RunStates,
         estate: &EstateReference,
     ) -> Result<Option<Manifest>, RunStateError> {
-        let found: Option<Stamped<Manifest>> =
+        let manifest: Option<Stamped<Manifest>> =
             states.document(&keys::catalog_manifest(estate)?).await?;
-        Ok(found.map(|stamped| stamped.content))
+        Ok(manifest.map(|stamped| stamped.content))
     }
 
     /// Whether the estate has a catalog of the records with this serial.
@@ -106,8 +106,8 @@ pub(super) async fn read_names(
     states: &RunStates,
     estate: &EstateReference,
 ) -> Result<Vec<Names>, RunStateError> {
-    let found: Option<Stamped<Vec<Names>>> = states.document(&keys::catalog_names(estate)?).await?;
-    Ok(found.map(|stamped| stamped.content).unwrap_or_default())
+    let names: Option<Stamped<Vec<Names>>> = states.document(&keys::catalog_names(estate)?).await?;
+    Ok(names.map(|stamped| stamped.content).unwrap_or_default())
 }
 
 pub(super) fn shard_of(address: &str, shards: NonZeroU8) -> u8 {

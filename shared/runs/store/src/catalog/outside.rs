@@ -33,19 +33,21 @@ impl<'a> OutsideChanges<'a> {
             .filter(|change| change.deposed.is_none())
             .map(|change| (&change.address, change))
             .collect();
-        let found = plan.drift.iter().filter_map(|drift| {
+        let outside_changes = plan.drift.iter().filter_map(|drift| {
             let own = planned.get(&drift.address).filter(|change| change.action != Action::NoOp);
-            let found = match (drift.action, own) {
+            let outside_change = match (drift.action, own) {
                 (Action::Delete, _) => OutsideChange::Deleted,
                 (Action::Update, None) => OutsideChange::Changed(differences(drift)),
-                (Action::Update, Some(own)) if own.action == Action::Update => {
-                    OutsideChange::Changed(&differences(drift) - &differences(own))
+                (Action::Update, Some(planned_change))
+                    if planned_change.action == Action::Update =>
+                {
+                    OutsideChange::Changed(&differences(drift) - &differences(planned_change))
                 }
                 _ => return None,
             };
-            Some((drift.address.to_string(), found))
+            Some((drift.address.to_string(), outside_change))
         });
-        OutsideChanges { run, found: found.collect() }
+        OutsideChanges { run, found: outside_changes.collect() }
     }
 
     /// Splits one address's `events` (oldest first) into changes that a run made and changes that
@@ -57,26 +59,26 @@ impl<'a> OutsideChanges<'a> {
         published: &[RecordEvent],
     ) {
         for mut event in std::mem::take(events) {
-            let found = if event.run.as_deref() == Some(self.run.as_str()) {
+            let outside_change = if event.run.as_deref() == Some(self.run.as_str()) {
                 self.found.get(address).cloned()
             } else {
                 found_earlier(&event, published)
             };
-            match (event.kind, found) {
+            match (event.kind, outside_change) {
                 (RecordEventKind::Removed, Some(OutsideChange::Deleted)) => {
                     event.kind = RecordEventKind::FoundDeleted;
                 }
                 (RecordEventKind::Changed, Some(OutsideChange::Changed(names))) => {
-                    let (attributes, own): (Vec<_>, Vec<_>) =
+                    let (attributes, own_attributes): (Vec<_>, Vec<_>) =
                         event.attributes.drain(..).partition(|name| names.contains(name));
                     if !attributes.is_empty() {
                         let kind = RecordEventKind::FoundChanged;
                         events.push(RecordEvent { kind, attributes, ..event.clone() });
                     }
-                    if own.is_empty() {
+                    if own_attributes.is_empty() {
                         continue;
                     }
-                    event.attributes = own;
+                    event.attributes = own_attributes;
                 }
                 _ => {}
             }
@@ -87,10 +89,10 @@ impl<'a> OutsideChanges<'a> {
 
 fn found_earlier(event: &RecordEvent, published: &[RecordEvent]) -> Option<OutsideChange> {
     let is_same = |earlier: &&RecordEvent| (&earlier.run, earlier.time) == (&event.run, event.time);
-    let found = published.iter().filter(is_same).find(|earlier| earlier.kind.is_found())?;
-    Some(match found.kind {
+    let earlier_event = published.iter().filter(is_same).find(|earlier| earlier.kind.is_found())?;
+    Some(match earlier_event.kind {
         RecordEventKind::FoundDeleted => OutsideChange::Deleted,
-        _ => OutsideChange::Changed(found.attributes.iter().cloned().collect()),
+        _ => OutsideChange::Changed(earlier_event.attributes.iter().cloned().collect()),
     })
 }
 

@@ -47,26 +47,26 @@ impl PlannedImports {
     ) -> Result<PlannedImports, RunStateError> {
         let time = states.clock().seconds();
         let change = |stored: &mut Option<PlannedImports>| {
-            let PlannedImports(mut all) = stored.clone().unwrap_or_default();
-            for objects in all.values_mut() {
+            let PlannedImports(mut by_estate) = stored.clone().unwrap_or_default();
+            for objects in by_estate.values_mut() {
                 objects.retain(|_, import| time.saturating_sub(import.time) < LIFETIME);
             }
             if let Some(Commit { sha, pull_request, .. }) = commit {
-                let own = all.entry(estate.clone()).or_default();
-                own.retain(|object, _| !removes(object));
+                let estate_imports = by_estate.entry(estate.clone()).or_default();
+                estate_imports.retain(|object, _| !removes(object));
                 for (object, address) in imports {
-                    if own.len() < MAX_IMPORTS || own.contains_key(object) {
+                    if estate_imports.len() < MAX_IMPORTS || estate_imports.contains_key(object) {
                         let address = address.clone();
                         let sha = sha.clone();
                         let import =
                             PlannedImport { address, sha, pull_request: *pull_request, time };
-                        own.insert(object.clone(), import);
+                        estate_imports.insert(object.clone(), import);
                     }
                 }
             }
-            all.retain(|_, objects| !objects.is_empty());
-            if stored.is_some() || !all.is_empty() {
-                *stored = Some(PlannedImports(all));
+            by_estate.retain(|_, objects| !objects.is_empty());
+            if stored.is_some() || !by_estate.is_empty() {
+                *stored = Some(PlannedImports(by_estate));
             }
         };
         Ok(states.change_document(&keys::planned_imports()?, change).await?.unwrap_or_default())

@@ -118,9 +118,9 @@ impl Publication<'_> {
             for name in [id, arn] {
                 *masked |= name.take_if(|name| secrets.finds_in(name)).is_some();
             }
-            let all = events.remove(&resource.names.address).unwrap_or_default();
-            resource.earlier_events = all.len().saturating_sub(MAX_EVENTS);
-            resource.history = all.into_iter().rev().take(MAX_EVENTS).collect();
+            let resource_events = events.remove(&resource.names.address).unwrap_or_default();
+            resource.earlier_events = resource_events.len().saturating_sub(MAX_EVENTS);
+            resource.history = resource_events.into_iter().rev().take(MAX_EVENTS).collect();
         }
         let (hidden, shown): (Vec<_>, Vec<_>) =
             resources.into_iter().partition(|resource| secrets.finds_in(&resource.names.address));
@@ -198,7 +198,7 @@ impl Publication<'_> {
         // A name that is masked only because it contains a secret still identifies the object, as
         // when an SSM parameter holds the account's ID. Its digest is never shown on a page.
         let is_sensitive = |name: &&str| {
-            let attribute = value.as_map().and_then(|all| all.get(*name));
+            let attribute = value.as_map().and_then(|attributes| attributes.get(*name));
             value.marks().is_secret()
                 || attribute.is_some_and(|attribute| attribute.marks().is_secret())
         };

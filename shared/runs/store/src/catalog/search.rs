@@ -71,10 +71,10 @@ impl RunStates {
         let exact: BTreeSet<_> = exact.into_iter().collect();
         let mut candidates = directory.estates_with(&words, words.len());
         candidates.sort_by_key(|estate| !exact.contains(estate));
-        let mut found =
+        let mut results =
             read(self, &directory, candidates, &|names| query.fit(names).is_some()).await?;
-        found.resources.sort_by_cached_key(|(_, names)| (query.fit(names), names.removed));
-        Ok(found)
+        results.resources.sort_by_cached_key(|(_, names)| (query.fit(names), names.removed));
+        Ok(results)
     }
 
     /// The resources of these estates that record one of the objects.
@@ -107,8 +107,8 @@ async fn read(
     let mut reads = Vec::new();
     for estate in candidates.into_iter().take(MAX_CANDIDATES) {
         reads.push(async move {
-            let wanted = read_names(states, estate).await?.into_iter().filter(is_wanted);
-            Ok::<Vec<_>, RunStateError>(wanted.map(|names| (estate.clone(), names)).collect())
+            let wanted_names = read_names(states, estate).await?.into_iter().filter(is_wanted);
+            Ok::<Vec<_>, RunStateError>(wanted_names.map(|names| (estate.clone(), names)).collect())
         });
     }
     Ok(SearchResults { resources: iter(reads).buffered(AT_ONCE).try_concat().await?, coverage })

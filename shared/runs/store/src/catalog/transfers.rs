@@ -56,8 +56,8 @@ impl<'a> Transfers<'a> {
         removals: Removals,
     ) -> Result<(), RunStateError> {
         if !imports.is_empty() {
-            let add = |all: &mut Option<Imports>| {
-                all.get_or_insert_default().insert(estate.clone(), imports.clone());
+            let add = |stored: &mut Option<Imports>| {
+                stored.get_or_insert_default().insert(estate.clone(), imports.clone());
             };
             self.states.change_document(&keys::imports(&self.commit)?, add).await?;
         }

@@ -52,7 +52,7 @@ fn limit_rows(findings: &mut [Finding], mut room: usize) {
         let hcl = finding.configuration.as_ref().map(|edit| &edit.hcl);
         let size = serde_json::to_vec(&(&finding.rows, hcl)).map_or(0, |json| json.len());
         match room.checked_sub(size) {
-            Some(left) => room = left,
+            Some(remaining) => room = remaining,
             None => *finding = without_values(finding),
         }
     }
@@ -175,9 +175,9 @@ impl FindingsRecord {
             .flat_map(|recent| &recent.resolved)
             .map(|resolved| (&resolved.id, &resolved.fingerprint))
             .collect();
-        for found in &check.findings {
-            let is_left_to_run = check.overlaps_run && found.kind == FindingKind::Pending;
-            if is_left_to_run && !earlier.get(&found.id).is_some_and(Entry::is_open) {
+        for new_finding in &check.findings {
+            let is_left_to_run = check.overlaps_run && new_finding.kind == FindingKind::Pending;
+            if is_left_to_run && !earlier.get(&new_finding.id).is_some_and(Entry::is_open) {
                 continue;
             }
             // Reset these fields: the plan function cannot know them, and must not be able to forge
@@ -186,40 +186,44 @@ impl FindingsRecord {
                 acknowledgement: None,
                 attribution: None,
                 automatic_revert: None,
-                ..found.clone()
+                ..new_finding.clone()
             };
             let mut entry =
                 Entry { finding, seen: began, announced: is_left_to_run, reverted: None };
-            match earlier.remove(&found.id) {
+            match earlier.remove(&new_finding.id) {
                 Some(newer) if newer.seen > began => entry = newer,
-                Some(same)
-                    if same.finding.fingerprint == found.fingerprint
-                        && same.was_reverted_by(began) =>
+                Some(previous_entry)
+                    if previous_entry.finding.fingerprint == new_finding.fingerprint
+                        && previous_entry.was_reverted_by(began) =>
                 {
-                    entry.finding.acknowledgement = same.finding.acknowledgement;
+                    entry.finding.acknowledgement = previous_entry.finding.acknowledgement;
                 }
-                Some(same) if same.finding.fingerprint == found.fingerprint => {
-                    entry.announced = same.announced;
-                    entry.reverted = same.reverted;
-                    entry.finding.since = same.finding.since;
-                    entry.finding.acknowledgement = same.finding.acknowledgement;
-                    entry.finding.attribution = same.finding.attribution;
-                    entry.finding.automatic_revert = same.finding.automatic_revert;
-                    if found.kind == FindingKind::Pending {
-                        entry.finding.configuration = same.finding.configuration;
+                Some(previous_entry)
+                    if previous_entry.finding.fingerprint == new_finding.fingerprint =>
+                {
+                    entry.announced = previous_entry.announced;
+                    entry.reverted = previous_entry.reverted;
+                    entry.finding.since = previous_entry.finding.since;
+                    entry.finding.acknowledgement = previous_entry.finding.acknowledgement;
+                    entry.finding.attribution = previous_entry.finding.attribution;
+                    entry.finding.automatic_revert = previous_entry.finding.automatic_revert;
+                    if new_finding.kind == FindingKind::Pending {
+                        entry.finding.configuration = previous_entry.finding.configuration;
                     }
                 }
-                Some(other) if !found.kind.needs_attention() => recent.resolve(other),
+                Some(other) if !new_finding.kind.needs_attention() => recent.resolve(other),
                 // The outside change was accepted into the records, but the configuration is not
                 // updated yet. Keep the earlier finding's suggested configuration.
                 Some(other)
-                    if found.kind == FindingKind::Pending
+                    if new_finding.kind == FindingKind::Pending
                         && other.finding.kind != FindingKind::Pending
                         && !other.finding.is_unconfigured() =>
                 {
                     entry.finding.configuration = other.finding.configuration;
                 }
-                None if resolved_later.contains(&(&found.id, &found.fingerprint)) => continue,
+                None if resolved_later.contains(&(&new_finding.id, &new_finding.fingerprint)) => {
+                    continue;
+                }
                 Some(_) | None => {}
             }
             self.entries.push(entry);

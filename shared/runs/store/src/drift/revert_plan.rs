@@ -23,7 +23,7 @@ pub fn objections(saved: &SavedPlan) -> Vec<String> {
     }
     let drift = plan.drift.iter().filter(|drift| drift.deposed.is_none());
     let drift: BTreeMap<_, _> = drift.map(|drift| (&drift.address, drift)).collect();
-    let mut found = Vec::new();
+    let mut objections = Vec::new();
     for change in &changes.resources {
         let address = &change.address;
         let is_moved = change.previous_address.as_ref().is_some_and(|previous| previous != address);
@@ -34,7 +34,7 @@ pub fn objections(saved: &SavedPlan) -> Vec<String> {
                 // An update needs no check for provisioners, because they run only when an object
                 // is created or destroyed.
                 let drift = drift.get(address).copied();
-                found.extend(update_objection(change, drift, &source.configuration));
+                objections.extend(update_objection(change, drift, &source.configuration));
                 continue;
             }
             Action::Create => "creates",
@@ -43,17 +43,17 @@ pub fn objections(saved: &SavedPlan) -> Vec<String> {
             Action::Delete => "destroys",
             Action::Forget => "forgets",
         };
-        found.push(format!("It {verb} {address}."));
+        objections.push(format!("It {verb} {address}."));
     }
-    found.extend(plan.imports.keys().map(|address| format!("It imports {address}.")));
-    found
+    objections.extend(plan.imports.keys().map(|address| format!("It imports {address}.")));
+    objections
         .extend(changes.actions.all.iter().map(|action| format!("It invokes {}.", action.address)));
     let outputs = changes.outputs.iter().filter(|(_, output)| output.action != Action::NoOp);
-    found.extend(outputs.map(|(name, _)| format!("It changes output.{name}.")));
+    objections.extend(outputs.map(|(name, _)| format!("It changes output.{name}.")));
     if !changes.deferred.is_empty() {
-        found.push("It defers changes to a later plan.".to_owned());
+        objections.push("It defers changes to a later plan.".to_owned());
     }
-    found
+    objections
 }
 
 fn update_objection(

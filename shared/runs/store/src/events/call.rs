@@ -164,8 +164,8 @@ fn references(record: &Value, scope: Scope<'_>) -> BTreeMap<Digest, Reference> {
         let Some(identifier) = Identifier::parse(text) else { continue };
         let (digests, reference) = digests(identifier, position, scope);
         for digest in digests {
-            let known = references.entry(digest).or_insert(reference);
-            *known = reference.max(*known);
+            let recorded_reference = references.entry(digest).or_insert(reference);
+            *recorded_reference = reference.max(*recorded_reference);
         }
     }
     references
@@ -195,19 +195,20 @@ fn digests(
     position: Reference,
     scope: Scope<'_>,
 ) -> (Vec<Digest>, Reference) {
-    let named = |scope: Scope<'_>, name: &str| scope.with_wider().map(|scope| scope.digest(name));
+    let digests_for_name =
+        |scope: Scope<'_>, name: &str| scope.with_wider().map(|scope| scope.digest(name));
     match (identifier, position) {
         (Identifier::Arn(arn), Reference::Subject)
             if [arn.scope.service, "tagging"].contains(&scope.service) =>
         {
-            let names = arn.name().into_iter().flat_map(|name| named(arn.scope, name));
+            let names = arn.name().into_iter().flat_map(|name| digests_for_name(arn.scope, name));
             (names.chain([arn.digest()]).collect(), Reference::Subject)
         }
         (Identifier::Arn(arn), _) => (vec![arn.digest()], Reference::Mention),
         (Identifier::Id(_), _) => (vec![identifier.digest(scope)], position),
         // A name that is only mentioned is too ambiguous: any tag or description could be "main".
         (Identifier::Name(_), Reference::Mention) => (Vec::new(), position),
-        (Identifier::Name(name), _) => (named(scope, name).into(), position),
+        (Identifier::Name(name), _) => (digests_for_name(scope, name).into(), position),
     }
 }
 
@@ -216,14 +217,14 @@ fn digests(
 fn collect_strings<'v>(
     value: &'v Value,
     position: Reference,
-    found: &mut Vec<(&'v str, Reference)>,
+    strings: &mut Vec<(&'v str, Reference)>,
 ) {
     let mut open = VecDeque::from([(value, position)]);
-    while found.len() < MAX_STRINGS
+    while strings.len() < MAX_STRINGS
         && let Some((value, position)) = open.pop_front()
     {
         match value {
-            Value::String(text) => found.push((text, position)),
+            Value::String(text) => strings.push((text, position)),
             Value::Array(items) => open.extend(items.iter().map(|item| (item, position))),
             Value::Object(members) => open.extend(members.iter().map(|(name, member)| {
                 let first = member.as_array().and_then(|items| items.first()).unwrap_or(member);

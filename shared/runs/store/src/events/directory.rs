@@ -35,11 +35,15 @@ impl Directory {
         &self,
         digests: impl Iterator<Item = &'d Digest>,
     ) -> Vec<EstateReference> {
-        let wanted: HashSet<&[u8]> = digests.map(|digest| digest.as_str().as_bytes()).collect();
+        let wanted_digests: HashSet<&[u8]> =
+            digests.map(|digest| digest.as_str().as_bytes()).collect();
         self.estates
             .iter()
             .filter(|(_, packed)| {
-                packed.as_bytes().chunks(Digest::LENGTH).any(|digest| wanted.contains(digest))
+                packed
+                    .as_bytes()
+                    .chunks(Digest::LENGTH)
+                    .any(|digest| wanted_digests.contains(digest))
             })
             .map(|(estate, _)| estate.clone())
             .collect()

@@ -71,7 +71,7 @@ impl History {
         {
             return;
         }
-        self.calls.insert(self.calls.partition_point(|known| *known < call), call);
+        self.calls.insert(self.calls.partition_point(|recorded| *recorded < call), call);
         if self.calls.len() > MAX_CALLS {
             // Keep each principal's last call if possible, so that many calls by one cannot hide
             // another.

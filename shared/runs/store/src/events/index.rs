@@ -56,8 +56,8 @@ impl ResourceIndex {
                 && redactor.conceal(&address) == address
             {
                 let identifiers = identifiers(&resource.ty, object, redactor);
-                let of_provider = accounts.entry(&object.provider).or_default();
-                of_provider.extend(identifiers.account().map(str::to_owned));
+                let provider_accounts = accounts.entry(&object.provider).or_default();
+                provider_accounts.extend(identifiers.account().map(str::to_owned));
                 resources.push((address, &object.provider, identifiers));
             }
         }
@@ -69,7 +69,7 @@ impl ResourceIndex {
             // other resources, if those are all in one.
             let account = accounts
                 .get(provider)
-                .filter(|all| all.len() == 1)
+                .filter(|candidates| candidates.len() == 1)
                 .and_then(BTreeSet::first)
                 .map_or("", String::as_str);
             for digest in identifiers.digests(account) {

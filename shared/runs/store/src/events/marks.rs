@@ -66,8 +66,10 @@ impl Marks {
 
     /// Adds the calls that are not known yet.
     pub fn add(&mut self, hits: &[Hit<'_>], now: i64) {
-        let mut known: BTreeSet<Digest> = self.events.iter().cloned().collect();
-        for Hit { call, instances } in hits.iter().filter(|hit| known.insert(hit.call.id.clone())) {
+        let mut seen_events: BTreeSet<Digest> = self.events.iter().cloned().collect();
+        for Hit { call, instances } in
+            hits.iter().filter(|hit| seen_events.insert(hit.call.id.clone()))
+        {
             self.events.push(call.id.clone());
             self.pending_events += 1;
             for (address, reference) in instances {
@@ -86,14 +88,14 @@ impl Marks {
 
     pub fn enqueue(&mut self, targets: Targets) {
         let pending = self.pending.take().unwrap_or(Targets::Instances(BTreeSet::new()));
-        let mut all = Targets::WholeEstate;
-        if let (Targets::Instances(mut pending), Targets::Instances(more)) = (pending, targets) {
-            pending.extend(more);
+        let mut combined = Targets::WholeEstate;
+        if let (Targets::Instances(mut pending), Targets::Instances(added)) = (pending, targets) {
+            pending.extend(added);
             if pending.len() <= MAX_TARGETS {
-                all = Targets::Instances(pending);
+                combined = Targets::Instances(pending);
             }
         }
-        self.pending = Some(all);
+        self.pending = Some(combined);
     }
 
     /// Drops the instances whose last event has expired, and the oldest ones if there are too many.

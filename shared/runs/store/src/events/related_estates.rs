@@ -18,10 +18,10 @@ pub async fn estates_related_to(
 }
 
 fn digests(question: &Question) -> Vec<Digest> {
-    let own = || question.identifiers().iter().map(String::as_str);
+    let own_identifiers = || question.identifiers().iter().map(String::as_str);
     let unknown = Scope { service: "", account: "", region: "" };
-    let scope = own().find_map(Arn::parse).map_or(unknown, |arn| arn.scope);
-    own()
+    let scope = own_identifiers().find_map(Arn::parse).map_or(unknown, |arn| arn.scope);
+    own_identifiers()
         .chain(question.values())
         .filter_map(Identifier::parse)
         .flat_map(|identifier| scope.with_wider().map(|scope| identifier.digest(scope)))

@@ -132,17 +132,17 @@ impl<'a> ResourceIdentifiers<'a> {
 
     /// The digests of the attributes that most types use for themselves and their parents.
     fn usual_digests(&self, account: &str) -> BTreeSet<Digest> {
-        let own = OWN.into_iter().filter_map(|name| self.identifier(name));
+        let own_identifiers = OWN.into_iter().filter_map(|name| self.identifier(name));
         if let Some(arn) = self.arn() {
-            return own.map(|identifier| identifier.digest(arn.scope)).collect();
+            return own_identifiers.map(|identifier| identifier.digest(arn.scope)).collect();
         }
         let scope = self.scope_without_arn(account);
         let Some(parent) = PARENTS.into_iter().find_map(|name| self.identifier(name)) else {
-            return own.map(|identifier| identifier.digest(scope)).collect();
+            return own_identifiers.map(|identifier| identifier.digest(scope)).collect();
         };
         // A child resource's name is unique only within its parent, so use only its generated IDs
         // and its parent's identifier.
-        let ids = own.filter(|identifier| matches!(identifier, Identifier::Id(_)));
+        let ids = own_identifiers.filter(|identifier| matches!(identifier, Identifier::Id(_)));
         let mut digests: BTreeSet<_> =
             ids.chain([parent]).map(|identifier| identifier.digest(scope)).collect();
         if let Identifier::Arn(arn) = parent {

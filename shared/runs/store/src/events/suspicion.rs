@@ -28,12 +28,12 @@ pub async fn suspected_drift_in(
     estate: &EstateReference,
     now: i64,
 ) -> SuspectedDrift {
-    let found = match stores.existing_runs().await {
+    let result = match stores.existing_runs().await {
         Ok(store) => marked(&*store, estate).await,
         Err(StoresError::Store(StoreError::RootMissing { .. })) => Ok(SuspectedDrift::default()),
         Err(_) => Ok(everything(now)),
     };
-    found.unwrap_or_else(|error| {
+    result.unwrap_or_else(|error| {
         if is_denied(&error) { SuspectedDrift::default() } else { everything(now) }
     })
 }

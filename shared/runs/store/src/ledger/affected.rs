@@ -50,9 +50,9 @@ impl RunStates {
         if !unplanned.is_empty() {
             let previews = self.previews_of(&unplanned, max_reads).await.unwrap_or_default();
             estates.retain(|estate| {
-                previews
-                    .get(estate)
-                    .is_none_or(|own| !moves.iter().all(|moved| own.spare(mode, &moved.files)))
+                previews.get(estate).is_none_or(|estate_previews| {
+                    !moves.iter().all(|moved| estate_previews.spare(mode, &moved.files))
+                })
             });
         }
         estates

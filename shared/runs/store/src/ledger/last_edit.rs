@@ -24,8 +24,8 @@ impl RunStates {
         edit: &str,
     ) -> Result<(), RunStateError> {
         let edit = Commit { sha: edit.to_owned(), ..commit.clone() };
-        let record = |known: &mut Option<Commit>| {
-            known.get_or_insert_with(|| edit.clone());
+        let record = |stored: &mut Option<Commit>| {
+            stored.get_or_insert_with(|| edit.clone());
         };
         self.change_document(&key_of(estate, commit)?, record).await.map(drop)
     }

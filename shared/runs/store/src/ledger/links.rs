@@ -23,7 +23,7 @@ impl RunStates {
         }
         // The runs of a pull request's commit may plan different merges, so their links add up.
         let add =
-            |known: &mut Option<Links>| known.get_or_insert_default().0.extend(links.0.clone());
+            |stored: &mut Option<Links>| stored.get_or_insert_default().0.extend(links.0.clone());
         self.change_document(&key(commit)?, add).await.map(drop)
     }
 

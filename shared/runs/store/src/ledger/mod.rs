@@ -74,8 +74,8 @@ impl RunStates {
         &self,
         estates: &[EstateReference],
     ) -> Result<BTreeMap<EstateReference, Ledger>, RunStateError> {
-        let all = self.some_ledgers(estates, usize::MAX).await?;
-        Ok(all.into_iter().map(|(estate, stored)| (estate, stored.ledger)).collect())
+        let ledgers = self.some_ledgers(estates, usize::MAX).await?;
+        Ok(ledgers.into_iter().map(|(estate, stored)| (estate, stored.ledger)).collect())
     }
 
     /// Like [`Self::ledgers`], but `None` if more than a few cached copies are outdated.
@@ -84,25 +84,25 @@ impl RunStates {
         estates: &[EstateReference],
     ) -> Result<Option<BTreeMap<EstateReference, Ledger>>, RunStateError> {
         // More reads would save the cache, and so fail the write of a reader that has all ledgers.
-        let found = self.some_ledgers(estates, cache::WORTH_SAVING - 1).await?;
-        if !estates.iter().all(|estate| found.contains_key(estate)) {
+        let ledgers = self.some_ledgers(estates, cache::WORTH_SAVING - 1).await?;
+        if !estates.iter().all(|estate| ledgers.contains_key(estate)) {
             return Ok(None);
         }
-        Ok(Some(found.into_iter().map(|(estate, stored)| (estate, stored.ledger)).collect()))
+        Ok(Some(ledgers.into_iter().map(|(estate, stored)| (estate, stored.ledger)).collect()))
     }
 
     /// Like [`Self::ledgers`], for all that are stored. Rewrites the old ones, so that none
     /// expires.
     pub async fn renew_ledgers(&self) -> Result<BTreeMap<EstateReference, Ledger>, RunStateError> {
-        let all = self.some_ledgers(&self.estates_with_ledgers().await?, usize::MAX).await?;
+        let ledgers = self.some_ledgers(&self.estates_with_ledgers().await?, usize::MAX).await?;
         let now = self.clock().seconds();
-        let writes: Vec<_> = all
+        let writes: Vec<_> = ledgers
             .iter()
             .filter(|(_, stored)| stored.format != 0 && !stored.is_fresh(now))
             .map(|(estate, _)| self.change_ledger_of(estate, None, |_| ()))
             .collect();
         iter(writes).buffer_unordered(cache::AT_ONCE).try_collect::<Vec<_>>().await?;
-        Ok(all.into_iter().map(|(estate, stored)| (estate, stored.ledger)).collect())
+        Ok(ledgers.into_iter().map(|(estate, stored)| (estate, stored.ledger)).collect())
     }
 
     /// At most `max_reads` ledgers are read whose cached copies are outdated. The other such
@@ -168,7 +168,7 @@ impl RunStates {
         let key = keys::ledger(estate)?;
         let attempt = || async {
             let (before, version) = match self.read_ledger(estate).await? {
-                Some(found) => found,
+                Some(stored) => stored,
                 None => {
                     let ledger = Box::pin(self.ledger_from_runs(estate, branch)).await?;
                     (Stored { ledger, ..Stored::default() }, Version::absent())

@@ -30,7 +30,7 @@ impl RunStates {
         let add =
             |pushes: &mut Option<Pushes>| pushes.get_or_insert_default().add(before, &commit.sha);
         let pushes = self.change_document(&keys::pushes(id.as_str())?, add).await?;
-        let record = |known: &mut Option<Commit>| *known = Some(commit.clone());
+        let record = |stored: &mut Option<Commit>| *stored = Some(commit.clone());
         self.change_document(&keys::pull_request(id.as_str())?, record).await?;
         Ok(pushes.unwrap_or_default().repetition())
     }

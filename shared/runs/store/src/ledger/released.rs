@@ -61,7 +61,7 @@ impl RunStates {
         related.is_destroyed = order.is_some_and(|record| record["hold"] == "destroyed");
         let usage = match self.read_unless_damaged(&keys::used_paths(estate)?).await? {
             None => self.read_unless_damaged(&keys::legacy_used_paths(estate)?).await?,
-            found => found,
+            result => result,
         };
         match usage {
             Some(Usage::OfPlans { newest, earlier }) => {
@@ -75,8 +75,9 @@ impl RunStates {
         if let Some(commit) = related.origins.values().find_map(|origin| origin.commit.as_ref()) {
             let key = keys::compared_estates(Branch::from_commit(commit).id().as_str())?;
             let all: Option<BTreeMap<String, Compared>> = self.read_unless_damaged(&key).await?;
-            let own = all.and_then(|mut all| all.remove(estate.0.as_str()));
-            related.unaffected = own.and_then(|own| Some((own.base?, own.until)));
+            let own = all.and_then(|mut comparisons| comparisons.remove(estate.0.as_str()));
+            related.unaffected =
+                own.and_then(|comparison| Some((comparison.base?, comparison.until)));
         }
         related.current_plans = self.current_plans_from_runs(estate, ledger).await?;
         Ok(ledger.upgrade(&related))

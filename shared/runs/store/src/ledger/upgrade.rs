@@ -78,7 +78,7 @@ impl RunStates {
         let mut runs = match self.newest_runs_until(estate, SEARCHED, overtakes).await {
             // A damaged run must not make the ledger unreadable.
             Err(RunStateError::Unreadable { .. }) => Vec::new(),
-            found => found?,
+            result => result?,
         };
         let changed = runs.pop_if(|run| overtakes(run)).map(|run| run.progress.updated);
         runs.retain(|run| changed <= Some(time_of_plan(run)));
@@ -130,7 +130,7 @@ fn belongs_in_ledger(run: &StoredRun, branch: Option<&str>) -> bool {
     request.kind().applies()
         && run.status() != Status::Requested
         && run.progress.code.as_deref() != Some(UNTOUCHED)
-        && branches.is_none_or(|(requested, own)| requested == own)
+        && branches.is_none_or(|(requested, own_branch)| requested == own_branch)
         && (request.commit.is_some() || request.source.branch().is_none())
 }
 

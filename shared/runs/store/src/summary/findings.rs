@@ -34,15 +34,16 @@ impl RunStates {
         }
         let room = (ROOM / versions.len()).max(MIN_ROOM);
         let mut cache = Cache::read(self.store(), keys::findings_cache()?).await?;
-        let mut found = BTreeMap::new();
+        let mut by_estate = BTreeMap::new();
         let mut stale = Vec::new();
         for estate in estates {
             match (versions.get(&keys::findings(estate)?), cache.entries.get(estate)) {
                 (None, _) => {
-                    found.insert(estate.clone(), Vec::new());
+                    by_estate.insert(estate.clone(), Vec::new());
                 }
                 (Some(version), Some((cached, findings))) if version == cached => {
-                    found.insert(estate.clone(), FindingsRecord::findings_within(findings, room));
+                    by_estate
+                        .insert(estate.clone(), FindingsRecord::findings_within(findings, room));
                 }
                 (Some(_), _) => stale.push(self.read_for_cache(estate, room, budget)),
             }
@@ -50,11 +51,11 @@ impl RunStates {
         let read: Vec<_> = iter(stale).buffer_unordered(AT_ONCE).try_collect().await?;
         let requests = read.len();
         for (estate, (version, findings)) in read.into_iter().flatten() {
-            found.insert(estate.clone(), findings.clone());
+            by_estate.insert(estate.clone(), findings.clone());
             cache.entries.insert(estate, (version, findings));
         }
         cache.save_if_worthwhile(self.store(), requests, budget).await;
-        Ok(found)
+        Ok(by_estate)
     }
 
     async fn read_for_cache(

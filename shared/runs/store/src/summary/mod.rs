@@ -160,8 +160,9 @@ impl RunSummary {
     /// The sort key that selects an estate's last run: the greatest wins. A pull request's run
     /// never hides a run of the branch, which may have failed.
     fn recency(&self) -> (bool, i64, i64, &RunId) {
-        let of_pull_request = self.mode == Mode::Plan && matches!(self.author, Author::Login(_));
-        (!of_pull_request, self.requested, self.updated, &self.run)
+        let is_pull_request_plan =
+            self.mode == Mode::Plan && matches!(self.author, Author::Login(_));
+        (!is_pull_request_plan, self.requested, self.updated, &self.run)
     }
 }
 
@@ -225,7 +226,7 @@ impl EstateSummary {
             }
             check.code = Some(RESOLVED.to_owned());
         }
-        if self.checks.iter().all(|known| known.run != check.run) {
+        if self.checks.iter().all(|listed| listed.run != check.run) {
             // Of two checks in one second, the one that ended later comes first.
             self.checks.insert(0, check);
             self.checks.sort_by_key(|check| Reverse(check.at));
@@ -235,8 +236,9 @@ impl EstateSummary {
 
     fn add_run(&mut self, run: RunSummary) {
         // A slow writer may bring an older state than the summary has.
-        let has_ended = self.finished.iter().chain(&self.earlier).any(|known| known.run == run.run);
-        let is_newer = |known: &RunSummary| known.run == run.run && known.updated > run.updated;
+        let has_ended =
+            self.finished.iter().chain(&self.earlier).any(|listed| listed.run == run.run);
+        let is_newer = |listed: &RunSummary| listed.run == run.run && listed.updated > run.updated;
         if !run.status.is_final() && (has_ended || self.unfinished.iter().any(is_newer)) {
             return;
         }
@@ -250,7 +252,7 @@ impl EstateSummary {
         } else if !run.is_untouched() {
             let mut ended = std::mem::take(&mut self.earlier);
             ended.extend(self.finished.take());
-            ended.retain(|known| known.run != run.run);
+            ended.retain(|listed| listed.run != run.run);
             ended.push(run);
             ended.sort_by(|a, b| a.recency().cmp(&b.recency()));
             self.finished = ended.pop();
@@ -265,6 +267,6 @@ impl EstateSummary {
 
     /// Forgets an unfinished run.
     fn remove(&mut self, run: &RunId) {
-        self.unfinished.retain(|known| known.run != *run);
+        self.unfinished.retain(|listed| listed.run != *run);
     }
 }

@@ -58,12 +58,12 @@ impl RunStates {
         let read: Vec<_> = iter(reads).buffer_unordered(AT_ONCE).try_collect().await?;
         cache.entries.extend(read.into_iter().flatten());
         cache.save_if_worthwhile(self.store(), budget.spent(), budget).await;
-        let found: BTreeMap<_, _> = estates
+        let summaries: BTreeMap<_, _> = estates
             .iter()
             .filter_map(|estate| cache.entries.remove_entry(estate))
             .map(|(estate, copy)| (estate, copy.summary))
             .collect();
-        Ok(Overview { loading: estates.len() - found.len(), estates: found })
+        Ok(Overview { loading: estates.len() - summaries.len(), estates: summaries })
     }
 
     async fn read_within(
@@ -135,12 +135,12 @@ impl RunStates {
         runs: Vec<&RunSummary>,
     ) -> Result<Option<(EstateReference, EstateSummary)>, RunStateError> {
         let mut outdated = Vec::new();
-        for known in runs {
-            match self.stored_run(estate, &known.run).await {
-                Ok(state) if RunSummary::from_run(&state) == *known => {}
-                Ok(state) => outdated.push((&known.run, Some(state))),
+        for listed_run in runs {
+            match self.stored_run(estate, &listed_run.run).await {
+                Ok(state) if RunSummary::from_run(&state) == *listed_run => {}
+                Ok(state) => outdated.push((&listed_run.run, Some(state))),
                 Err(RunStateError::Absent { .. } | RunStateError::Unreadable { .. }) => {
-                    outdated.push((&known.run, None));
+                    outdated.push((&listed_run.run, None));
                 }
                 Err(error) => return Err(error),
             }

@@ -39,13 +39,13 @@ impl RunStates {
         candidates: &[EstateReference],
     ) -> Result<Option<EstateReference>, RunStateError> {
         for estates in candidates.chunks(AT_ONCE).take(SEARCHED / AT_ONCE) {
-            let found = try_join_all(estates.iter().map(|estate| async move {
+            let reads = try_join_all(estates.iter().map(|estate| async move {
                 match self.stored_run(estate, run).await {
                     Err(RunStateError::Absent { .. }) => Ok(None),
                     read => read.map(|state| Some(state.estate)),
                 }
             }));
-            if let Some(estate) = found.await?.into_iter().flatten().next() {
+            if let Some(estate) = reads.await?.into_iter().flatten().next() {
                 return Ok(Some(estate));
             }
         }

@@ -61,11 +61,11 @@ impl TallyId {
             (Mode::Deploy | Mode::Apply, _) if is_whole => {
                 let cause =
                     request.cause.as_ref().map(|cause| TallyId::rollout(&cause.after.rollout));
-                let own =
+                let commit_tally =
                     request.commit.as_ref().map(|commit| TallyId::for_commit(commit, request.mode));
-                let mut all: Vec<TallyId> = cause.into_iter().chain(own).collect();
-                all.dedup();
-                all
+                let mut ids: Vec<TallyId> = cause.into_iter().chain(commit_tally).collect();
+                ids.dedup();
+                ids
             }
             _ => Vec::new(),
         }
@@ -206,11 +206,11 @@ impl RunStates {
         let add = |members: &mut Option<Members>| {
             let estates = &mut members.get_or_insert_with(|| Members::new(commit)).estates;
             for (estate, run) in runs {
-                let known = estates.entry(estate.0.to_string()).or_default();
+                let entry = estates.entry(estate.0.to_string()).or_default();
                 if let Some(run) = run
-                    && known.as_ref().is_none_or(|known| known.run != *run)
+                    && entry.as_ref().is_none_or(|member| member.run != *run)
                 {
-                    *known = Some(Expected { run: run.clone(), since });
+                    *entry = Some(Expected { run: run.clone(), since });
                 }
             }
         };

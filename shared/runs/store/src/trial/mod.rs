@@ -35,11 +35,11 @@ fn key(folder: &str, run: &RunId, name: &str) -> Result<Key, StoreError> {
     Key::new(format!("{folder}/{}", digest(format!("{run} {name}").as_bytes())))
 }
 
-fn probe_key(run: &RunId, place: StepLocation) -> Result<Key, StoreError> {
+fn probe_key(run: &RunId, location: StepLocation) -> Result<Key, StoreError> {
     // `preview` cannot write notes.
     let folder =
-        if place.step == TrialStep::Preview { keys::preview_results() } else { keys::notes() };
-    key(&folder, run, &place.to_string())
+        if location.step == TrialStep::Preview { keys::preview_results() } else { keys::notes() };
+    key(&folder, run, &location.to_string())
 }
 
 /// The artifact key that `plumb doctor -trial` uses to test uploads.
@@ -64,11 +64,11 @@ pub async fn put_probe(
 pub async fn probe(
     artifacts: &dyn ArtifactStore,
     run: &RunId,
-    place: StepLocation,
+    location: StepLocation,
 ) -> Result<Option<Probe>, StoreError> {
-    let content = artifacts.get(&probe_key(run, place)?).await?;
+    let content = artifacts.get(&probe_key(run, location)?).await?;
     let probe = content.and_then(|content| serde_json::from_slice::<Probe>(&content).ok());
-    Ok(probe.filter(|probe| probe.place == place))
+    Ok(probe.filter(|probe| probe.place == location))
 }
 
 /// Records that a run's execution will neither read nor write again. Its status becomes final

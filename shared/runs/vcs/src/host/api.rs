@@ -181,7 +181,7 @@ impl Api {
         if status.is_success() {
             return Ok(answer.into_body());
         }
-        let (why, kind) = match status {
+        let (hint, kind) = match status {
             StatusCode::UNAUTHORIZED => ("; the token is invalid or expired", Permanent),
             _ if is_rate_limited(&answer) => ("; the rate limit is exceeded", Transient),
             StatusCode::FORBIDDEN => ("; the token lacks the required permission", Forbidden),
@@ -195,7 +195,7 @@ impl Api {
             _ if status.is_server_error() => ("", Transient),
             _ => ("", Permanent),
         };
-        Err(self.failed(format!("returned {status} for {method} {path}{why}"), kind))
+        Err(self.failed(format!("returned {status} for {method} {path}{hint}"), kind))
     }
 
     pub(super) fn too_many_files(&self, sha: &str) -> HostError {

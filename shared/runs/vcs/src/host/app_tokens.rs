@@ -27,8 +27,8 @@ pub(super) struct CachedToken(Arc<tokio::sync::Mutex<Option<(Secret, i64)>>>);
 
 impl AppTokens {
     pub(super) fn for_installation(&self, installation: Installation) -> CachedToken {
-        let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        all.entry(installation).or_default().clone()
+        let mut tokens = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        tokens.entry(installation).or_default().clone()
     }
 }
 

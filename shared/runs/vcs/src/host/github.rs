@@ -126,8 +126,8 @@ impl GitHub {
     pub(super) async fn installation_token(&self) -> Result<Secret, HostError> {
         let path = format!("/app/installations/{}/access_tokens", self.installation().await?.id);
         let body = json!({"repositories": [self.repository.rsplit('/').next()]});
-        let given: InstallationToken = self.api.post(&path, &body).await?;
-        Ok(Secret::new(given.token))
+        let issued: InstallationToken = self.api.post(&path, &body).await?;
+        Ok(Secret::new(issued.token))
     }
 }
 
@@ -225,11 +225,11 @@ impl RepositoryHost for GitHub {
 
     async fn pull_request_of(&self, commit: &Commit) -> Result<Option<u64>, HostError> {
         let path = format!("{}/commits/{}/pulls", self.repository, percent_encoded(&commit.sha));
-        let found: Vec<PullRequest> = self.api.get(&path).await?;
+        let pull_requests: Vec<PullRequest> = self.api.get(&path).await?;
         let merged = |request: &&PullRequest| {
             request.merged_at.is_some() && request.base.branch == commit.branch
         };
-        Ok(found.iter().find(merged).map(|request| request.number))
+        Ok(pull_requests.iter().find(merged).map(|request| request.number))
     }
 
     async fn merged_pull_request(

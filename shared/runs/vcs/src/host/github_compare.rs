@@ -63,14 +63,14 @@ pub(super) async fn all_commits(
     api: &Api,
     path: &str,
 ) -> Result<Option<Vec<RangeCommit>>, HostError> {
-    let mut all = Vec::new();
+    let mut range_commits = Vec::new();
     for page in 1..=MAX_COMMITS / PAGE {
         let Compared { ahead_by, commits, .. } =
             api.get(&format!("{path}?per_page={PAGE}&page={page}")).await?;
         let is_last = commits.len() < PAGE;
-        all.extend(commits.into_iter().map(RangeCommit::from));
-        if all.len() == ahead_by {
-            return Ok(Some(all));
+        range_commits.extend(commits.into_iter().map(RangeCommit::from));
+        if range_commits.len() == ahead_by {
+            return Ok(Some(range_commits));
         }
         if is_last || ahead_by > MAX_COMMITS {
             break;

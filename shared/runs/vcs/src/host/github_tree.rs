@@ -17,32 +17,34 @@ pub(super) async fn list(
     repository: &str,
     sha: &str,
 ) -> Result<Option<Vec<TreeEntry>>, HostError> {
-    let mut all = Vec::new();
+    let mut all_entries = Vec::new();
     let mut waiting = vec![(String::new(), sha.to_owned())];
     for _ in 0..MAX_DIRECTORIES {
         let Some((prefix, id)) = waiting.pop() else { break };
         let entries = match get(api, repository, &id, "?recursive=1").await? {
             Some(GitHubTree { tree, truncated: false }) => tree,
             Some(_) => {
-                let own = get(api, repository, &id, "").await?.filter(|own| !own.truncated);
-                let own = own.ok_or_else(|| api.too_many_files(sha))?.tree;
-                let directories = own.iter().filter(|entry| entry.mode == TreeMode::Directory);
+                let listing =
+                    get(api, repository, &id, "").await?.filter(|listing| !listing.truncated);
+                let direct_entries = listing.ok_or_else(|| api.too_many_files(sha))?.tree;
+                let directories =
+                    direct_entries.iter().filter(|entry| entry.mode == TreeMode::Directory);
                 waiting.extend(
                     directories.map(|entry| (format!("{prefix}{}/", entry.path), entry.id.clone())),
                 );
-                own
+                direct_entries
             }
             None if prefix.is_empty() => return Ok(None),
             None => return Err(api.too_many_files(sha)),
         };
         let placed =
             |entry: TreeEntry| TreeEntry { path: format!("{prefix}{}", entry.path), ..entry };
-        all.extend(entries.into_iter().map(placed));
-        if all.len() as u64 > OUTLINE_BOUNDS.entries {
+        all_entries.extend(entries.into_iter().map(placed));
+        if all_entries.len() as u64 > OUTLINE_BOUNDS.entries {
             return Err(api.too_many_files(sha));
         }
     }
-    if waiting.is_empty() { Ok(Some(all)) } else { Err(api.too_many_files(sha)) }
+    if waiting.is_empty() { Ok(Some(all_entries)) } else { Err(api.too_many_files(sha)) }
 }
 
 async fn get(

@@ -223,11 +223,11 @@ impl RepositoryHost for GitLab {
         let project = &self.project;
         let sha = percent_encoded(&commit.sha);
         let path = format!("{project}/repository/commits/{sha}/merge_requests");
-        let found: Vec<MergeRequest> = self.api.get(&path).await?;
+        let merge_requests: Vec<MergeRequest> = self.api.get(&path).await?;
         let merged = |request: &&MergeRequest| {
             request.state == "merged" && request.target_branch == commit.branch
         };
-        Ok(found.iter().find(merged).map(|request| request.iid))
+        Ok(merge_requests.iter().find(merged).map(|request| request.iid))
     }
 
     async fn merged_pull_request(

@@ -71,7 +71,7 @@ impl Status<'_> {
         let Commit { sha, branch, pull_request, .. } = self.commit;
         let pipelines: Vec<Pipeline> =
             self.read(&format!("pipelines?sha={}&per_page=100", percent_encoded(sha))).await?;
-        let (own, MergeRequest { head_pipeline }) = match pull_request {
+        let (own_ref, MergeRequest { head_pipeline }) = match pull_request {
             Some(number) => (
                 format!("refs/merge-requests/{number}/head"),
                 self.read(&format!("merge_requests/{number}")).await?,
@@ -82,7 +82,7 @@ impl Status<'_> {
             Some(head) if self.is_tested_by(head).await? => Some(head),
             _ => pipelines
                 .iter()
-                .filter(|pipeline| pipeline.reference == own)
+                .filter(|pipeline| pipeline.reference == own_ref)
                 .max_by_key(|pipeline| pipeline.id),
         };
         let tested = current.map_or(sha, |pipeline| &pipeline.sha);

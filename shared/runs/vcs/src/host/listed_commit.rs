@@ -82,9 +82,10 @@ impl ListedCommit {
 
     /// Whether it has the author, date and subject of `original`, which a rebase keeps.
     pub(super) fn is_copy_of(&self, original: &ListedCommit) -> bool {
-        let own = &self.commit;
+        let details = &self.commit;
         let other = &original.commit;
-        own.author == other.author && own.message.lines().next() == other.message.lines().next()
+        details.author == other.author
+            && details.message.lines().next() == other.message.lines().next()
     }
 }
 

@@ -63,16 +63,16 @@ impl Api {
         path: &str,
         most: usize,
     ) -> Result<Option<Vec<T>>, HostError> {
-        let mut all = Vec::new();
+        let mut all_items = Vec::new();
         for number in 1.. {
             let page: Page<T> = self.page(path, number).await?;
-            let is_last = self.is_last(&page, all.len());
-            all.extend(page.items);
-            if all.len().max(page.total.unwrap_or(0)) > most {
+            let is_last = self.is_last(&page, all_items.len());
+            all_items.extend(page.items);
+            if all_items.len().max(page.total.unwrap_or(0)) > most {
                 break;
             }
             if is_last {
-                return Ok(Some(all));
+                return Ok(Some(all_items));
             }
         }
         Ok(None)
@@ -98,19 +98,19 @@ impl Api {
         prefix: &str,
         enough: usize,
     ) -> Result<Vec<MarkedComment>, HostError> {
-        let mut found = Vec::new();
+        let mut matches = Vec::new();
         let mut earlier = 0;
         for number in 1..=COMMENT_PAGES {
             let page: Page<Comment> = self.page(path, number).await?;
             let is_last = self.is_last(&page, earlier);
             earlier += page.items.len();
-            found.extend(page.items.into_iter().filter_map(|Comment { id, body }| {
+            matches.extend(page.items.into_iter().filter_map(|Comment { id, body }| {
                 Some(MarkedComment { id, body: body.filter(|body| body.starts_with(prefix))? })
             }));
-            if is_last || found.len() >= enough {
+            if is_last || matches.len() >= enough {
                 break;
             }
         }
-        Ok(found)
+        Ok(matches)
     }
 }

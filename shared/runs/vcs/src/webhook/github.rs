@@ -221,10 +221,10 @@ impl<'a> GitHubWebhook<'a> {
             !may_be_forced && !push.commits.is_empty() && push.commits.len() < COMMITS;
         // GitHub caps a commit's lists, and leaves them empty if they take too long to compute.
         let all_files = |commit: &PushedCommit| (1..FILES).contains(&commit.file_count());
-        let whole = all_commits && push.commits.iter().all(all_files);
+        let is_complete = all_commits && push.commits.iter().all(all_files);
         let authors = authors(&push.commits);
         let title = title(&push.commits, &push.after);
-        let files = whole.then(|| files(push.commits));
+        let files = is_complete.then(|| files(push.commits));
         let trigger = Trigger {
             commit: self.commit(push.after, branch, None),
             files,

@@ -270,8 +270,8 @@ impl<'a> GitLabWebhook<'a> {
 /// Constant-time string comparison. It compares the MACs of both strings under one key.
 fn is_same(a: &str, b: &str) -> bool {
     let mac = || Hmac::<Sha256>::new_from_slice(b"plumbline token").ok();
-    let (Some(mut of_a), Some(mut of_b)) = (mac(), mac()) else { return false };
-    of_a.update(a.as_bytes());
-    of_b.update(b.as_bytes());
-    of_a.verify_slice(&of_b.finalize().into_bytes()).is_ok()
+    let (Some(mut mac_a), Some(mut mac_b)) = (mac(), mac()) else { return false };
+    mac_a.update(a.as_bytes());
+    mac_b.update(b.as_bytes());
+    mac_a.verify_slice(&mac_b.finalize().into_bytes()).is_ok()
 }

@@ -110,10 +110,10 @@ struct CommitAuthor {
 
 fn authors(commits: &[PushedCommit]) -> BTreeSet<String> {
     let authors = commits.iter().filter_map(|commit| commit.author.as_ref());
-    let known = |name: &&String| !name.is_empty();
+    let is_named = |name: &&String| !name.is_empty();
     authors
         .filter_map(|author| {
-            author.username.as_ref().filter(known).or(author.email.as_ref().filter(known))
+            author.username.as_ref().filter(is_named).or(author.email.as_ref().filter(is_named))
         })
         .cloned()
         .collect()

@@ -45,11 +45,11 @@ impl ChatNotifier {
             return Ok(Some(ChatMessage::for_run(report, &self.state)));
         }
         let found = self.outbox.states.drift_transitions(&self.state.estate, &self.state.id).await;
-        let found = found.map_err(|error| NotifyError {
+        let transitions = found.map_err(|error| NotifyError {
             to: "the chat channels".to_owned(),
             problem: error.to_string(),
         })?;
-        Ok(ChatMessage::of_drift(report, &found.new, &found.resolved))
+        Ok(ChatMessage::of_drift(report, &transitions.new, &transitions.resolved))
     }
 }
 

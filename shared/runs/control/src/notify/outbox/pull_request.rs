@@ -314,7 +314,7 @@ impl Shared for Comment<'_> {
             // Look for the comment first, so that a retry after a lost response adds no second one.
             let comments =
                 Comments::read(self.sender, &*host, self.pull_request, &signature).await?;
-            let existing = comments.own(marker).await?.map(|own| own.id);
+            let existing = comments.own(marker).await?.map(|comment| comment.id);
             shown_before = existing.and(shown_before);
             // Post no new comment if the pull request affects no estate. Still update an existing
             // one, which shows the plans of an earlier commit.

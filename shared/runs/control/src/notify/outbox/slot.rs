@@ -147,8 +147,8 @@ pub(super) async fn publish_status(
 ) -> Result<(), DeliveryError> {
     let slot_name = (subject(&commit.repository, &commit.sha), status.context.as_str());
     let write = |status: StatusUpdate| async move { status.write(host, commit).await };
-    let named = status.clone().named(&sender.outbox.hosts.deployment);
-    publish(sender.states(), slot_name, position, &named, write).await
+    let named_status = status.clone().named(&sender.outbox.hosts.deployment);
+    publish(sender.states(), slot_name, position, &named_status, write).await
 }
 
 /// Calls `write` to make the git host show `content` in the status or comment `name`, unless a
@@ -165,24 +165,24 @@ where
     F: Future<Output = Result<(), HostError>>,
 {
     let key = key(&subject, name)?;
-    let own =
+    let own_slot =
         Slot { position: position.clone(), content: content.clone(), progress: Progress::Pending };
-    let mut slot = update(states, &key, position, |found: Option<Slot<T>>| match found {
-        Some(slot) if position.is_before(&slot.position) || slot.holds(&own) => slot,
-        _ => own.clone(),
+    let mut slot = update(states, &key, position, |stored: Option<Slot<T>>| match stored {
+        Some(slot) if position.is_before(&slot.position) || slot.holds(&own_slot) => slot,
+        _ => own_slot.clone(),
     })
     .await?;
     for _ in 0..ATTEMPTS {
         match slot.progress {
-            Progress::Pending if slot.holds(&own) => {}
+            Progress::Pending if slot.holds(&own_slot) => {}
             Progress::Overwritten => {}
             Progress::Pending | Progress::Shown(_) => return Ok(()),
         }
         write(slot.content.clone()).await?;
         let written = slot;
         let shown = Progress::Shown(states.clock().seconds());
-        slot = update(states, &key, position, |found| {
-            let slot = found.unwrap_or_else(|| written.clone());
+        slot = update(states, &key, position, |stored| {
+            let slot = stored.unwrap_or_else(|| written.clone());
             Slot {
                 progress: if slot.holds(&written) { shown } else { Progress::Overwritten },
                 ..slot

@@ -73,8 +73,8 @@ impl Reader<'_> {
         mut planned: PlannedOutputs,
     ) -> Option<PlannedOutputs> {
         let upstream = &upstream.0;
-        let own = &self.estate.0;
-        if !self.protected.contains(upstream) || self.protected.contains(own) {
+        let own_name = &self.estate.0;
+        if !self.protected.contains(upstream) || self.protected.contains(own_name) {
             return Some(planned);
         }
         if let PlannedOutputs::Changed { outputs, .. } = &mut planned {
@@ -85,7 +85,7 @@ impl Reader<'_> {
                     PlannedOutput::from_value(&placeholder(upstream.as_str(), name, &Type::String));
             }
         }
-        self.deployment.lists_reader(upstream, own).then_some(planned)
+        self.deployment.lists_reader(upstream, own_name).then_some(planned)
     }
 }
 
@@ -111,14 +111,14 @@ impl Handover {
         upstream.extend(graph.predecessors(reader.estate));
         let reads: Vec<_> =
             upstream.iter().map(|estate| standing(states, rollout, estate)).collect();
-        let found: Vec<Standing> = iter(reads).buffered(PARALLELISM).try_collect().await?;
-        let is_by_commit = found
+        let standings: Vec<Standing> = iter(reads).buffered(PARALLELISM).try_collect().await?;
+        let is_by_commit = standings
             .iter()
             .filter_map(|standing| standing.offered.as_ref())
             .any(|offered| offered.is_by_commit);
-        let is_incomplete = found.iter().any(|standing| standing.is_open);
-        let outputs = upstream.iter().zip(found).filter_map(|(estate, found)| {
-            Some((estate.clone(), reader.visible(estate, found.offered?.outputs)?))
+        let is_incomplete = standings.iter().any(|standing| standing.is_open);
+        let outputs = upstream.iter().zip(standings).filter_map(|(estate, standing)| {
+            Some((estate.clone(), reader.visible(estate, standing.offered?.outputs)?))
         });
         let outputs = GivenOutputs(outputs.collect());
         Ok(Handover { upstream, outputs, is_by_commit, is_incomplete })

@@ -57,11 +57,11 @@ impl Gitea {
             let comparison = Comparison::Ahead { files: None };
             return Ok(Additions { comparison, commits: None, contains_base: false });
         };
-        let own: BTreeSet<&str> = added.iter().map(|commit| commit.sha.as_str()).collect();
+        let added_shas: BTreeSet<&str> = added.iter().map(|commit| commit.sha.as_str()).collect();
         let shared: BTreeSet<&str> = added
             .iter()
             .flat_map(ListedCommit::parents)
-            .filter(|parent| !own.contains(parent))
+            .filter(|parent| !added_shas.contains(parent))
             .collect();
         let contains_base = shared.contains(base);
         let merge_base = if contains_base { Some(base) } else { self.newest(&shared).await? };

@@ -125,7 +125,7 @@ impl Gitea {
         Commit { sha, branch, .. }: &Commit,
         head: &str,
     ) -> Result<Option<u64>, HostError> {
-        let own = self.commit(sha).await?;
+        let own_commit = self.commit(sha).await?;
         let Some(later) = self.added(sha, head, MAX_LATER_COMMITS).await? else {
             return Ok(None);
         };
@@ -143,9 +143,9 @@ impl Gitea {
             once(sha).chain(&descendants).find_map(|hash| merges.get_key_value(hash.as_str()));
         let Some((result, number)) = next else { return Ok(None) };
         let originals = self.commits_of(*number).await?;
-        let known =
-            later.iter().chain([&own]).map(|listed| (listed.sha.as_str(), listed)).collect();
-        let copies = rebased_copies(&originals, result, &known);
+        let commits_by_sha =
+            later.iter().chain([&own_commit]).map(|listed| (listed.sha.as_str(), listed)).collect();
+        let copies = rebased_copies(&originals, result, &commits_by_sha);
         Ok(originals.iter().chain(copies).any(|listed| listed.sha == *sha).then_some(*number))
     }
 }
@@ -166,10 +166,11 @@ fn descendants(sha: &str, later: &[ListedCommit], head: &str) -> Vec<String> {
 fn rebased_copies<'a>(
     originals: &[ListedCommit],
     result: &str,
-    known: &BTreeMap<&str, &'a ListedCommit>,
+    commits_by_sha: &BTreeMap<&str, &'a ListedCommit>,
 ) -> Vec<&'a ListedCommit> {
-    let line =
-        successors(known.get(result).copied(), |child| known.get(child.parents().last()?).copied());
+    let line = successors(commits_by_sha.get(result).copied(), |child| {
+        commits_by_sha.get(child.parents().last()?).copied()
+    });
     let line = line.skip_while(|copy| copy.sha == result && copy.is_merge());
     // A rebase keeps the order, but drops the commits whose changes the branch already has.
     let mut originals = originals.iter().filter(|original| !original.is_merge());

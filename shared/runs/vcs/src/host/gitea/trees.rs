@@ -40,16 +40,16 @@ impl Gitea {
     ) -> Result<Option<Vec<TreeEntry>>, HostError> {
         let id = percent_encoded(id);
         let is_recursive = depth == Depth::Recursive;
-        let mut all = Vec::new();
+        let mut entries = Vec::new();
         for page in 1.. {
             let path = self.path(&format!("git/trees/{id}?recursive={is_recursive}&page={page}"));
             let TreePage { tree, total_count } = self.api().get(&path).await?;
-            let listed_before = all.len();
-            all.extend(tree.into_iter().flatten());
-            if all.len() as u64 >= total_count {
-                return Ok(Some(all));
+            let listed_before = entries.len();
+            entries.extend(tree.into_iter().flatten());
+            if entries.len() as u64 >= total_count {
+                return Ok(Some(entries));
             }
-            if all.len() == listed_before || total_count > OUTLINE_BOUNDS.entries {
+            if entries.len() == listed_before || total_count > OUTLINE_BOUNDS.entries {
                 break;
             }
         }

@@ -47,11 +47,11 @@ pub(super) async fn is_clean(
     merge: &str,
     [first, second]: [&str; 2],
 ) -> Result<bool, HostError> {
-    let mut all = Vec::new();
+    let mut diffs = Vec::new();
     for (base, head) in [(second, first), (first, second), (second, merge), (first, merge)] {
-        all.extend(changes(api, &github_compare::path(repository, base, head)).await?);
+        diffs.extend(changes(api, &github_compare::path(repository, base, head)).await?);
     }
-    let [by_first, by_second, from_second, from_first] = &all[..] else { return Ok(false) };
+    let [by_first, by_second, from_second, from_first] = &diffs[..] else { return Ok(false) };
     // If only one parent has changed a path, the merge must not differ from that parent.
     let is_explained =
         |path: &String| match (by_first.contains_key(path), by_second.contains_key(path)) {

@@ -120,23 +120,23 @@ async fn commits(
         .and_then(|base| base.sha.as_deref())
         .ok_or_else(|| too_long(api, path))?;
     let comparison = github_compare::path(repository, base, &request.head.sha);
-    let mut all = Vec::new();
+    let mut all_commits = Vec::new();
     // One commit too many shows that the comparison is not that of the pull request.
     for page in 1..=request.commits / PAGE + 1 {
         let Compared { commits } =
             api.get(&format!("{comparison}?per_page={PAGE}&page={page}")).await?;
         let is_last = commits.len() != PAGE;
-        all.extend(commits);
+        all_commits.extend(commits);
         if is_last {
             break;
         }
     }
-    if all.len() != request.commits {
+    if all_commits.len() != request.commits {
         return Err(too_long(api, path));
     }
     // The comparison only adds to the pull request's own list, so that it can hide no author.
-    let known: BTreeSet<String> = listed.iter().map(|commit| commit.sha.clone()).collect();
-    listed.extend(all.into_iter().filter(|commit| !known.contains(&commit.sha)));
+    let listed_shas: BTreeSet<String> = listed.iter().map(|commit| commit.sha.clone()).collect();
+    listed.extend(all_commits.into_iter().filter(|commit| !listed_shas.contains(&commit.sha)));
     Ok(listed)
 }
 

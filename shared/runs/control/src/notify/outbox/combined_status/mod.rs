@@ -38,8 +38,12 @@ pub(super) struct Written {
 }
 
 impl Written {
-    fn from_result(own: &OwnResult) -> Written {
-        Written { status: own.status.clone(), lacks_comment: own.lacks_comment, is_conflict: false }
+    fn from_result(own_result: &OwnResult) -> Written {
+        Written {
+            status: own_result.status.clone(),
+            lacks_comment: own_result.lacks_comment,
+            is_conflict: false,
+        }
     }
 
     fn is_due(&self, last: &Last<Option<Written>>) -> bool {
@@ -61,17 +65,18 @@ impl CombinedStatus<'_> {
     }
 
     /// The failure that replaces a final result if another deployment writes the same status.
-    async fn conflict(&self, own: &OwnResult) -> Result<Option<Written>, DeliveryError> {
-        let is_found = own.status.state != CommitState::Pending
-            && has_namesake(self.sender, &self.commit.repository, &own.pull_requests).await?;
+    async fn conflict(&self, own_result: &OwnResult) -> Result<Option<Written>, DeliveryError> {
+        let is_found = own_result.status.state != CommitState::Pending
+            && has_namesake(self.sender, &self.commit.repository, &own_result.pull_requests)
+                .await?;
         let status = StatusUpdate {
             state: CommitState::Failure,
             description: NAMESAKE.to_owned(),
-            ..own.status.clone()
+            ..own_result.status.clone()
         };
         Ok(is_found.then_some(Written {
             status,
-            lacks_comment: own.lacks_comment,
+            lacks_comment: own_result.lacks_comment,
             is_conflict: true,
         }))
     }
@@ -96,37 +101,40 @@ impl Shared for CombinedStatus<'_> {
         if has_just_found_conflict {
             return Ok(None);
         }
-        Ok(self.own_result(last).await?.filter(|own| Written::from_result(own).is_due(last)))
+        Ok(self
+            .own_result(last)
+            .await?
+            .filter(|own_result| Written::from_result(own_result).is_due(last)))
     }
 
     /// Looks for another deployment before a write that could hide its failure, and again after
     /// the write. Both happen under the lease, so an interrupted search is repeated.
     async fn send(
         &self,
-        mut own: OwnResult,
+        mut own_result: OwnResult,
         last: &Last<Self::Sent>,
     ) -> Result<Self::Sent, DeliveryError> {
-        let may_hide = own.status.state == CommitState::Success || shows_conflict(last);
-        if may_hide && !own.pull_requests.is_empty() {
-            if let Some(conflict) = self.conflict(&own).await? {
+        let may_hide = own_result.status.state == CommitState::Success || shows_conflict(last);
+        if may_hide && !own_result.pull_requests.is_empty() {
+            if let Some(conflict) = self.conflict(&own_result).await? {
                 if conflict.is_due(last) {
                     self.write(&conflict.status).await?;
                 }
                 return Ok(Some(conflict));
             }
             // A newer run may have failed while the host was responding.
-            if own.status.state == CommitState::Success {
-                own = self.own_result(last).await?.unwrap_or(own);
+            if own_result.status.state == CommitState::Success {
+                own_result = self.own_result(last).await?.unwrap_or(own_result);
             }
         }
-        let written = Written::from_result(&own);
+        let written = Written::from_result(&own_result);
         if written.is_due(last) {
-            self.write(&own.status).await?;
+            self.write(&own_result.status).await?;
         }
-        let conflict = match self.conflict(&own).await {
+        let conflict = match self.conflict(&own_result).await {
             // A conflict would only change the description, which is not worth another write.
-            Err(_) if own.status.state == CommitState::Failure => None,
-            found => found?,
+            Err(_) if own_result.status.state == CommitState::Failure => None,
+            result => result?,
         };
         let Some(conflict) = conflict else { return Ok(Some(written)) };
         self.write(&conflict.status).await?;

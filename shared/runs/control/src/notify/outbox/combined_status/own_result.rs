@@ -168,9 +168,12 @@ fn summary(phases: &BTreeMap<String, Phase>, done: &str) -> (CommitState, String
         (true, 0) if affected == 0 => (CommitState::Success, "No estate is affected".to_owned()),
         (true, 0) => (CommitState::Success, format!("{} {done}", estates(affected))),
         (true, count) => {
-            let all = estates(affected);
+            let affected_estates = estates(affected);
             let names = failed.join(", ");
-            (CommitState::Failure, format!("{count} of {all} did not succeed: {names}"))
+            (
+                CommitState::Failure,
+                format!("{count} of {affected_estates} did not succeed: {names}"),
+            )
         }
     }
 }

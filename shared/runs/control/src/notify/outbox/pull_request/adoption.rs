@@ -47,10 +47,12 @@ impl Shared for Adoption<'_> {
         let host = sender.host(pull_request.repository).await?;
         let signature = sender.signature().await?;
         let comments = Comments::read(sender, &*host, pull_request, &signature).await?;
-        let Some(own) = comments.own(marker).await? else { return Ok(last.sent.successor()) };
-        if let Some(rest) = own.body.strip_prefix(marker) {
+        let Some(own_comment) = comments.own(marker).await? else {
+            return Ok(last.sent.successor());
+        };
+        if let Some(rest) = own_comment.body.strip_prefix(marker) {
             let text = signature.header(marker) + rest;
-            host.put_comment(pull_request.number, Some(own.id), &text).await?;
+            host.put_comment(pull_request.number, Some(own_comment.id), &text).await?;
         }
         Ok(Posted { is_signed: true, waiting: last.sent.waiting.clone(), ..last.sent.successor() })
     }

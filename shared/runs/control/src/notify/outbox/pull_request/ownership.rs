@@ -52,8 +52,13 @@ impl<'a> Comments<'a> {
         pull_request: PullRequest<'a>,
         signature: &'a Signature,
     ) -> Result<Comments<'a>, DeliveryError> {
-        let all = host.marked_comments(pull_request.number).await?;
-        Ok(Comments { pull_request, signature, pages: sender.outbox.pages.as_deref(), all })
+        let comments = host.marked_comments(pull_request.number).await?;
+        Ok(Comments {
+            pull_request,
+            signature,
+            pages: sender.outbox.pages.as_deref(),
+            all: comments,
+        })
     }
 
     /// This deployment's comment with a marker.
