@@ -87,8 +87,8 @@ pub async fn leave_pointer(
     let pointer = |header: &EstateHeader| Pointer { mirrored, ..pointer_to(estate, header, store) };
     // Adding a mirror needs no write here, because its first update sets `mirrored`. If the mirror
     // was removed, the pointer is rewritten to clear that flag.
-    let is_current = Pointer::find(&held.content).is_some_and(|found| {
-        Pointer { mirrored: mirrored || found.mirrored, ..found } == pointer(&header)
+    let is_current = Pointer::find(&held.content).is_some_and(|existing| {
+        Pointer { mirrored: mirrored || existing.mirrored, ..existing } == pointer(&header)
     });
     if is_current && has_lineage_of(&header, &held.content) {
         estate.confirm_handover().await?;
@@ -134,7 +134,7 @@ pub(crate) async fn create_pointer(
         return Ok(());
     };
     match backend.read().await?.and_then(|held| Pointer::find(&held.content)) {
-        Some(found) if found.id == pointer.id => Ok(()),
+        Some(existing) if existing.id == pointer.id => Ok(()),
         Some(pointer) => {
             Err(RunError::from(StateSourceError::Forked { place: backend.place(), pointer }).into())
         }
@@ -245,8 +245,8 @@ async fn replace(
     header: EstateHeader,
 ) -> Result<(), HandoverError> {
     let before = held.as_ref().map(|held| held.content.clone());
-    let known: Vec<String> = fingerprint(&file).into_iter().collect();
-    estate.note_states(header, KnownState::Superseded, &known).await?;
+    let fingerprints: Vec<String> = fingerprint(&file).into_iter().collect();
+    estate.note_states(header, KnownState::Superseded, &fingerprints).await?;
     let written = backend.write(file.clone(), held).await;
     // A write whose response was lost may have succeeded, and a server may store the JSON in
     // another form.

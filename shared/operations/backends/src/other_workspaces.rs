@@ -29,14 +29,14 @@ impl OtherWorkspaces {
 
 impl fmt::Display for OtherWorkspaces {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let named = self
+        let shown_names = self
             .0
             .iter()
             .take(MAX_NAMES_SHOWN)
             .map(|name| name.replace(char::is_control, " "))
             .collect::<Vec<_>>()
             .join(", ");
-        write!(f, "These workspaces have a Terraform state: {named}")?;
+        write!(f, "These workspaces have a Terraform state: {shown_names}")?;
         if self.0.len() > MAX_NAMES_SHOWN {
             write!(f, " and {} more", self.0.len() - MAX_NAMES_SHOWN)?;
         }

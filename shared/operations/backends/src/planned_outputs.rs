@@ -118,17 +118,17 @@ impl Overlay {
     }
 
     /// The estate whose preview has named this state as its own.
-    pub(crate) fn of_state(&self, wanted: &StateName) -> Option<&UpstreamOutputs> {
+    pub(crate) fn of_state(&self, state_name: &StateName) -> Option<&UpstreamOutputs> {
         self.estates.iter().find(
-            |upstream| matches!(&upstream.planned, PlannedOutputs::Changed { state, .. } if state == wanted),
+            |upstream| matches!(&upstream.planned, PlannedOutputs::Changed { state, .. } if state == state_name),
         )
     }
 
     /// The estate that will have a state which does not exist yet. The backend of a deferred estate
     /// is not known, so it may be any state's.
-    pub(crate) fn of_absent(&self, wanted: &StateName) -> Option<&UpstreamOutputs> {
-        let named = self.of_state(wanted);
-        named.or_else(|| {
+    pub(crate) fn of_absent(&self, state_name: &StateName) -> Option<&UpstreamOutputs> {
+        let owner = self.of_state(state_name);
+        owner.or_else(|| {
             self.estates.iter().find(|upstream| upstream.planned == PlannedOutputs::Deferred)
         })
     }

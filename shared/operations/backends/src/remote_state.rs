@@ -114,9 +114,9 @@ impl StateFiles {
         selector: StateSelector,
     ) -> Result<Successor, RemoteStateError> {
         let read = EstatesRead::default();
-        let found = self.find(settings, DEFAULT_WORKSPACE, &read).await;
+        let outcome = self.find(settings, DEFAULT_WORKSPACE, &read).await;
         self.read.include(&read);
-        Ok(match found.map_err(|error| self.explain(error))? {
+        Ok(match outcome.map_err(|error| self.explain(error))? {
             OutputsSource::Records((mut outputs, warning)) => {
                 self.add_planned(&read, selector, &mut outputs);
                 Successor::Records(outputs, warning)
@@ -159,8 +159,8 @@ impl StateFiles {
                 let file = state.as_ref().ok().and_then(|state| state.file.as_deref());
                 let failure = state.as_ref().err();
                 let wanted = Wanted { backend: &settings, workspace, file, failure, read };
-                let found = estates.of_backend(bucket, &wanted).await;
-                if let Some(estate) = found.map_err(|error| failed(&error))? {
+                let lookup = estates.of_backend(bucket, &wanted).await;
+                if let Some(estate) = lookup.map_err(|error| failed(&error))? {
                     let outputs = current_outputs(&estate, state).await;
                     return outputs.map(OutputsSource::Records).map_err(|error| failed(&error));
                 }
@@ -368,9 +368,9 @@ fn paths(request: &RemoteStateRequest) -> Result<(String, String), RemoteStateEr
             }
         }
     }
-    let own = match &*request.workspace {
+    let workspace_path = match &*request.workspace {
         DEFAULT_WORKSPACE => path.clone(),
         workspace => format!("{folder}/{workspace}/{DEFAULT_FILE}"),
     };
-    Ok((path, own))
+    Ok((path, workspace_path))
 }

@@ -20,20 +20,23 @@ pub enum Relation {
 }
 
 /// Compares two repositories. `own.commits` has those of the recorded ones that the clone knows.
-pub fn relation(own: &Repository, recorded: &Repository) -> Relation {
+pub fn relation(current: &Repository, recorded: &Repository) -> Relation {
     let is_among = |names: &BTreeSet<String>| {
-        own.names.iter().any(|own| names.iter().any(|name| is_same_path(name, own)))
+        current
+            .names
+            .iter()
+            .any(|current_name| names.iter().any(|name| is_same_path(name, current_name)))
     };
-    let have_roots = !own.roots.is_empty() && !recorded.roots.is_empty();
+    let have_roots = !current.roots.is_empty() && !recorded.roots.is_empty();
     if is_among(&recorded.names) {
         Relation::Same
     } else if is_among(&recorded.former_names) {
         Relation::Unrelated
-    } else if own.commits.iter().any(|commit| recorded.commits.contains(commit)) {
+    } else if current.commits.iter().any(|commit| recorded.commits.contains(commit)) {
         Relation::Same
-    } else if have_roots && own.roots.is_disjoint(&recorded.roots) {
+    } else if have_roots && current.roots.is_disjoint(&recorded.roots) {
         Relation::Unrelated
-    } else if !own.names.is_empty() && !recorded.names.is_empty() {
+    } else if !current.names.is_empty() && !recorded.names.is_empty() {
         // A common root proves nothing here: both may have begun as clones of one template.
         Relation::OtherAddress
     } else if have_roots {
@@ -45,7 +48,7 @@ pub fn relation(own: &Repository, recorded: &Repository) -> Relation {
 
 /// Whether the path of one address ends with that of the other. The host may be an alias, and some
 /// hosts add a prefix for one protocol, such as `scm/` or `v3/`.
-fn is_same_path(one: &str, other: &str) -> bool {
+fn is_same_path(first_name: &str, other: &str) -> bool {
     let parts = |name: &str| -> Vec<String> {
         let path = name.split_once('/').map_or(name, |(_, path)| path).to_lowercase();
         // Azure DevOps has these in only some of a repository's addresses.
@@ -54,20 +57,20 @@ fn is_same_path(one: &str, other: &str) -> bool {
             .map(str::to_owned)
             .collect()
     };
-    let one = parts(one);
+    let first = parts(first_name);
     let other = parts(other);
-    one.ends_with(&other) || other.ends_with(&one)
+    first.ends_with(&other) || other.ends_with(&first)
 }
 
 /// The repository to record after an apply. Only the same repository adds evidence.
-pub(crate) fn after_apply(own: Repository, mut recorded: Repository) -> Repository {
-    if recorded != Repository::default() && relation(&own, &recorded) != Relation::Same {
+pub(crate) fn after_apply(current: Repository, mut recorded: Repository) -> Repository {
+    if recorded != Repository::default() && relation(&current, &recorded) != Relation::Same {
         return recorded;
     }
-    recorded.names.extend(own.names);
-    recorded.roots.extend(own.roots);
+    recorded.names.extend(current.names);
+    recorded.roots.extend(current.roots);
     if let Some(head) =
-        own.commits.into_iter().next().filter(|commit| !recorded.commits.contains(commit))
+        current.commits.into_iter().next().filter(|commit| !recorded.commits.contains(commit))
     {
         recorded.commits.insert(0, head);
         recorded.commits.truncate(COMMITS);

@@ -34,9 +34,9 @@ pub(crate) fn has_lineage_of(header: &EstateHeader, file: &[u8]) -> bool {
 }
 
 /// Whether both files are versions or copies of one state.
-pub fn have_same_lineage(one: &[u8], other: &[u8]) -> bool {
-    let versions = parse::<StateVersion>(one).zip(parse::<StateVersion>(other));
-    versions.is_some_and(|(one, other)| one.lineage == other.lineage)
+pub fn have_same_lineage(first_file: &[u8], other: &[u8]) -> bool {
+    let versions = parse::<StateVersion>(first_file).zip(parse::<StateVersion>(other));
+    versions.is_some_and(|(first, other)| first.lineage == other.lineage)
 }
 
 /// Compares the file with the records. If the content is the same, the file's fingerprint is stored
@@ -69,9 +69,10 @@ pub(crate) async fn compare(
     let Some(fingerprint) = fingerprint(file) else { return Ok(Comparison::Changed { serial }) };
     let is_known = |header: &EstateHeader| {
         let kinds = [KnownState::Superseded, KnownState::Mirrored];
-        let mut known = kinds.into_iter().flat_map(|kind| header.known_states(kind));
-        known.any(|known| {
-            known == fingerprint || is_copy && digest_of(known) == digest_of(&fingerprint)
+        let mut known_fingerprints = kinds.into_iter().flat_map(|kind| header.known_states(kind));
+        known_fingerprints.any(|known_fingerprint| {
+            known_fingerprint == fingerprint
+                || is_copy && digest_of(known_fingerprint) == digest_of(&fingerprint)
         })
     };
     // Another run may have written the mirror since `header` was read.

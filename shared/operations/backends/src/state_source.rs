@@ -132,25 +132,27 @@ impl TerraformState {
         estate: Option<&Estate>,
         intent: Intent,
     ) -> Result<Examined, RunError> {
-        let mut own = header(estate).await?;
+        let mut estate_header = header(estate).await?;
         let has_records =
-            |own: &Option<EstateHeader>| own.as_ref().is_some_and(EstateHeader::has_history);
-        if has_records(&own) && (intent == Intent::Initialize || self.is_absent_file()) {
+            |header: &Option<EstateHeader>| header.as_ref().is_some_and(EstateHeader::has_history);
+        if has_records(&estate_header) && (intent == Intent::Initialize || self.is_absent_file()) {
             return Ok(Examined::Records(None));
         }
         let state = self.read().await;
         let file = state.as_ref().ok().and_then(|state| state.file.as_deref());
-        if !has_records(&own) && file.and_then(Pointer::find).is_some() {
+        if !has_records(&estate_header) && file.and_then(Pointer::find).is_some() {
             // Another process may have begun the first apply since the header was read.
-            own = header(estate).await?;
+            estate_header = header(estate).await?;
         }
-        let is_initialized = own.is_some();
-        let Some((estate, own)) = estate.zip(own.filter(EstateHeader::has_history)) else {
+        let is_initialized = estate_header.is_some();
+        let Some((estate, own_header)) =
+            estate.zip(estate_header.filter(EstateHeader::has_history))
+        else {
             let facts = StateFacts { is_initialized, ..self.facts(intent, &state).await };
             return Ok(Examined::NoRecords(Box::new(facts), state));
         };
         let compared = async {
-            let caveat = check(estate, &own, state).await?;
+            let caveat = check(estate, &own_header, state).await?;
             self.refuse_other_state(estate, caveat.as_ref()).await?;
             Ok::<_, RunError>(caveat.map(|caveat| caveat.for_owner()))
         };
@@ -283,12 +285,12 @@ impl TerraformState {
         if self.backend.kind != "remote" || !bundle.files.values().any(|file| uses_value(file)) {
             return None;
         }
-        let own = self.workspace.as_str();
-        let name = Box::pin(self.reader.name_in_remote_runs(&self.backend, own)).await?;
+        let own_workspace = self.workspace.as_str();
+        let name = Box::pin(self.reader.name_in_remote_runs(&self.backend, own_workspace)).await?;
         let detail = format!(
-            "terraform.workspace is {own:?} here, as in Terraform's local runs. But this workspace runs remotely, where Terraform 1.1 and later give it the value {name:?}. The plan may therefore rename or replace objects. Replace terraform.workspace with the value that your objects were created with."
+            "terraform.workspace is {own_workspace:?} here, as in Terraform's local runs. But this workspace runs remotely, where Terraform 1.1 and later give it the value {name:?}. The plan may therefore rename or replace objects. Replace terraform.workspace with the value that your objects were created with."
         );
-        (name != own)
+        (name != own_workspace)
             .then(|| Diagnostic::warning("terraform.workspace differs in remote runs", detail))
     }
 
@@ -430,11 +432,11 @@ impl TerraformState {
         names.insert(DEFAULT_WORKSPACE.to_owned());
         names.remove(self.workspace.as_str());
         let checks: Vec<_> = names.iter().map(|name| self.has_state(name)).collect();
-        let found: Vec<_> = stream::iter(checks).buffered(PARALLELISM).collect().await;
+        let results: Vec<_> = stream::iter(checks).buffered(PARALLELISM).collect().await;
         let kept = names
             .into_iter()
-            .zip(found)
-            .filter(|(name, found)| found.unwrap_or(listed.contains(name)));
+            .zip(results)
+            .filter(|(name, has_state)| has_state.unwrap_or(listed.contains(name)));
         OtherWorkspaces(kept.map(|(name, _)| name).collect())
     }
 

@@ -85,7 +85,7 @@ impl Tfe {
             .await
         {
             Ok(Successor::Records(outputs, warning)) => {
-                let all = |with_secrets: bool| {
+                let output_values = |with_secrets: bool| {
                     let shown =
                         outputs.iter().filter(|(_, output)| with_secrets || !is_sensitive(output));
                     Value::object(
@@ -97,8 +97,8 @@ impl Tfe {
                 for (name, value) in [
                     ("id", Value::string(format!("{organization}-{workspace}"))),
                     ("organization", Value::string(&organization)),
-                    ("values", all(true)),
-                    ("nonsensitive_values", all(false)),
+                    ("values", output_values(true)),
+                    ("nonsensitive_values", output_values(false)),
                 ] {
                     // Older versions of the provider lack some attributes.
                     result.entry(name.into()).and_modify(|attribute| *attribute = value);

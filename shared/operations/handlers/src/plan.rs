@@ -201,9 +201,9 @@ async fn make_plan(
 fn doubts(reading: &EstateReading) -> impl Iterator<Item = Diagnostic> {
     let doubted = reading.records.iter().filter(|(_, facts)| facts.doubt.is_some());
     doubted.map(|(address, _)| {
-        let found: String = reading.candidates(address).iter().map(|c| format!("\n\n{}", c.advice(address))).collect();
+        let advice: String = reading.candidates(address).iter().map(|c| format!("\n\n{}", c.advice(address))).collect();
         let detail = format!(
-            "The creation of {address} was interrupted or failed, so an object may exist that this plan does not show. If it exists, run `{adopt}`. If it does not, or after you delete it or import it at another address, run `{dismiss}`.{found}",
+            "The creation of {address} was interrupted or failed, so an object may exist that this plan does not show. If it exists, run `{adopt}`. If it does not, or after you delete it or import it at another address, run `{dismiss}`.{advice}",
             adopt = Remedy::Adopt(&address, Some("ID")), dismiss = Remedy::Dismiss(&address)
         );
         Diagnostic::warning("A create is in doubt", detail)
@@ -273,8 +273,8 @@ async fn cut_off_actions(
         return Ok(Vec::new());
     }
     let Some(header) = &reading.header else { return Ok(Vec::new()) };
-    let found = context.estate.cut_off_invocations(header, &context.terms).await?;
-    Ok(found.iter().map(in_doubt).collect())
+    let invocations = context.estate.cut_off_invocations(header, &context.terms).await?;
+    Ok(invocations.iter().map(in_doubt).collect())
 }
 
 /// The warning that a dead run had started an action, whose outcome is unknown.

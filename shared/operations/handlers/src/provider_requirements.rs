@@ -15,16 +15,16 @@ pub fn version_constraints(
     configuration: &Configuration,
 ) -> Result<BTreeMap<ProviderAddress, VersionConstraints>, Diagnostics> {
     let mut constraints = BTreeMap::new();
-    for (provider, wanted) in configuration.provider_requirements() {
-        let mut all = VersionConstraints::default();
-        for requirement in wanted {
+    for (provider, requirements) in configuration.provider_requirements() {
+        let mut combined = VersionConstraints::default();
+        for requirement in requirements {
             let parsed: VersionConstraints = requirement.text.parse().map_err(|error| {
                 let error = Diagnostic::error("Invalid version constraint", format!("{error}."));
                 Diagnostics::from(error.at(requirement.span))
             })?;
-            all = all.and(&parsed);
+            combined = combined.and(&parsed);
         }
-        constraints.insert(provider, all);
+        constraints.insert(provider, combined);
     }
     Ok(constraints)
 }

@@ -137,11 +137,11 @@ impl Redactor {
     }
 
     /// Learns the values of variables that are sensitive or ephemeral, their defaults included.
-    pub fn of_variables(&mut self, module: &Module, given: &Variables) {
+    pub fn of_variables(&mut self, module: &Module, inputs: &Variables) {
         for variable in module.variables.values() {
             if variable.sensitive || variable.ephemeral {
-                let given = given.get(&variable.name).map(|given| &given.value);
-                for value in variable.default.iter().chain(given) {
+                let input_value = inputs.get(&variable.name).map(|input| &input.value);
+                for value in variable.default.iter().chain(input_value) {
                     self.learn(value.clone(), true);
                 }
             }
@@ -258,8 +258,8 @@ impl Redactor {
             .chain(&observed.results)
             .chain(&observed.arguments)
             .filter(|word| !is_public(word, [&self.names, &observed.names]));
-        let all: BTreeSet<&String> = self.words.iter().chain(marked).collect();
-        let mut words: Vec<String> = all.into_iter().cloned().collect();
+        let all_words: BTreeSet<&String> = self.words.iter().chain(marked).collect();
+        let mut words: Vec<String> = all_words.into_iter().cloned().collect();
         words.dedup_by(|longer, kept| longer.starts_with(kept.as_str()));
         SecretDetector { words }
     }
@@ -275,20 +275,20 @@ impl Redactor {
             text.contains(word.as_str()) && !is_public(word, [&self.names, &observed.names])
         };
         let results: Vec<&String> = observed.results.iter().filter(is_secret).collect();
-        let mut found = Vec::new();
+        let mut matches = Vec::new();
         for argument in observed.arguments.iter().filter(is_secret) {
             // If a secret argument contains a secret that a provider returned, only the inner
             // secret counts, because the text around it is often what an error is about.
             if !results.iter().any(|result| argument.contains(result.as_str())) {
-                found.push(argument);
+                matches.push(argument);
             }
         }
-        found.extend(self.marked.iter().filter(is_secret));
-        found.extend(self.words.iter().filter(|word| text.contains(word.as_str())));
-        found.extend(results);
+        matches.extend(self.marked.iter().filter(is_secret));
+        matches.extend(self.words.iter().filter(|word| text.contains(word.as_str())));
+        matches.extend(results);
         // Replace longer secrets first, because they may contain shorter ones.
-        found.sort_by_key(|word| std::cmp::Reverse(word.len()));
-        found.iter().fold(text.to_owned(), |text, word| text.replace(word.as_str(), HIDDEN))
+        matches.sort_by_key(|word| std::cmp::Reverse(word.len()));
+        matches.iter().fold(text.to_owned(), |text, word| text.replace(word.as_str(), HIDDEN))
     }
 
     /// Like [`Redactor::conceal`], for a program's whole output. Also removes what could rewrite a
@@ -361,8 +361,8 @@ mod tests {
 
     #[test]
     fn all_of_a_sensitive_whole_is() {
-        let whole = Value::object([("inner", Value::string("abcdefgh"))]).sensitive();
-        assert_eq!(knowing(whole).conceal("abcdefgh"), "(sensitive value)");
+        let sensitive_object = Value::object([("inner", Value::string("abcdefgh"))]).sensitive();
+        assert_eq!(knowing(sensitive_object).conceal("abcdefgh"), "(sensitive value)");
     }
 
     #[test]
@@ -384,8 +384,8 @@ mod tests {
 
     #[test]
     fn the_longer_of_two_goes_first() {
-        let both = ["secret", "secret-and-more"].map(|text| Value::string(text).sensitive());
-        let redacted = knowing(Value::tuple(both.to_vec())).conceal("secret-and-more, secret");
+        let secrets = ["secret", "secret-and-more"].map(|text| Value::string(text).sensitive());
+        let redacted = knowing(Value::tuple(secrets.to_vec())).conceal("secret-and-more, secret");
         assert_eq!(redacted, "(sensitive value), (sensitive value)");
     }
 }

@@ -12,9 +12,9 @@ use views::{PlanView, checks_json, configuration_json, relevant_attributes, sets
 pub fn view<'a>(plan: &'a Plan, bundle: &Bundle) -> PlanView<'a> {
     let mut view = PlanView::new(plan);
     if !plan.drift.is_empty() {
-        let (source, found) = source::from_bundle(bundle);
-        view.relevant =
-            (!found.has_errors()).then(|| relevant_attributes(&source.configuration, plan));
+        let (source, load_diagnostics) = source::from_bundle(bundle);
+        view.relevant = (!load_diagnostics.has_errors())
+            .then(|| relevant_attributes(&source.configuration, plan));
     }
     view
 }

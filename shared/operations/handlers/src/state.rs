@@ -43,7 +43,7 @@ pub async fn shown_state(providers: &dyn Providers, state: &State) -> (ShownStat
                 .push(undecodable(address, "its provider no longer supports this resource type"));
             continue;
         };
-        let mut one = ShownInstance {
+        let mut shown_instance = ShownInstance {
             address: address.clone(),
             provider: provider.clone(),
             schema: schemas
@@ -64,14 +64,14 @@ pub async fn shown_state(providers: &dyn Providers, state: &State) -> (ShownStat
             .chain(instance.deposed.iter().map(|(key, object)| (Some(key.clone()), object)))
         {
             match (decoder.object(schema, address, stored).await, key) {
-                (Ok(object), None) => one.current = Some(object),
+                (Ok(object), None) => shown_instance.current = Some(object),
                 (Ok(object), Some(key)) => {
-                    one.deposed.insert(key, object);
+                    shown_instance.deposed.insert(key, object);
                 }
                 (Err(error), _) => diagnostics.push(error),
             }
         }
-        shown.instances.push(one);
+        shown.instances.push(shown_instance);
     }
     shown.outputs =
         state.outputs.iter().map(|(name, output)| (name.clone(), output.value.clone())).collect();
@@ -96,20 +96,19 @@ pub async fn mark_sensitive_by_schema(providers: &dyn Providers, state: &mut Sta
             .iter_mut()
             .filter_map(|(key, stored)| Some((stored, decoded.deposed.get(key)?)));
         for (stored, object) in current.into_iter().chain(deposed) {
-            let known: HashSet<Path> = stored.sensitive_paths.iter().cloned().collect();
-            let missing = object
-                .value
-                .marked_paths()
-                .into_iter()
-                .filter(|(path, marks)| marks.is_sensitive() && !known.contains(path));
+            let sensitive_paths: HashSet<Path> = stored.sensitive_paths.iter().cloned().collect();
+            let missing =
+                object.value.marked_paths().into_iter().filter(|(path, marks)| {
+                    marks.is_sensitive() && !sensitive_paths.contains(path)
+                });
             stored.sensitive_paths.extend(missing.map(|(path, _)| path));
         }
     }
     diagnostics
 }
 
-fn undecodable(address: &ResourceInstance, why: &str) -> Diagnostic {
-    Diagnostic::error("Failed to read a record", format!("{address} cannot be shown: {why}."))
+fn undecodable(address: &ResourceInstance, reason: &str) -> Diagnostic {
+    Diagnostic::error("Failed to read a record", format!("{address} cannot be shown: {reason}."))
         .for_address(address.to_string())
 }
 
@@ -123,11 +122,11 @@ impl Decoder {
         providers: &dyn Providers,
         address: &ProviderAddress,
     ) -> Result<Decoder, Diagnostic> {
-        let failed = |why: String| {
+        let failed = |detail: String| {
             let summary = "Failed to load plugin schemas";
             Diagnostic::error(
                 summary,
-                format!("The schema of provider {address} could not be read: {why}."),
+                format!("The schema of provider {address} could not be read: {detail}."),
             )
         };
         let started = match (providers.start(address).await, address.in_other_registry()) {
@@ -141,9 +140,9 @@ impl Decoder {
         let response = provider.schema().await.map_err(|e| failed(e.to_string()))?;
         match response.into_result() {
             Ok((schemas, _)) => Ok(Decoder { provider, schemas }),
-            Err(found) => {
-                let why = found.first().map(|d| d.summary.clone()).unwrap_or_default();
-                Err(failed(why))
+            Err(diagnostics) => {
+                let reason = diagnostics.first().map(|d| d.summary.clone()).unwrap_or_default();
+                Err(failed(reason))
             }
         }
     }
@@ -182,9 +181,10 @@ impl Decoder {
                 let response = response.map_err(|e| undecodable(address, &e.to_string()))?;
                 match response.into_result() {
                     Ok((value, _)) => value,
-                    Err(found) => {
-                        let why = found.first().map(|d| d.summary.clone()).unwrap_or_default();
-                        return Err(undecodable(address, &why));
+                    Err(diagnostics) => {
+                        let reason =
+                            diagnostics.first().map(|d| d.summary.clone()).unwrap_or_default();
+                        return Err(undecodable(address, &reason));
                     }
                 }
             }

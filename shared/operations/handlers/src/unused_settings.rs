@@ -61,8 +61,11 @@ impl PlanSettings<'_> {
             let mut inputs = LoadInputs::new(&files);
             inputs.dialect = self.project.language.dialect;
             inputs.ignore_required_version = true;
-            let (source, found) = source::from_fetched(&inputs);
-            if estate.is_prepared() || found.has_errors() || source.bundle.files.is_empty() {
+            let (source, load_diagnostics) = source::from_fetched(&inputs);
+            if estate.is_prepared()
+                || load_diagnostics.has_errors()
+                || source.bundle.files.is_empty()
+            {
                 return None;
             }
             limits.retain(|limit| !matches(limit, &source.configuration));
@@ -83,9 +86,9 @@ fn matches(limit: &CallLimit, configuration: &Configuration) -> bool {
 fn limit_warning(limit: &CallLimit) -> Diagnostic {
     let provider = limit.provider.iter().map(|provider| format!(" of the provider {provider:?}"));
     let types = (!limit.types.is_empty()).then(|| format!(" with a type in {:?}", limit.types));
-    let wanted: String = provider.chain(types).collect();
+    let criteria: String = provider.chain(types).collect();
     let detail = format!(
-        "A [[limits]] table matches nothing, because no estate has a resource or data source{wanted}. Correct the table, or remove it."
+        "A [[limits]] table matches nothing, because no estate has a resource or data source{criteria}. Correct the table, or remove it."
     );
     Diagnostic::warning(SUMMARY, detail)
 }

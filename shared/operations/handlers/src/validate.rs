@@ -151,11 +151,11 @@ fn conceal_overtaken(
 }
 
 /// A plan with the values of its ephemeral variables, which providers may be configured with.
-pub(crate) fn with_ephemeral(saved: &SavedPlan, given: Variables) -> Cow<'_, Plan> {
+pub(crate) fn with_ephemeral(saved: &SavedPlan, inputs: Variables) -> Cow<'_, Plan> {
     let mut plan = Cow::Borrowed(&saved.plan);
-    for (name, given) in given {
+    for (name, input) in inputs {
         if saved.ephemeral_variables.contains(&name) {
-            plan.to_mut().variables.insert(name, given.value);
+            plan.to_mut().variables.insert(name, input.value);
         }
     }
     plan

@@ -119,12 +119,12 @@ fn matches(
         Err(error) if error.kind() == ErrorKind::NotFound => Vec::new(),
         Err(error) => return Err(format!("the directory {folder:?} cannot be read: {error}")),
     };
-    let found = entries.iter().filter_map(|entry| {
+    let matches = entries.iter().filter_map(|entry| {
         let name = entry.name.to_string_lossy();
         let environment = name.strip_prefix(prefix)?.strip_suffix(suffix)?;
         let path = PathBuf::from(pattern.replace(PLACEHOLDER, environment));
         let is_valid = check_environment(environment).is_ok();
         (is_valid && files.kind(&path).ok()? == kind).then(|| (environment.to_owned(), path))
     });
-    Ok(found.collect())
+    Ok(matches.collect())
 }

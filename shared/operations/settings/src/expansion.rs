@@ -27,12 +27,12 @@ impl Project {
         let is_complete =
             files.is_some() || patterns.values().all(|entry| entry.environments.is_some());
         for (name, Expansion { pattern, environment, mut entry }) in self.expand(patterns, files)? {
-            if let Some(own) = single.remove(&name) {
-                if own.directory.is_some() {
+            if let Some(own_entry) = single.remove(&name) {
+                if own_entry.directory.is_some() {
                     return Err(collision(&name, &pattern, &format!("[estates.{name}]")));
                 }
-                let environments = own.environments.clone();
-                entry = entry.overridden_by(own.for_environment(&environment));
+                let environments = own_entry.environments.clone();
+                entry = entry.overridden_by(own_entry.for_environment(&environment));
                 entry.environments = environments;
             }
             let estate = self.add(name, entry)?;

@@ -19,15 +19,15 @@ pub(crate) fn apply_overrides<'v, File: DeserializeOwned>(
     text: &str,
     variables: impl IntoIterator<Item = (&'v str, &'v str)>,
 ) -> Result<Option<File>, ProjectError> {
-    let mut given: Vec<(&str, &str)> =
+    let mut overrides: Vec<(&str, &str)> =
         variables.into_iter().filter(|(name, _)| name.starts_with(OVERRIDE_PREFIX)).collect();
-    if given.is_empty() {
+    if overrides.is_empty() {
         return Ok(None);
     }
-    given.sort_unstable();
+    overrides.sort_unstable();
     let mut table = toml::from_str::<toml::Table>(text).map_err(ProjectError::Invalid)?;
     let mut project = None;
-    for (variable, value) in given {
+    for (variable, value) in overrides {
         let path: Vec<String> =
             variable[OVERRIDE_PREFIX.len()..].split("__").map(str::to_ascii_lowercase).collect();
         let refused = |problem: String| ProjectError::Override {
@@ -57,8 +57,8 @@ pub(crate) fn apply_overrides<'v, File: DeserializeOwned>(
 
 /// Parses a value as TOML (`true`, `["a"]`) if possible, and otherwise takes it as a string.
 fn parse_value(path: &[String], text: &str) -> toml::Value {
-    let whole = format!("value = {text}");
-    let parsed = toml::from_str::<toml::Table>(&whole).ok();
+    let document = format!("value = {text}");
+    let parsed = toml::from_str::<toml::Table>(&document).ok();
     // Digits stay a string unless the key takes a number, because an account ID may start with a
     // zero.
     let is_number =

@@ -46,18 +46,18 @@ impl Project {
     /// If the directory has no estate, or has several and none was named.
     pub fn select(&self, selection: EstateSelection<'_>) -> Result<SelectedEstate, ProjectError> {
         let directory = shown(selection.directory);
-        let here: Vec<&String> = self
+        let in_directory: Vec<&String> = self
             .estates
             .iter()
             .filter(|(_, estate)| shown(&estate.directory) == directory)
             .map(|(name, _)| name)
             .collect();
-        let name = match (selection.name, &here[..]) {
+        let name = match (selection.name, &in_directory[..]) {
             (Some(name), _) => self.asked_for(name, &directory)?,
             (None, [only]) => only,
             (None, []) => return self.alone(directory),
             (None, _) => {
-                let estates = here.into_iter().cloned().collect();
+                let estates = in_directory.into_iter().cloned().collect();
                 return Err(ProjectError::Ambiguous { directory, estates });
             }
         };

@@ -145,7 +145,7 @@ impl From<working::Project> for Project {
 
 impl From<Project> for working::Project {
     fn from(project: Project) -> working::Project {
-        let named = |(name, table): (String, EstateTable)| {
+        let with_name = |(name, table): (String, EstateTable)| {
             (name.clone(), working::EstateTable { name, ..table.into() })
         };
         working::Project {
@@ -158,7 +158,7 @@ impl From<Project> for working::Project {
             transactions: project.transactions,
             durations: project.durations,
             language: project.language,
-            estates: project.estates.into_iter().map(named).collect(),
+            estates: project.estates.into_iter().map(with_name).collect(),
             ..working::Project::default()
         }
     }

@@ -79,10 +79,10 @@ pub(super) async fn visit_after(walk: Arc<ApplyWalk>, resource: ResourceInstance
 /// Invokes an action that `-invoke` named.
 pub(super) async fn visit(walk: Arc<ApplyWalk>, address: ActionInstance) -> Walked {
     let Some(_permit) = walk.context.permit().await else { return Walked::Failed };
-    let mut all = walk.plan.changes.actions.all.iter();
-    let own =
+    let mut invocations = walk.plan.changes.actions.all.iter();
+    let is_requested =
         |i: &&ActionInvocation| i.address == address && i.trigger == InvocationTrigger::Command;
-    let Some(invocation) = all.find(own) else { return Walked::Done };
+    let Some(invocation) = invocations.find(is_requested) else { return Walked::Done };
     if invoke(&walk, invocation).await { Walked::Done } else { Walked::Failed }
 }
 
@@ -106,7 +106,7 @@ impl ApplyWalk {
 
     fn invocation_failed(&self, invocation: &ActionInvocation, error: Diagnostic) {
         let error = match place(self, invocation) {
-            Some(place) => error.at(place),
+            Some(location) => error.at(location),
             None => error,
         };
         self.context.report([error.for_address(invocation.address.to_string())]);
@@ -129,7 +129,7 @@ fn place(walk: &ApplyWalk, invocation: &ActionInvocation) -> Option<Span> {
         Some(trigger) => {
             let block = configuration.resource(&trigger.resource.config())?;
             let triggers = block.lifecycle.action_triggers.get(trigger.block)?;
-            triggers.actions.get(trigger.position).map(|named| named.span)
+            triggers.actions.get(trigger.position).map(|action| action.span)
         }
     }
 }
@@ -268,11 +268,11 @@ fn refused(
 }
 
 /// The error for an action whose result is unknown.
-fn in_doubt(invocation: &ActionInvocation, why: &str) -> Diagnostic {
+fn in_doubt(invocation: &ActionInvocation, reason: &str) -> Diagnostic {
     Diagnostic::error(
         "An action is in doubt",
         format!(
-            "{invocation} {why}: it may have done all, part or none of its work. This plan does \
+            "{invocation} {reason}: it may have done all, part or none of its work. This plan does \
              not invoke it again. Check its effects and, if it is incomplete, run \"{PLUMB} apply \
              -invoke={}\".",
             values::quote::shell_quoted(&invocation.address)
@@ -334,22 +334,25 @@ async fn configured(
 
 /// The sensitive and ephemeral strings in a configuration.
 fn secrets(config: &Value) -> BTreeSet<String> {
-    let mut found = BTreeSet::new();
+    let mut secrets = BTreeSet::new();
     let mut open = vec![(config.clone(), false)];
     while let Some((value, above)) = open.pop() {
         let marks = value.marks();
         let hidden = above || marks.is_secret() || marks.is_ephemeral();
         if let Some(text) = value.unmark().as_str().filter(|text| hidden && !text.is_empty()) {
-            found.insert(text.to_owned());
+            secrets.insert(text.to_owned());
         }
         value.unmark().for_each_child(|_, child| open.push((child.clone(), hidden)));
     }
-    found
+    secrets
 }
 
 fn concealed(secrets: &BTreeSet<String>, text: &str) -> String {
-    let mut found: Vec<&String> = secrets.iter().filter(|s| text.contains(s.as_str())).collect();
+    let mut present_secrets: Vec<&String> =
+        secrets.iter().filter(|s| text.contains(s.as_str())).collect();
     // Replace longer secrets first, because one may contain another.
-    found.sort_by_key(|secret| std::cmp::Reverse(secret.len()));
-    found.iter().fold(text.to_owned(), |text, secret| text.replace(secret.as_str(), HIDDEN))
+    present_secrets.sort_by_key(|secret| std::cmp::Reverse(secret.len()));
+    present_secrets
+        .iter()
+        .fold(text.to_owned(), |text, secret| text.replace(secret.as_str(), HIDDEN))
 }

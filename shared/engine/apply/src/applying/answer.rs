@@ -144,7 +144,7 @@ impl Target {
             None => (None, plan.private.clone(), None),
         };
         let identity =
-            identity.as_ref().filter(|given| !given.is_null()).or(plan.identity.as_ref());
+            identity.as_ref().filter(|identity| !identity.is_null()).or(plan.identity.as_ref());
         let Some(state) = new_state else {
             self.settle_without_result(change, plan, search).await;
             let error = error.unwrap_or_else(|| "no object returned".into());
@@ -170,14 +170,14 @@ impl Target {
             ok = false;
         }
         for violation in assert_write_only_null(&self.schema.block, &state) {
-            let what = format!(
+            let problem = format!(
                 "returned an invalid value for {}{violation}. The object is recorded without it",
                 self.address
             );
             self.report_failure(CallFailure::invalid(
                 "Provider produced invalid object",
                 &*self.provider,
-                &what,
+                &problem,
             ));
             state = without_write_only(&self.schema.block, &state);
             ok = false;
@@ -198,8 +198,8 @@ impl Target {
         }
         // The legacy SDK may contradict its plan, but not lose the object.
         if ok && state.is_null() {
-            let what = format!("returned no object for {}, and no error", self.address);
-            self.report_failure(CallFailure::invalid(INVALID_RESULT, &*self.provider, &what));
+            let problem = format!("returned no object for {}, and no error", self.address);
+            self.report_failure(CallFailure::invalid(INVALID_RESULT, &*self.provider, &problem));
             ok = false;
         }
         let error = error.or_else(|| (!ok).then(|| INVALID_RESULT.to_owned()));
@@ -251,8 +251,8 @@ impl Target {
             _ if claim.token.is_some() => self.walk.members.leave_in_flight(&self.address),
             // A create also fails if the provider's own retry or another client took the name, and
             // their object may be identical.
-            Some(Lookup::Found(found)) => {
-                let candidate = settling.candidate(&found, &claim, &Objection::CreateFailed);
+            Some(Lookup::Found(matched)) => {
+                let candidate = settling.candidate(&matched, &claim, &Objection::CreateFailed);
                 self.doubt(&claim, vec![candidate]).await;
             }
             Some(Lookup::Inconclusive(_) | Lookup::Failed(_)) | None => {
@@ -269,14 +269,15 @@ impl Target {
     ) {
         let settling = self.settling(change);
         let planned = PlannedObject::new(&plan.config, &plan.planned);
-        let left = self.walk.answer(self.walk.creates.left_by(&settling, claim, &planned)).await;
-        let is_complete = left.as_ref().map(|left| left.is_complete);
-        if let Some(left) = left.filter(|left| !left.objects.is_empty()) {
+        let search_result =
+            self.walk.answer(self.walk.creates.left_by(&settling, claim, &planned)).await;
+        let is_complete = search_result.as_ref().map(|leftovers| leftovers.is_complete);
+        if let Some(leftovers) = search_result.filter(|leftovers| !leftovers.objects.is_empty()) {
             // Another run may have recorded such an object in the meantime.
             let now = self.walk.recorder.records_now().await.ok();
             let prior = now.as_ref().map_or(settling.prior, |now| &*now.state);
             let candidates =
-                Settling { prior, ..settling }.unrecorded(claim, &planned, left.objects);
+                Settling { prior, ..settling }.unrecorded(claim, &planned, leftovers.objects);
             if !candidates.is_empty() {
                 return self.doubt(claim, candidates).await;
             }

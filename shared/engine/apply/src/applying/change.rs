@@ -295,15 +295,19 @@ impl Target {
     }
 
     /// Records a change that needs no call.
-    async fn accept(self: &Arc<Self>, change: &ResourceInstanceChange, found: Object) -> bool {
+    async fn accept(
+        self: &Arc<Self>,
+        change: &ResourceInstanceChange,
+        remote_object: Object,
+    ) -> bool {
         let action = match change.action {
             Action::Update => Action::Update,
             _ => Action::Create,
         };
         let hooked = HookObject { address: &self.address, deposed: None };
         let environment = &self.walk.context.environment;
-        environment.hook(|h| h.pre_apply(&hooked, action, &change.before, &found.value));
-        let object = self.object(change, found, ObjectStatus::Ready);
+        environment.hook(|h| h.pre_apply(&hooked, action, &change.before, &remote_object.value));
+        let object = self.object(change, remote_object, ObjectStatus::Ready);
         let value = object.value.clone();
         let made = self.record_made(change, object).await;
         let error = made.as_ref().err().and_then(Option::as_deref);
@@ -503,7 +507,7 @@ impl Target {
     pub(super) fn object(
         &self,
         change: &ResourceInstanceChange,
-        found: Object,
+        remote_object: Object,
         status: ObjectStatus,
     ) -> Object {
         Object {
@@ -511,7 +515,7 @@ impl Target {
             create_before_destroy: change.create_before_destroy,
             prevent_destroy: self.block().and_then(|b| b.lifecycle.prevent_destroy) == Some(true),
             status,
-            ..found
+            ..remote_object
         }
     }
 }

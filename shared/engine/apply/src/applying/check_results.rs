@@ -33,17 +33,17 @@ pub(super) fn unchecked(plan: &Plan) -> Unchecked {
             resource.absolute(&instance.module).instance(instance.key.clone())
         }));
     }
-    let mut found = Unchecked::new();
+    let mut unchecked = Unchecked::new();
     if unknown.is_empty() {
-        return found;
+        return unchecked;
     }
     let current = plan.changes.resources.iter().filter(|change| change.deposed.is_none());
     for change in current.filter(|change| change.action == Action::NoOp) {
         if unknown.contains(&change.address) {
-            found.entry(change.address.config()).or_default().push(change.address.clone());
+            unchecked.entry(change.address.config()).or_default().push(change.address.clone());
         }
     }
-    found
+    unchecked
 }
 
 /// Evaluates the conditions of instances that stay as they are, once all that they refer to is

@@ -127,9 +127,9 @@ fn refreshed_records(walk: &ApplyWalk) -> Records<'_> {
         if let Some(written) = &written {
             state.deposed.clone_from(&written.deposed);
         }
-        let same =
+        let is_same =
             recorded.is_some_and(|r| r.current == state.current && r.deposed == state.deposed);
-        if encoded && !same {
+        if encoded && !is_same {
             records.insert(address, state);
         }
     }
@@ -150,11 +150,11 @@ fn add_heirs<'a>(walk: &'a ApplyWalk, records: &mut Records<'a>) {
         .map(|at| (at, walk.records.get(at)))
         .collect();
     changed.extend(records.clone());
-    let mut found = heirs(prior, &changed, |address| is_up_to_date(walk, address));
+    let mut inheriting = heirs(prior, &changed, |address| is_up_to_date(walk, address));
     // Only the recorder knows the content of a record whose call is unsettled.
     let doubts = walk.members.doubts();
-    found.retain(|at, _| !walk.members.is_left_in_flight(at) && !doubts.contains(*at));
-    records.extend(found);
+    inheriting.retain(|at, _| !walk.members.is_left_in_flight(at) && !doubts.contains(*at));
+    records.extend(inheriting);
 }
 
 /// Whether the instance's current object matches its configuration, or was changed to do so.
@@ -171,8 +171,8 @@ fn is_up_to_date(walk: &ApplyWalk, address: &ResourceInstance) -> bool {
 /// because they order the next destroy.
 fn dependencies_of_survivors(walk: &ApplyWalk) -> BTreeSet<&ConfigResource> {
     recorded_behind(&walk.plan.prior, |address, _| {
-        let left = walk.records.get(address);
-        left.current.is_some() || !left.deposed.is_empty()
+        let final_state = walk.records.get(address);
+        final_state.current.is_some() || !final_state.deposed.is_empty()
     })
 }
 

@@ -175,7 +175,7 @@ fn with_planned_result(
     let mut object = stored(&read.provider, &schema, read.current.as_ref()?).ok()?;
     let recorded =
         record.current.as_ref().filter(|object| object.schema_version <= schema.version)?;
-    let both = object.dependencies.iter().chain(recorded.dependencies.iter());
-    object.dependencies = BTreeSet::from_iter(both.cloned()).into_iter().collect();
+    let both_dependencies = object.dependencies.iter().chain(recorded.dependencies.iter());
+    object.dependencies = BTreeSet::from_iter(both_dependencies.cloned()).into_iter().collect();
     Some(InstanceState { current: Some(object), ..record.clone() })
 }

@@ -162,7 +162,7 @@ impl Deletion<'_> {
     fn fail(&self, summary: &str, detail: String) {
         let diagnostic = Diagnostic::error(summary, detail).for_address(self.address.to_string());
         self.walk.context.report([match self.source() {
-            Some(place) => diagnostic.at(place),
+            Some(location) => diagnostic.at(location),
             None => diagnostic,
         }]);
     }
@@ -199,9 +199,10 @@ impl Deletion<'_> {
             }
         };
         // An object that this plan's replacement deposed was already checked before the create.
-        let own = self.deposed.is_some() && self.walk.deposed_key(self.address) == self.deposed;
+        let is_own_deposed =
+            self.deposed.is_some() && self.walk.deposed_key(self.address) == self.deposed;
         let again = matches!(progress, StepProgress::ToDo { again: true });
-        if matches!(progress, StepProgress::ToDo { .. }) && (own || !again) {
+        if matches!(progress, StepProgress::ToDo { .. }) && (is_own_deposed || !again) {
             return Subject::Object(Box::new(object));
         }
         permit.mark_used();
@@ -318,10 +319,10 @@ impl Deletion<'_> {
             planned_identity: object.identity_value(schema),
         };
         let answer = walk.answer(provider.apply_resource(request)).await;
-        let left = self.left(provider, schema, &object, answer);
-        stopwatch.stop(matches!(left, Left::Known(_, None)));
-        let (left, error) = match left {
-            Left::Known(left, error) => (left, error),
+        let outcome = self.left(provider, schema, &object, answer);
+        stopwatch.stop(matches!(outcome, Left::Known(_, None)));
+        let (remaining_object, error) = match outcome {
+            Left::Known(remaining_object, error) => (remaining_object, error),
             // Plumbline stopped the delete, so the record still shows it as in flight.
             Left::CutShort => {
                 walk.leave();
@@ -335,7 +336,8 @@ impl Deletion<'_> {
             }
         };
         let mut ok = error.is_none();
-        let kept = left.as_ref().map(|object| stored(&self.change.provider, schema, object));
+        let kept =
+            remaining_object.as_ref().map(|object| stored(&self.change.provider, schema, object));
         let written = match kept.transpose() {
             Ok(object) => {
                 let step = walk.members.step(self.address, ok);
@@ -348,7 +350,7 @@ impl Deletion<'_> {
             self.fail(&e.summary, e.detail);
             ok = false;
         }
-        let after = left.map_or(null, |object| object.value);
+        let after = remaining_object.map_or(null, |object| object.value);
         context
             .environment
             .hook(|h| h.post_apply(&hooked, Action::Delete, &after, error.as_deref()));
@@ -389,8 +391,8 @@ impl Deletion<'_> {
     }
 
     /// Keeps the refreshed object, because its destroy-time provisioners did not complete.
-    async fn keep(&self, schema: &TypedSchema, object: &Object, why: Unprovisioned) -> bool {
-        let error = match why {
+    async fn keep(&self, schema: &TypedSchema, object: &Object, cause: Unprovisioned) -> bool {
+        let error = match cause {
             Unprovisioned::Failed(error) => {
                 let step = self.walk.members.step(self.address, false);
                 let recorder = &*self.walk.recorder;
@@ -416,10 +418,10 @@ impl Deletion<'_> {
     }
 
     /// Notifies hooks that the object is not known to be deleted, and why.
-    fn not_deleted(&self, object: &Object, why: &str) {
+    fn not_deleted(&self, object: &Object, reason: &str) {
         let hooks = &self.walk.context.environment;
         let hooked = self.hooked();
-        hooks.hook(|h| h.post_apply(&hooked, Action::Delete, &object.value, Some(why)));
+        hooks.hook(|h| h.post_apply(&hooked, Action::Delete, &object.value, Some(reason)));
     }
 
     /// Interprets the provider's response to a delete.
@@ -459,7 +461,7 @@ impl Deletion<'_> {
             self.walk.report_cut_short(self.change, "delete", &consequence);
         }
         context.report(in_body(response.diagnostics, None, self.source(), &shown));
-        let left = match response.value {
+        let remaining_object = match response.value {
             None => Some(object.clone()),
             Some(answer) => match answer.new_state {
                 Some(state) if !state.is_null() => {
@@ -472,7 +474,7 @@ impl Deletion<'_> {
                 _ => error.is_some().then(|| object.clone()),
             },
         };
-        if error.is_none() && left.is_some() {
+        if error.is_none() && remaining_object.is_some() {
             let name = provider.address().to_string();
             self.fail(
                 "Provider returned invalid result object after apply",
@@ -483,7 +485,7 @@ impl Deletion<'_> {
             );
             error = Some("an object was returned after a delete".into());
         }
-        Left::Known(left, error)
+        Left::Known(remaining_object, error)
     }
 }
 

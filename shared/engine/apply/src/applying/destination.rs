@@ -98,7 +98,8 @@ impl Destinations {
         let details = claim.details();
         if let Some(then) = &details.destination {
             let now = self.of_provider(settling).await.map_err(Unreachable::NotNow)?;
-            then.difference(&now).map_or(Ok(()), |how| Err(Unreachable::Elsewhere(how)))?;
+            then.difference(&now)
+                .map_or(Ok(()), |difference| Err(Unreachable::Elsewhere(difference)))?;
         }
         let values = details.create.and_then(|create| create.values);
         let Some(then) = values.and_then(|values| PlannedObject::load(settling.schema, &values))
@@ -201,11 +202,11 @@ fn arguments(config: &Value, credentials: Option<Credentials>) -> BTreeMap<Strin
         if !may_select_destination(name) {
             continue;
         }
-        let mut found = Vec::new();
-        leaves(&Path::attribute(name.clone()), value, &is_left_out, &mut found);
-        found.sort();
-        if !found.is_empty() {
-            digests.insert(name.to_string(), digest(&found));
+        let mut texts = Vec::new();
+        leaves(&Path::attribute(name.clone()), value, &is_left_out, &mut texts);
+        texts.sort();
+        if !texts.is_empty() {
+            digests.insert(name.to_string(), digest(&texts));
         }
     }
     digests
@@ -232,20 +233,20 @@ fn leaves(
     path: &Path,
     value: &Value,
     is_left_out: &dyn Fn(&Path, &Value) -> bool,
-    found: &mut Vec<String>,
+    texts: &mut Vec<String>,
 ) {
     if is_blank(value) || is_left_out(path, value) {
         return;
     }
     match value.kind() {
-        Kind::Unknown(..) => found.push(format!("{path}?")),
-        Kind::Bool(set) => found.push(format!("{path}={set}")),
-        Kind::Number(number) => found.push(format!("{path}={number}")),
-        Kind::String(text) => found.push(format!("{path}={}", without_login(text))),
+        Kind::Unknown(..) => texts.push(format!("{path}?")),
+        Kind::Bool(set) => texts.push(format!("{path}={set}")),
+        Kind::Number(number) => texts.push(format!("{path}={number}")),
+        Kind::String(text) => texts.push(format!("{path}={}", without_login(text))),
         _ => value.for_each_child(|step, child| {
             // The step to an element of a set holds the element, with any credential in it.
             let step = if matches!(step, PathStep::Element(_)) { PathStep::Index(0) } else { step };
-            leaves(&path.child(step), child, is_left_out, found);
+            leaves(&path.child(step), child, is_left_out, texts);
         }),
     }
 }
@@ -253,7 +254,7 @@ fn leaves(
 /// A URL without its user, password and query. Other text is returned as it is.
 fn without_login(text: &str) -> String {
     let Some((scheme, rest)) = text.split_once("://") else { return text.to_owned() };
-    let rest = rest.split_once('?').map_or(rest, |(place, _)| place);
+    let rest = rest.split_once('?').map_or(rest, |(without_query, _)| without_query);
     let (authority, path) = rest.split_at(rest.find('/').unwrap_or(rest.len()));
     let host = authority.rsplit_once('@').map_or(authority, |(_, host)| host);
     format!("{scheme}://{host}{path}")

@@ -59,20 +59,20 @@ pub fn decode_record(stored: &StoredObject, schema: &TypedSchema) -> Option<Obje
 pub(crate) fn found_by_takeover(
     plan: &Plan,
     InFlight { address, claim, recorded, .. }: &InFlight,
-    found: &InstanceState,
+    remote_state: &InstanceState,
 ) -> Option<ObjectChange> {
     if claim.action == ClaimedAction::Create {
         return None;
     }
-    let found = found.current.as_ref()?;
+    let remote_object = remote_state.current.as_ref()?;
     let resource = &address.resource;
-    let schema = plan.schemas.get(&found.provider.provider, resource.mode, &resource.ty)?;
+    let schema = plan.schemas.get(&remote_object.provider.provider, resource.mode, &resource.ty)?;
     let schema = TypedSchema::from((**schema).clone());
     Some(ObjectChange {
         address: address.clone(),
-        provider: found.provider.clone(),
+        provider: remote_object.provider.clone(),
         before: decode_record(recorded.current.as_ref()?, &schema)?.value,
-        after: decode_record(found, &schema)?.value,
+        after: decode_record(remote_object, &schema)?.value,
         schema,
     })
 }

@@ -113,7 +113,7 @@ fn assemble(
         );
         graph = graph.retain(&keep);
     }
-    let wanted: Vec<VertexId> = graph
+    let roots: Vec<VertexId> = graph
         .ids()
         .filter(|id| match graph.vertex(*id) {
             Vertex::Resource(resource)
@@ -144,7 +144,7 @@ fn assemble(
             _ => false,
         })
         .collect();
-    let keep = graph.reachable(wanted);
+    let keep = graph.reachable(roots);
     ApplyGraph { graph: graph.retain(&keep), deposed, skipped }
 }
 
@@ -203,9 +203,12 @@ fn add_keyed(graph: &mut Graph<Vertex>, plan: &Plan, evaluated: Evaluated<'_>) {
         .filter(|change| is_change(change.action))
         .map(|change| &change.address)
         .filter(|a| a.key != InstanceKey::None);
-    let all: HashSet<&ResourceInstance> = changing.clone().collect();
+    let changing_instances: HashSet<&ResourceInstance> = changing.clone().collect();
     let keyed = |address: &ResourceInstance| Vertex::Keyed(address.config(), address.key.clone());
-    let staying = plan.refreshed.keys().filter(|a| a.key != InstanceKey::None && !all.contains(a));
+    let staying = plan
+        .refreshed
+        .keys()
+        .filter(|a| a.key != InstanceKey::None && !changing_instances.contains(a));
     let staying: HashSet<Vertex> = match evaluated {
         Evaluated::All => HashSet::default(),
         Evaluated::Only(_) => staying.map(keyed).collect(),
@@ -232,18 +235,18 @@ fn add_resources(edges: &mut ConfigurationEdges<'_>, evaluated: Evaluated<'_>) {
     for node in configuration.modules() {
         for resource in node.module.resources.keys() {
             let resource = resource.in_module(&node.path);
-            let whole = edges.graph.add(Vertex::Resource(resource.clone()));
+            let whole_resource = edges.graph.add(Vertex::Resource(resource.clone()));
             if resource.resource.mode == ResourceMode::Ephemeral {
                 // The plan does not store an ephemeral resource, so it is opened again.
-                edges.add_resource_edges(whole, &resource);
+                edges.add_resource_edges(whole_resource, &resource);
                 if let Some(address) = configuration.provider_for(&resource) {
                     let provider = edges.add_provider(&address);
-                    edges.graph.connect(whole, provider);
+                    edges.graph.connect(whole_resource, provider);
                 }
                 continue;
             }
             let expansion = edges.graph.add(Vertex::Expansion(resource.clone()));
-            edges.graph.connect(whole, expansion);
+            edges.graph.connect(whole_resource, expansion);
             let module = edges.module_vertex(&node.path);
             edges.after(expansion, module);
             if evaluated.contains(&resource) {
@@ -342,8 +345,8 @@ fn add_change<'a>(
         let id = edges.graph.add(Vertex::Change(address.clone()));
         let expansion = edges.graph.add(Vertex::Expansion(address.config()));
         edges.graph.connect(id, expansion);
-        let whole = edges.graph.add(Vertex::Resource(address.config()));
-        edges.graph.connect(whole, id);
+        let whole_resource = edges.graph.add(Vertex::Resource(address.config()));
+        edges.graph.connect(whole_resource, id);
         parts.push(Part { id, work: Work::Change, change });
         id
     });

@@ -63,18 +63,18 @@ impl InstanceRecords {
         address: &ResourceInstance,
     ) -> Result<InstanceState, RecordError> {
         let mut state = InstanceState::default();
-        let Some(found) = self.plan.refreshed.get(address) else { return Ok(state) };
+        let Some(refreshed) = self.plan.refreshed.get(address) else { return Ok(state) };
         let ty = &address.resource.ty;
-        let provider = &found.provider.provider;
+        let provider = &refreshed.provider.provider;
         let Some(schema) = self.plan.schemas.get(provider, address.resource.mode, ty) else {
             return Ok(state);
         };
         let schema = TypedSchema::from((**schema).clone());
-        if let Some(object) = &found.current {
-            state.current = Some(stored(&found.provider, &schema, object)?);
+        if let Some(object) = &refreshed.current {
+            state.current = Some(stored(&refreshed.provider, &schema, object)?);
         }
-        for (key, object) in &found.deposed {
-            state.deposed.insert(key.clone(), stored(&found.provider, &schema, object)?);
+        for (key, object) in &refreshed.deposed {
+            state.deposed.insert(key.clone(), stored(&refreshed.provider, &schema, object)?);
         }
         Ok(state)
     }

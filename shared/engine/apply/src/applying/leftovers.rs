@@ -69,7 +69,8 @@ impl Sent<'_> {
     pub(super) fn answered(self, response: Option<&ApplyResourceResponse>) {
         let identity = response.and_then(|response| identity_text(response.identity.as_ref()?));
         let id = response.and_then(|response| text(response.new_state.as_ref()?, "id"));
-        self.creates.with(self.ty, |own| own.returned.extend(identity.into_iter().chain(id)));
+        self.creates
+            .with(self.ty, |creates| creates.returned.extend(identity.into_iter().chain(id)));
     }
 }
 
@@ -82,9 +83,9 @@ impl Creates {
         let unanswered = Arc::new(AsyncMutex::new(()));
         let waiting = Arc::downgrade(&unanswered);
         let locked = unanswered.try_lock_owned().ok();
-        self.with(ty, |own| {
-            own.in_flight.retain(|other| other.strong_count() > 0);
-            own.in_flight.push(waiting);
+        self.with(ty, |creates| {
+            creates.in_flight.retain(|other| other.strong_count() > 0);
+            creates.in_flight.push(waiting);
         });
         Sent { creates: self, ty, _unanswered: locked }
     }
@@ -98,7 +99,7 @@ impl Creates {
     async fn before(&self, settling: &Settling<'_>, config: &Value) -> Arc<Identities> {
         let scope = (settling.configured.clone(), text(config, aws::REGION));
         let ty = &settling.address.resource.ty;
-        let cell = self.with(ty, |own| own.before.entry(scope).or_default().clone());
+        let cell = self.with(ty, |creates| creates.before.entry(scope).or_default().clone());
         let list = || async {
             tokio::select! {
                 biased;
@@ -120,11 +121,11 @@ impl Creates {
         let before = self.before(settling, &planned.config).await;
         let Identities { listed: mut new, is_complete } =
             identities(settling, &planned.config).await;
-        let is_returned = |key: &String| self.with(ty, |own| own.returned.contains(key));
+        let is_returned = |key: &String| self.with(ty, |creates| creates.returned.contains(key));
         new.retain(|identity, _| !before.listed.contains_key(identity) && !is_returned(identity));
         if !new.is_empty() {
-            let others: Vec<_> =
-                self.with(ty, |own| own.in_flight.iter().filter_map(Weak::upgrade).collect());
+            let others: Vec<_> = self
+                .with(ty, |creates| creates.in_flight.iter().filter_map(Weak::upgrade).collect());
             for other in others {
                 drop(other.lock().await);
             }
@@ -138,11 +139,11 @@ impl Creates {
             for identity in new.into_values() {
                 let read = settling.read_listed(identity).await;
                 has_all &= read.is_ok();
-                let Ok(Some(found)) = read else { continue };
-                let value = found.value.unmark_deep();
+                let Ok(Some(remote_object)) = read else { continue };
+                let value = remote_object.value.unmark_deep();
                 let is_another = text(&value, "id").is_some_and(|id| is_returned(&id))
                     || CreationTime::from_object(settling.schema, &value).precedes(not_before);
-                if !is_another && settling.may_be_begun(&found, planned).await {
+                if !is_another && settling.may_be_begun(&remote_object, planned).await {
                     objects.push(value);
                 }
             }

@@ -118,8 +118,8 @@ impl Members {
     /// Notes whether one step of an instance's change succeeded, and returns the progress to record
     /// with its result.
     pub(crate) fn step(&self, address: &ResourceInstance, ok: bool) -> Step {
-        let mut all = self.remaining();
-        let Some(remaining) = all.get_mut(address) else { return Step::Done };
+        let mut remaining_by_address = self.remaining();
+        let Some(remaining) = remaining_by_address.get_mut(address) else { return Step::Done };
         remaining.failed |= !ok;
         if remaining.failed {
             Step::Failed
@@ -275,7 +275,7 @@ fn concerns(claim: &Claim, part: Part<'_>) -> bool {
     match (&claim.object, part) {
         (ClaimedObject::Current, Part::Change) => claim.action != ClaimedAction::Delete,
         (ClaimedObject::Current, Part::Destroy(None)) => claim.action == ClaimedAction::Delete,
-        (ClaimedObject::Deposed(key), Part::Destroy(Some(own))) => key == own.as_str(),
+        (ClaimedObject::Deposed(key), Part::Destroy(Some(own_key))) => key == own_key.as_str(),
         _ => false,
     }
 }

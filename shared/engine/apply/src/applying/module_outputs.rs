@@ -30,12 +30,12 @@ pub(super) async fn planned(
         return KeptOutputs::default();
     }
     let graph = value_graph(&context.configuration);
-    let wanted = affected_outputs(&graph, apply);
-    if wanted.is_empty() {
+    let output_ids = affected_outputs(&graph, apply);
+    if output_ids.is_empty() {
         return KeptOutputs::default();
     }
-    let outputs = wanted.iter().map(|id| graph.vertex(*id).clone()).collect();
-    let keep = graph.reachable(wanted);
+    let outputs = output_ids.iter().map(|id| graph.vertex(*id).clone()).collect();
+    let keep = graph.reachable(output_ids);
     let mut context = context.without_results();
     context.pure_only = true;
     let replay = Arc::new(Replay { context, values: PlannedValues::from_plan(plan) });

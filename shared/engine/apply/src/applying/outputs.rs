@@ -45,16 +45,16 @@ pub(super) async fn write(
     ending: Ending,
     parents: &[(ResourceInstance, Value)],
 ) -> Option<Outputs> {
-    let mut own = collect(walk, &walk.context.working, ending)?;
+    let mut own_outputs = collect(walk, &walk.context.working, ending)?;
     let is_outdated = !parents.is_empty() || module_outputs::may_be_outdated(walk);
     if is_outdated && ending == Ending::Done && !walk.context.diagnostics.has_errors() {
-        update_from_results(walk, parents, &mut own).await;
+        update_from_results(walk, parents, &mut own_outputs).await;
     }
-    match derive_and_write(walk, &own, ending, parents).await {
+    match derive_and_write(walk, &own_outputs, ending, parents).await {
         Ok(outputs) => Some(outputs),
         Err(e) => {
             walk.context.report([Diagnostic::error(e.summary, e.detail)]);
-            Some(own)
+            Some(own_outputs)
         }
     }
 }
@@ -86,7 +86,7 @@ async fn update_from_results(
 
 async fn derive_and_write(
     walk: &Arc<ApplyWalk>,
-    own: &Outputs,
+    own_outputs: &Outputs,
     ending: Ending,
     parents: &[(ResourceInstance, Value)],
 ) -> Result<Outputs, RecordError> {
@@ -103,7 +103,7 @@ async fn derive_and_write(
             Some(evaluate(walk, moved).await)
         };
         let Merged { outputs, unwritten, outdated } =
-            merge(walk, own, derived.as_ref(), &now.state, ending, parents);
+            merge(walk, own_outputs, derived.as_ref(), &now.state, ending, parents);
         match walk.recorder.write_outputs(&unwritten, &outputs).await? {
             OutputsWritten::OthersWereFirst => {}
             // Another run may have written an instance during this write.
@@ -136,7 +136,7 @@ struct Merged {
 /// that include other runs' changes, if there are any.
 fn merge(
     walk: &ApplyWalk,
-    own: &Outputs,
+    own_outputs: &Outputs,
     derived: Option<&Working>,
     now: &State,
     ending: Ending,
@@ -152,7 +152,8 @@ fn merge(
         affected.get_or_init(|| affected_outputs(walk, now, parents)).contains(name)
     };
     let mut merged = Merged::default();
-    let names = own.keys().chain(previous.keys()).chain(latest.iter().flat_map(Outputs::keys));
+    let names =
+        own_outputs.keys().chain(previous.keys()).chain(latest.iter().flat_map(Outputs::keys));
     for name in BTreeSet::from_iter(names) {
         let record = now.outputs.get(name);
         let is_untouched =
@@ -173,7 +174,7 @@ fn merge(
         let is_derived = is_evaluated && is_ours;
         let value = match &latest {
             Some(latest) if is_derived && (is_shown || is_affected(name)) => latest.get(name),
-            _ => own.get(name),
+            _ => own_outputs.get(name),
         };
         let writes = match definition {
             None => is_untouched,
@@ -334,10 +335,10 @@ fn moved(walk: &ApplyWalk, now: &State) -> Moved {
             && before.is_none_or(|b| b.version != instance.version && b.current != instance.current)
     });
     let vanished = planned.keys().filter(|address| !now.instances.contains_key(*address));
-    let found = appeared_or_changed.map(|(address, instance)| (address, Some(&**instance)));
+    let present = appeared_or_changed.map(|(address, instance)| (address, Some(&**instance)));
     let mut moved = Moved::default();
     for (address, instance) in
-        found.chain(vanished.map(|address| (address, at_new_address(address))))
+        present.chain(vanished.map(|address| (address, at_new_address(address))))
     {
         let resource = address.config();
         let counts = walk.context.configuration.resource(&resource).is_some()
@@ -386,14 +387,14 @@ struct Again {
 fn graph(walk: &ApplyWalk) -> Graph<Vertex> {
     let graph = value_graph(&walk.context.configuration);
     let planned = &walk.plan.changes.outputs;
-    let wanted: Vec<_> = graph
+    let output_ids: Vec<_> = graph
         .ids()
         .filter(|id| match graph.vertex(*id) {
             Vertex::Output(module, name) => module.is_root() && planned.contains_key(name),
             _ => false,
         })
         .collect();
-    let keep = graph.reachable(wanted);
+    let keep = graph.reachable(output_ids);
     graph.retain(&keep)
 }
 

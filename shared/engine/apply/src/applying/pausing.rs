@@ -57,9 +57,10 @@ impl Pausing {
         let duration = |call: &PlannedCall| schedule.estimate(call).duration;
         let limits = context.environment.providers.call_limits().limits;
         let mut costs = Costs::new(context.environment.parallelism, &limits);
-        for own in remaining {
-            let durations = own.calls.iter().map(duration);
-            costs.push(durations.fold(Duration::ZERO, Duration::saturating_add), own.change);
+        for vertex_work in remaining {
+            let durations = vertex_work.calls.iter().map(duration);
+            costs
+                .push(durations.fold(Duration::ZERO, Duration::saturating_add), vertex_work.change);
         }
         let groups = CallGroups::new(&context.configuration, plan, graph, &costs);
         let makes_calls = |id: VertexId| graph.vertex(id).makes_calls();

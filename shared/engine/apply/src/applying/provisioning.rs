@@ -86,9 +86,9 @@ impl ApplyWalk {
         };
         let outcome = match environment.providers.commands() {
             Some(commands) if !self.must_stop() => {
-                let here = &environment.working_directory;
+                let working_directory = &environment.working_directory;
                 let stop = Box::pin(self.context.stop.reached(StopLevel::Graceful));
-                LocalExec::new(&config).run(&*commands, here, &show, stop).await
+                LocalExec::new(&config).run(&*commands, working_directory, &show, stop).await
             }
             Some(_) => Outcome::Stopped { detail: "It was not started.".into() },
             None => Outcome::Failed {
@@ -109,8 +109,8 @@ impl ApplyWalk {
             Outcome::Stopped { detail } => self.stopped(&detail),
         };
         let summary = error.summary.clone();
-        let place = provisioner.config.missing_item_span();
-        self.context.report([error.at(place).for_address(address.to_string())]);
+        let span = provisioner.config.missing_item_span();
+        self.context.report([error.at(span).for_address(address.to_string())]);
         Err(Unprovisioned::Failed(summary))
     }
 
@@ -119,7 +119,7 @@ impl ApplyWalk {
     }
 
     fn stopped(&self, detail: &str) -> Diagnostic {
-        let why = match self.context.stop.cause() {
+        let explanation = match self.context.stop.cause() {
             Some(StopCause::Deadline) if self.context.stop.is_handing_over() => {
                 "The server was shutting down, so the provisioner was stopped. It may have done \
                  part of its work, and this plan does not run it again."
@@ -130,7 +130,7 @@ impl ApplyWalk {
             }
             _ => "The apply was interrupted, so the provisioner was stopped.",
         };
-        Diagnostic::error("local-exec provisioner error", format!("{why} {detail}"))
+        Diagnostic::error("local-exec provisioner error", format!("{explanation} {detail}"))
     }
 
     /// The arguments with what is known now; `None` after an error.
@@ -154,10 +154,10 @@ impl ApplyWalk {
     }
 }
 
-fn not_run(address: &ResourceInstance, why: &NothingMore) -> Diagnostic {
+fn not_run(address: &ResourceInstance, reason: &NothingMore) -> Diagnostic {
     Diagnostic::error(
         "Provisioners were not run",
-        format!("Not all provisioners of {address} were run: {why}."),
+        format!("Not all provisioners of {address} were run: {reason}."),
     )
     .for_address(address.to_string())
 }

@@ -40,10 +40,10 @@ impl Relocation<'_> {
     /// Orders moves into chains. A move to an occupied address follows the move that vacates it.
     fn chains(&self) -> Vec<Vec<Move<'_>>> {
         let moves = &self.plan.moves;
-        let left: BTreeSet<&ResourceInstance> = moves.values().collect();
+        let vacated: BTreeSet<&ResourceInstance> = moves.values().collect();
         moves
             .iter()
-            .filter(|(now, _)| !left.contains(now))
+            .filter(|(now, _)| !vacated.contains(now))
             .map(|(now, origin)| {
                 let mut chain = vec![(now, origin)];
                 let mut at = origin;

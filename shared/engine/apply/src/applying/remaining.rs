@@ -30,16 +30,16 @@ pub(super) async fn remaining<'a>(
     records: &InstanceRecords,
     recorder: &dyn Recorder,
 ) -> Vec<Remaining<'a>> {
-    let mut all = Vec::new();
+    let mut by_vertex = Vec::new();
     let mut failed = Vec::new();
     for id in graph.ids() {
         let vertex = graph.vertex(id);
-        let mut own = Remaining::default();
+        let mut vertex_work = Remaining::default();
         for invocation in planned.invocations(vertex) {
             let standing = recorder.invocation(&invocation.id()).await;
-            own.has_begun |= standing.is_some();
+            vertex_work.has_begun |= standing.is_some();
             match standing {
-                None => own.calls.push(PlannedCall::for_action(&invocation)),
+                None => vertex_work.calls.push(PlannedCall::for_action(&invocation)),
                 Some(InvocationStanding::Done) => {}
                 Some(_) => failed.push(id),
             }
@@ -50,25 +50,25 @@ pub(super) async fn remaining<'a>(
                 _ => Part::Change,
             };
             let progress = members.progress(change, part, || records.at_first(&change.address));
-            own.has_begun |= !matches!(progress, StepProgress::ToDo { .. });
+            vertex_work.has_begun |= !matches!(progress, StepProgress::ToDo { .. });
             match progress {
                 StepProgress::Done => {}
                 StepProgress::Failed => failed.push(id),
                 _ => {
-                    own.calls.extend(planned.resource_call(vertex));
-                    own.change = planned.limited_change(vertex);
+                    vertex_work.calls.extend(planned.resource_call(vertex));
+                    vertex_work.change = planned.limited_change(vertex);
                 }
             }
         }
-        all.push(own);
+        by_vertex.push(vertex_work);
     }
-    for (own, is_skipped) in all.iter_mut().zip(graph.depending(failed)) {
+    for (vertex_work, is_skipped) in by_vertex.iter_mut().zip(graph.depending(failed)) {
         if is_skipped {
-            own.calls.clear();
-            own.change = None;
+            vertex_work.calls.clear();
+            vertex_work.change = None;
         }
     }
-    all
+    by_vertex
 }
 
 /// The vertices with work left that refer to `source` or wait for it, directly or through named

@@ -73,8 +73,8 @@ pub(super) fn planned_expansion(
     module: &ModuleInstance,
 ) -> Expansion {
     let block = walk.context.configuration.resource(resource);
-    let all = walk.instances(resource);
-    let keys = all[all.partition_point(|address| address.module < *module)..]
+    let instances = walk.instances(resource);
+    let keys = instances[instances.partition_point(|address| address.module < *module)..]
         .iter()
         .take_while(|address| address.module == *module)
         .filter(|address| value_of(walk, address).is_some())

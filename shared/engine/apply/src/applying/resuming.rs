@@ -46,8 +46,8 @@ fn consequence(change: &ResourceInstanceChange) -> String {
 
 impl ApplyWalk {
     /// Reports that the outcome of a call cannot be read here. The record stays as it is.
-    pub(super) fn leave_unsettled(&self, address: &ResourceInstance, why: Unreachable) {
-        match why {
+    pub(super) fn leave_unsettled(&self, address: &ResourceInstance, reason: Unreachable) {
+        match reason {
             Unreachable::NotNow(errors) => {
                 self.context.report(errors);
                 match self.pass {
@@ -55,9 +55,9 @@ impl ApplyWalk {
                     Pass::Main | Pass::Only => self.look_again_later(address),
                 }
             }
-            Unreachable::Elsewhere(how) => {
+            Unreachable::Elsewhere(difference) => {
                 let detail = format!(
-                    "The outcome of the change of {address} could not be checked, because {how}. The object stays recorded. Configure the provider as before, and run \"{PLUMB} plan\" to see what is left."
+                    "The outcome of the change of {address} could not be checked, because {difference}. The object stays recorded. Configure the provider as before, and run \"{PLUMB} plan\" to see what is left."
                 );
                 let error = Diagnostic::error(INTERRUPTED, detail);
                 self.context.report([error.for_address(address.to_string())]);
@@ -133,8 +133,8 @@ impl Target {
         }
         match walk.destinations.check(&settling, claim).await {
             Ok(()) => {}
-            Err(Unreachable::Elsewhere(how)) if creates => {
-                self.doubt(claim, vec![Candidate::unchecked(how)]).await;
+            Err(Unreachable::Elsewhere(difference)) if creates => {
+                self.doubt(claim, vec![Candidate::unchecked(difference)]).await;
                 return None;
             }
             Err(unreachable) => {
@@ -191,7 +191,9 @@ impl Target {
         let intent = claim.intent();
         let estimator = walk.schedule.estimator();
         let mut estimate = estimator.estimate_for_adoption(call);
-        if let Some(claimed) = intent.estimate.filter(|own| *own > estimate.duration.as_secs()) {
+        if let Some(claimed) =
+            intent.estimate.filter(|seconds| *seconds > estimate.duration.as_secs())
+        {
             estimate = estimator.estimate_as_claimed(&self.address.resource.ty, claimed);
         }
         let from = if claim.token.is_some() || intent.key.is_some() {
@@ -253,7 +255,7 @@ impl Target {
         self.as_planned(change, config, claim.token.clone()).await
     }
 
-    fn adopted(&self, config: &Value, found: Object) -> Work {
+    fn adopted(&self, config: &Value, remote_object: Object) -> Work {
         if self.walk.pass == Pass::Recovery {
             let detail = format!(
                 "The create of {} ended without a result. The object was found, so it is not created again.",
@@ -264,8 +266,8 @@ impl Target {
                 detail,
             )]);
         }
-        let value = mark_by_configuration(&self.schema, config, &found.value);
-        Work::Accept(Box::new(Object { value, ..found }))
+        let value = mark_by_configuration(&self.schema, config, &remote_object.value);
+        Work::Accept(Box::new(Object { value, ..remote_object }))
     }
 
     /// Updates a found object to complete its create. The update is claimed as that create again,
@@ -338,12 +340,12 @@ impl Target {
     }
 
     /// Records the object as it is, tainted if it is new, and fails the change.
-    async fn fail_unanswered(&self, change: &ResourceInstanceChange, found: Object) {
+    async fn fail_unanswered(&self, change: &ResourceInstanceChange, remote_object: Object) {
         let (status, verb) = match change.action {
             Action::Update => (ObjectStatus::Ready, "update"),
             _ => (ObjectStatus::Tainted, "create"),
         };
-        let object = self.object(change, found, status);
+        let object = self.object(change, remote_object, status);
         self.record(&object, self.walk.members.step(&self.address, false)).await;
         let address = &self.address;
         let consequence = consequence(change);

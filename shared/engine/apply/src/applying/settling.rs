@@ -47,9 +47,9 @@ impl Settling<'_> {
         outcome
     }
 
-    async fn read(&self, known: &Object) -> Outcome {
+    async fn read(&self, known_object: &Object) -> Outcome {
         let object = HookObject { address: self.address, deposed: None };
-        let read = read_object(self.context, self.provider, self.schema, &object, known);
+        let read = read_object(self.context, self.provider, self.schema, &object, known_object);
         match read.await {
             Ok((Some(now), _)) => Outcome::There(Box::new(now)),
             Ok((None, _)) => Outcome::NotThere,
@@ -58,8 +58,11 @@ impl Settling<'_> {
     }
 
     /// Reads an object that may not be ours, without showing the read to the user.
-    pub(super) async fn read_quietly(&self, known: &Object) -> Result<Option<Object>, CallFailure> {
-        let request = read_request(self.context, self.schema, self.address, known);
+    pub(super) async fn read_quietly(
+        &self,
+        known_object: &Object,
+    ) -> Result<Option<Object>, CallFailure> {
+        let request = read_request(self.context, self.schema, self.address, known_object);
         let (answer, _) = accepted(self.provider.read_resource(request).await)?;
         not_deferred(answer.deferred)?;
         check_storable(self.provider, self.schema, self.address, &answer.state)?;
@@ -67,7 +70,7 @@ impl Settling<'_> {
         let state = with_empty_blocks(&self.schema.block, &answer.state);
         Ok((!state.is_null()).then(|| Object {
             private: answer.private,
-            identity: identity.or_else(|| known.identity.clone()),
+            identity: identity.or_else(|| known_object.identity.clone()),
             ..Object::from_value(mark_by_schema(self.schema, &state))
         }))
     }

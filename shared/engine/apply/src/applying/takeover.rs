@@ -188,9 +188,10 @@ pub(crate) fn called_provider(
     in_flight: &InFlight,
 ) -> Option<ProviderConfigAddress> {
     let (_, object) = subject(in_flight);
-    let any = object.or_else(|| in_flight.recorded.deposed.values().next());
+    let any_object = object.or_else(|| in_flight.recorded.deposed.values().next());
     let claimed = in_flight.claim.provider.as_ref().and_then(|text| text.parse().ok());
-    let Some(recorded) = claimed.or_else(|| any.map(|object| object.provider.clone())) else {
+    let Some(recorded) = claimed.or_else(|| any_object.map(|object| object.provider.clone()))
+    else {
         return configuration.provider_for(&in_flight.address.config());
     };
     let provider = configuration.current_provider(&recorded.provider);
@@ -246,7 +247,9 @@ pub(crate) async fn settle(
     let settling = Settling { context, provider, schema, configured, address, prior };
     match (Destinations::default().check(&settling, claim).await, claim.action) {
         (Err(Unreachable::NotNow(errors)), _) => not_now(errors).into(),
-        (Err(Unreachable::Elsewhere(how)), _) => Settlement::doubt(vec![Candidate::unchecked(how)]),
+        (Err(Unreachable::Elsewhere(difference)), _) => {
+            Settlement::doubt(vec![Candidate::unchecked(difference)])
+        }
         (Ok(()), ClaimedAction::Create) => takeover.settle_create(&settling, plan.mode).await,
         (Ok(()), _) => takeover.settle_change(&settling).await.into(),
     }
@@ -269,8 +272,8 @@ fn not_made(recorded: &InstanceState, claim: &Claim) -> InstanceState {
 fn as_claimed(mut object: Object, claim: &Claim) -> Object {
     if claim.action == ClaimedAction::Create {
         let mut addresses = SharedAddresses::default();
-        let named = claim.dependencies.iter().filter_map(|text| addresses.resource(text));
-        object.dependencies = named.collect();
+        let dependencies = claim.dependencies.iter().filter_map(|text| addresses.resource(text));
+        object.dependencies = dependencies.collect();
         let sensitive: Vec<_> =
             claim.sensitive_paths.iter().filter_map(|path| path.to_path().ok()).collect();
         object.value =

@@ -128,8 +128,8 @@ impl Target {
     pub(super) fn fail(&self, summary: &str, detail: String) {
         let mut diagnostic =
             Diagnostic::error(summary, detail).for_address(self.address.to_string());
-        if let Some(place) = self.place() {
-            diagnostic = diagnostic.at(place);
+        if let Some(location) = self.place() {
+            diagnostic = diagnostic.at(location);
         }
         self.walk.context.report([diagnostic]);
     }
@@ -242,16 +242,16 @@ impl Target {
     /// after an error.
     async fn plan_from(
         &self,
-        known: Option<&Object>,
+        known_object: Option<&Object>,
         config: &Value,
         ignored: &[Path],
     ) -> Option<FinalPlan> {
         let schema = &self.schema;
-        let (prior, private) = match known {
+        let (prior, private) = match known_object {
             Some(object) => (object.value.clone(), object.private.clone()),
             None => (schema.null(), Arc::default()),
         };
-        let identity = known.and_then(|object| object.identity_value(schema));
+        let identity = known_object.and_then(|object| object.identity_value(schema));
         let request = PlanRequest {
             provider: &*self.provider,
             schema,
@@ -324,9 +324,13 @@ impl Target {
     }
 
     /// Reads the current state of `known` from its provider.
-    pub(super) async fn read_world(&self, known: &Object) -> Result<Option<Object>, CallFailure> {
+    pub(super) async fn read_world(
+        &self,
+        known_object: &Object,
+    ) -> Result<Option<Object>, CallFailure> {
         let object = HookObject { address: &self.address, deposed: None };
-        let read = read_object(&self.walk.context, &*self.provider, &self.schema, &object, known);
+        let read =
+            read_object(&self.walk.context, &*self.provider, &self.schema, &object, known_object);
         let (now, warnings) = read.await?;
         self.report(warnings);
         Ok(now)

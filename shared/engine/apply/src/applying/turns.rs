@@ -80,12 +80,12 @@ impl ApplyWalk {
         permit: &VisitPermit,
     ) -> bool {
         let held = self.turns.parents_of(&change.address);
-        let all = &held | &needed(change, Part::Change, config);
-        if all == held || !self.may_edit(change, Part::Change) {
+        let all_turns = &held | &needed(change, Part::Change, config);
+        if all_turns == held || !self.may_edit(change, Part::Change) {
             return true;
         }
         self.release_turns(&change.address).await;
-        Box::pin(self.take_turns(change, all, permit)).await
+        Box::pin(self.take_turns(change, all_turns, permit)).await
     }
 
     /// Whether it is certain that no other apply has run since planning began.

@@ -89,10 +89,10 @@ impl Target {
 
     /// Logs the outside changes that recording the object after an update would copy. `found` is a
     /// read that was just made. Returns `false` after an error.
-    pub(super) async fn note_outside_changes(&self, found: Option<&Object>) -> bool {
+    pub(super) async fn note_outside_changes(&self, remote_object: Option<&Object>) -> bool {
         let Some(parents) = &self.walk.parents else { return true };
         let reading = async {
-            match found.or(self.reading.get()) {
+            match remote_object.or(self.reading.get()) {
                 Some(object) => Some(object.value.clone()),
                 None => self.value_before_update().await,
             }

@@ -79,8 +79,8 @@ impl Context {
         let settle_not_before = executing.abandon_calls().await;
         let options =
             ApplyOptions { resumed: Some(executing.progress()), settle_not_before, ..options };
-        let (applied, found) = run(options, Pass::Recovery).await;
-        diagnostics.extend(found);
+        let (applied, recovery_diagnostics) = run(options, Pass::Recovery).await;
+        diagnostics.extend(recovery_diagnostics);
         (applied.unwrap_or_default(), without_repetitions(diagnostics))
     }
 

@@ -74,7 +74,7 @@ impl Context {
             targets: vec![Target::Instance(address.clone())],
             ..PlanOptions::default()
         };
-        let found = {
+        let outcome = {
             let _busy = self.busy.lock().await;
             let pool = self.pool();
             let now = Some(self.environment.clock.now());
@@ -83,9 +83,11 @@ impl Context {
             let work = planner::plan(context, options, previous, Rehearsed::default(), None);
             self.supervise(&pool, work).await
         };
-        let Some((mut plan, found)) = found else { return (None, super::interrupted()) };
+        let Some((mut plan, plan_diagnostics)) = outcome else {
+            return (None, super::interrupted());
+        };
         // A plan's warnings are irrelevant to an import.
-        let only_errors = found.into_iter().filter(Diagnostic::is_error);
+        let only_errors = plan_diagnostics.into_iter().filter(Diagnostic::is_error);
         let mut diagnostics = super::without_repetitions(only_errors.collect());
         if purpose == Purpose::Adoption && !diagnostics.has_errors() {
             diagnostics.extend(self.complete(configuration, variables, &mut plan, address).await);
@@ -130,7 +132,8 @@ impl Context {
             let configured = &read.provider;
             let provider = running_for(context, configured, &address.module.path());
             let schemas = pool.schema(&configured.provider);
-            let schema = schemas.as_ref().and_then(|all| all.resources.get(&address.resource.ty));
+            let schema =
+                schemas.as_ref().and_then(|schemas| schemas.resources.get(&address.resource.ty));
             let (Some(provider), Some(schema), Some(config)) =
                 (provider, schema, &read.configuration)
             else {
@@ -161,7 +164,7 @@ impl Context {
         plan: &Plan,
         address: &ResourceInstance,
     ) -> Result<StoredObject, Diagnostic> {
-        let failed = |why: String| Diagnostic::error("The object cannot be recorded", why);
+        let failed = |detail: String| Diagnostic::error("The object cannot be recorded", detail);
         let read =
             if plan.imports.contains_key(address) { plan.refreshed.get(address) } else { None };
         let Some((read, current)) = read.and_then(|read| Some((read, read.current.as_ref()?)))
@@ -179,8 +182,8 @@ impl Context {
         let answer = provider.schema().await;
         provider.close().await;
         let answer = answer.map_err(|error| failed(format!("{error}.")))?.into_result();
-        let (schemas, _) = answer.map_err(|found| {
-            failed(found.first().map(|d| d.summary.clone()).unwrap_or_default())
+        let (schemas, _) = answer.map_err(|diagnostics| {
+            failed(diagnostics.first().map(|d| d.summary.clone()).unwrap_or_default())
         })?;
         let schema = resource_schema(&schemas, address.resource.mode, &address.resource.ty)
             .ok_or_else(|| failed("Its provider has no such resource type.".into()))?;

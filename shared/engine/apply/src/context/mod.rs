@@ -134,13 +134,14 @@ impl Context {
         operation: Operation,
         pool: &Arc<ProviderPool>,
     ) -> EvalContext {
-        let given = |value: &values::Value| InputValue {
+        let to_input = |value: &values::Value| InputValue {
             value: value.clone(),
             source: ValueSource::Caller,
         };
-        let variables = plan.variables.iter().map(|(name, v)| (name.clone(), given(v))).collect();
-        let made = Timestamp::from_second(plan.timestamp).ok();
-        self.evaluation(configuration, operation, variables, made, pool)
+        let variables =
+            plan.variables.iter().map(|(name, v)| (name.clone(), to_input(v))).collect();
+        let planned_at = Timestamp::from_second(plan.timestamp).ok();
+        self.evaluation(configuration, operation, variables, planned_at, pool)
     }
 
     fn evaluation(

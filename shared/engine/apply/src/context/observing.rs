@@ -116,8 +116,8 @@ impl Context {
         plan: &Plan,
         addresses: &BTreeSet<ResourceInstance>,
     ) -> Option<Diagnostics> {
-        let (found, diagnostics) = self.read_world(configuration, plan, addresses).await;
-        let is_same = |address| found.get(address) == plan.refreshed.get(address);
+        let (remote_objects, diagnostics) = self.read_world(configuration, plan, addresses).await;
+        let is_same = |address| remote_objects.get(address) == plan.refreshed.get(address);
         (!diagnostics.has_errors() && addresses.iter().all(is_same)).then_some(diagnostics)
     }
 }

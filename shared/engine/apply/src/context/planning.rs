@@ -69,7 +69,7 @@ impl Context {
                 let options = options.clone();
                 match self.rehearsed(configuration, variables, previous.clone(), options, now).await
                 {
-                    Ok(found) => rehearsed = found,
+                    Ok(rehearsal) => rehearsed = rehearsal,
                     Err(errors) => diagnostics.extend(errors),
                 }
             }
@@ -81,9 +81,9 @@ impl Context {
             let context =
                 self.evaluation(configuration, Operation::Plan, variables, Some(now), &pool);
             let targets = options.targets.clone();
-            let (mut plan, found) =
+            let (mut plan, plan_diagnostics) =
                 planner::plan(context, options, previous.clone(), rehearsed, tracker).await;
-            diagnostics.extend(found);
+            diagnostics.extend(plan_diagnostics);
             if !diagnostics.has_errors() {
                 let context = self.planned(configuration, &plan, Operation::Plan, &pool);
                 diagnostics.extend(applying::check_order(&context, &plan, &targets));
@@ -161,15 +161,15 @@ impl Context {
             let now = self.environment.clock.now();
             let context =
                 self.evaluation(configuration, Operation::Plan, variables, Some(now), &pool);
-            let (listings, found) = planner::query(context, options, previous).await;
-            diagnostics.extend(found);
+            let (listings, query_diagnostics) = planner::query(context, options, previous).await;
+            diagnostics.extend(query_diagnostics);
             if self.stop.is_stopping() && !diagnostics.has_errors() {
                 diagnostics.extend(interrupted());
             }
             (listings, without_repetitions(diagnostics))
         };
-        let found = self.supervise(&pool, work).await;
-        found.unwrap_or_else(|| (Vec::new(), interrupted()))
+        let outcome = self.supervise(&pool, work).await;
+        outcome.unwrap_or_else(|| (Vec::new(), interrupted()))
     }
 
     /// Makes the hidden normal plan that precedes a destroy plan. It has its own provider pool, so
@@ -212,9 +212,9 @@ impl Context {
         let context =
             self.evaluation(configuration, Operation::Validate, Variables::new(), None, pool);
         let options = PlanOptions::default();
-        let (_, found) =
+        let (_, plan_diagnostics) =
             planner::plan(context, options, Arc::default(), Rehearsed::default(), None).await;
-        diagnostics.extend(in_declaration_order(configuration, found));
+        diagnostics.extend(in_declaration_order(configuration, plan_diagnostics));
         // The walk does not evaluate every expression, so check all references too. Skip that after
         // an error, to avoid reporting its consequences.
         if !diagnostics.has_errors() {

@@ -34,7 +34,7 @@ impl Context {
             let declared = configuration.root.module.variables.get(name);
             // A write-only argument can be planned without its value.
             let missing = declared.is_some_and(|v| v.default.is_none()).then(Value::dynamic);
-            if let Some(value) = ephemeral.get(name).map(|given| given.value.clone()).or(missing) {
+            if let Some(value) = ephemeral.get(name).map(|input| input.value.clone()).or(missing) {
                 saved.plan.variables.insert(name.clone(), value);
             }
         }
@@ -64,7 +64,7 @@ impl Context {
         addresses: &BTreeSet<ResourceInstance>,
     ) -> (BTreeMap<ResourceInstance, RefreshedInstance>, Diagnostics) {
         let _busy = self.busy.lock().await;
-        let mut found = BTreeMap::new();
+        let mut remote_objects = BTreeMap::new();
         let mut diagnostics = Diagnostics::new();
         for addresses in planner::by_providers(plan, addresses, self.environment.parallelism) {
             let pool = self.pool();
@@ -73,9 +73,9 @@ impl Context {
             let Some((read, reported)) = self.supervise(&pool, work).await else {
                 return (BTreeMap::new(), interrupted());
             };
-            found.extend(read);
+            remote_objects.extend(read);
             diagnostics.extend(reported);
         }
-        (found, diagnostics)
+        (remote_objects, diagnostics)
     }
 }

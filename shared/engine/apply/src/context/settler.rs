@@ -71,8 +71,9 @@ impl ProviderSettler {
         };
         let takeover = Takeover { in_flight, estimate, deadline: self.deadline, reservation };
         let settlement = self.context.settle(&self.configuration, &self.plan, &takeover).await;
-        if let (Some(log), Settled::Known(found)) = (&self.context.drift_log, &settlement.settled)
-            && let Some(change) = found_by_takeover(&self.plan, in_flight, found)
+        if let (Some(log), Settled::Known(remote_state)) =
+            (&self.context.drift_log, &settlement.settled)
+            && let Some(change) = found_by_takeover(&self.plan, in_flight, remote_state)
             && let Err(error) = log.changed_outside(&[change]).await
         {
             return Settled::NotNow(error.detail).into();

@@ -61,10 +61,10 @@ async fn destroy(execution: &Execution<'_>, states: &States, state: &ModuleState
     let previous = Arc::new(previous);
     let destroying = |refresh| {
         let options = PlanOptions { mode: PlanMode::Destroy, refresh, ..PlanOptions::default() };
-        let given = prepared.variables.given.clone();
+        let inputs = prepared.variables.given.clone();
         execution.tester.supervised(
             &stop,
-            context.plan(&prepared.configuration, given, previous.clone(), options),
+            context.plan(&prepared.configuration, inputs, previous.clone(), options),
         )
     };
     let (mut plan, mut diagnostics) = destroying(true).await;
@@ -79,8 +79,8 @@ async fn destroy(execution: &Execution<'_>, states: &States, state: &ModuleState
     let records = state.records.clone();
     let applying =
         context.apply(&prepared.configuration, Arc::new(plan), records, ApplyOptions::default());
-    let (_, found) = execution.tester.supervised(&stop, applying).await;
-    diagnostics.extend(found);
+    let (_, apply_diagnostics) = execution.tester.supervised(&stop, applying).await;
+    diagnostics.extend(apply_diagnostics);
     diagnostics
 }
 

@@ -18,9 +18,11 @@ pub(super) fn overrides<'a>(
     file: &'a TestFile,
     run: &'a Run,
 ) -> impl Iterator<Item = &'a Override> {
-    let of_file = file.overrides.iter();
-    let hidden = |found: &&Override| !run.overrides.iter().any(|own| own.target == found.target);
-    run.overrides.iter().chain(of_file.filter(hidden))
+    let file_overrides = file.overrides.iter();
+    let hidden = |file_override: &&Override| {
+        !run.overrides.iter().any(|run_override| run_override.target == file_override.target)
+    };
+    run.overrides.iter().chain(file_overrides.filter(hidden))
 }
 
 /// The mock providers and overrides of a run.
@@ -44,11 +46,11 @@ pub(super) fn doubles(
         doubles.providers.insert(address, Arc::new(mocked(mock, sources)));
     }
     doubles.instances = instances(overrides(file, run), sources);
-    for found in overrides(file, run) {
-        if let OverrideTarget::Module(module) = &found.target
-            && found.target.whole_module().is_none()
+    for test_override in overrides(file, run) {
+        if let OverrideTarget::Module(module) = &test_override.target
+            && test_override.target.whole_module().is_none()
         {
-            doubles.modules.insert(module.clone(), found.values.value.clone());
+            doubles.modules.insert(module.clone(), test_override.values.value.clone());
         }
     }
     doubles
@@ -66,9 +68,9 @@ fn instances<'a>(
     sources: &Sources,
 ) -> BTreeMap<ResourceInstance, DoubleValues> {
     overrides
-        .filter_map(|found| match &found.target {
+        .filter_map(|test_override| match &test_override.target {
             OverrideTarget::Resource(address) => {
-                Some((address.clone(), double(&found.values, sources)))
+                Some((address.clone(), double(&test_override.values, sources)))
             }
             OverrideTarget::Module(_) => None,
         })
@@ -115,8 +117,8 @@ fn invalid_target(declared: &Override) -> Diagnostic {
     .at(declared.target_span)
 }
 
-fn target_exists(configuration: &Configuration, found: &Override) -> bool {
-    match &found.target {
+fn target_exists(configuration: &Configuration, test_override: &Override) -> bool {
+    match &test_override.target {
         OverrideTarget::Module(module) => configuration.get(&module.path()).is_some(),
         OverrideTarget::Resource(address) => configuration.resource(&address.config()).is_some(),
     }

@@ -75,12 +75,12 @@ impl Execution<'_> {
         let previous = Arc::new(records.state());
         let stop = Stop::new();
         let context = self.context(&prepared, stop.clone()).with_targets(options.targets.clone());
-        let given = prepared.variables.given.clone();
-        let planning = context.plan(&prepared.configuration, given, previous, options);
-        let (plan, found) = self.tester.supervised(&stop, planning).await;
+        let inputs = prepared.variables.given.clone();
+        let planning = context.plan(&prepared.configuration, inputs, previous, options);
+        let (plan, raw_diagnostics) = self.tester.supervised(&stop, planning).await;
         let plan = Arc::new(plan);
         if self.run.command == Command::Plan {
-            let Judgement { unexpected, met, missing } = expectations.judge(found);
+            let Judgement { unexpected, met, missing } = expectations.judge(raw_diagnostics);
             diagnostics.extend(unexpected.into_iter().chain(missing));
             if diagnostics.has_errors() {
                 return self.ended(diagnostics, ShownResult::Planned(plan));
@@ -91,10 +91,10 @@ impl Execution<'_> {
             let result = CarriedOut { basis, outputs, diagnostics, expected: met, shown };
             return self.assess(states, &context, &prepared, result).await;
         }
-        let found = expectations.explain(found);
-        let failed = found.has_errors();
+        let plan_diagnostics = expectations.explain(raw_diagnostics);
+        let failed = plan_diagnostics.has_errors();
         // Drop the plan's check warnings, because the apply evaluates the checks again.
-        let reported = found.into_iter().filter(|d| failed || !is_check(d));
+        let reported = plan_diagnostics.into_iter().filter(|d| failed || !is_check(d));
         diagnostics.extend(reported);
         if failed {
             return RunReport::error(diagnostics);
@@ -102,11 +102,11 @@ impl Execution<'_> {
         let options = ApplyOptions::default();
         let applying =
             context.apply(&prepared.configuration, plan.clone(), records.clone(), options);
-        let (applied, found) = self.tester.supervised(&stop, applying).await;
+        let (applied, apply_diagnostics) = self.tester.supervised(&stop, applying).await;
         if let Some(state) = states.modules.get_mut(&key) {
             state.changed_by = Some(self.index);
         }
-        let Judgement { unexpected, met, missing } = expectations.judge(found);
+        let Judgement { unexpected, met, missing } = expectations.judge(apply_diagnostics);
         diagnostics.extend(unexpected);
         let state = Arc::new(records.state());
         let shown = ShownResult::Applied { state: state.clone(), plan: plan.clone() };
@@ -117,8 +117,8 @@ impl Execution<'_> {
         if has_errors {
             return self.ended(diagnostics, shown);
         }
-        let known = applied.outputs.unwrap_or_default();
-        let outputs = self.outputs(&prepared.configuration, &known, &plan);
+        let known_outputs = applied.outputs.unwrap_or_default();
+        let outputs = self.outputs(&prepared.configuration, &known_outputs, &plan);
         let basis = Basis::Recorded(state);
         let result = CarriedOut { basis, outputs, diagnostics, expected: met, shown };
         let report = self.assess(states, &context, &prepared, result).await;
@@ -143,12 +143,12 @@ impl Execution<'_> {
         if diagnostics.has_errors() {
             return Err(diagnostics);
         }
-        let mut found = Diagnostics::new();
-        let configuration = under_test
-            .configuration(overrides(&self.file.file, self.run), &mut |expression| {
-                valuation.provider_argument(expression, &variables, &mut found)
+        let mut new_diagnostics = Diagnostics::new();
+        let configuration =
+            under_test.configuration(overrides(&self.file.file, self.run), &mut |expression| {
+                valuation.provider_argument(expression, &variables, &mut new_diagnostics)
             });
-        diagnostics.extend(found);
+        diagnostics.extend(new_diagnostics);
         if diagnostics.has_errors() {
             return Err(diagnostics);
         }
@@ -173,17 +173,17 @@ impl Execution<'_> {
     }
 
     fn options(&self) -> Result<PlanOptions, Diagnostics> {
-        let given = &self.run.options;
+        let run_options = &self.run.options;
         let mut diagnostics = Diagnostics::new();
         let mut options = PlanOptions {
-            mode: match given.mode {
+            mode: match run_options.mode {
                 test_file::PlanMode::Normal => PlanMode::Normal,
                 test_file::PlanMode::RefreshOnly => PlanMode::RefreshOnly,
             },
-            refresh: given.refresh,
+            refresh: run_options.refresh,
             ..PlanOptions::default()
         };
-        for traversal in &given.target {
+        for traversal in &run_options.target {
             match parse_targeted(traversal) {
                 Ok(OverrideTarget::Module(module)) => options.targets.push(Target::Module(module)),
                 Ok(OverrideTarget::Resource(address)) => {
@@ -195,7 +195,7 @@ impl Execution<'_> {
                 Err(error) => diagnostics.push(*error),
             }
         }
-        for traversal in &given.replace {
+        for traversal in &run_options.replace {
             match parse_replaced(traversal) {
                 Ok(address) => options.replace.push(address),
                 Err(error) => diagnostics.push(*error),
@@ -209,11 +209,11 @@ impl Execution<'_> {
     fn outputs(
         &self,
         configuration: &Configuration,
-        known: &BTreeMap<Arc<str>, Value>,
+        known_outputs: &BTreeMap<Arc<str>, Value>,
         plan: &Plan,
     ) -> BTreeMap<Arc<str>, Value> {
         let declared = configuration.root.module.outputs.keys();
-        let value = |name: &Arc<str>| match known.get(name) {
+        let value = |name: &Arc<str>| match known_outputs.get(name) {
             Some(value) => value.clone(),
             None if plan.complete && !plan.targeted => Value::dynamic_null(),
             None => Value::dynamic(),
@@ -241,9 +241,9 @@ impl Execution<'_> {
                 outputs,
                 runs: self.runs(states),
             };
-            let given = prepared.variables.given.clone();
+            let inputs = prepared.variables.given.clone();
             // Errors in the module were already reported by the plan or apply.
-            let (inspection, _) = context.inspect(&prepared.configuration, given, basis).await;
+            let (inspection, _) = context.inspect(&prepared.configuration, inputs, basis).await;
             let Some(inspection) = inspection else {
                 return self.ended(diagnostics, shown);
             };

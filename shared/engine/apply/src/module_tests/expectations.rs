@@ -28,15 +28,15 @@ impl Expectations {
     /// # Errors
     /// If `expect_failures` names something that has no conditions.
     pub(super) fn from_run(run: &Run) -> Result<Expectations, Diagnostics> {
-        let mut all = Vec::new();
+        let mut expectations = Vec::new();
         let mut diagnostics = Diagnostics::new();
         for traversal in &run.expect_failures {
             match parse_expected_failure(traversal) {
-                Ok((object, span)) => all.push(Expected { object, span, met: false }),
+                Ok((object, span)) => expectations.push(Expected { object, span, met: false }),
                 Err(error) => diagnostics.push(*error),
             }
         }
-        if diagnostics.has_errors() { Err(diagnostics) } else { Ok(Expectations(all)) }
+        if diagnostics.has_errors() { Err(diagnostics) } else { Ok(Expectations(expectations)) }
     }
 
     /// Compares the diagnostics of a run's last operation with the expected failures.

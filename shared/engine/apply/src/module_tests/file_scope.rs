@@ -84,11 +84,11 @@ impl TestFileScope<'_> {
                 )
             });
         };
-        let named = match reference.remaining().first() {
+        let named_output = match reference.remaining().first() {
             Some(TraversalStep::Attribute { name, .. }) => outputs.values.attribute(name),
             _ => None,
         };
-        if named.is_some_and(|value| !value.is_wholly_known()) {
+        if named_output.is_some_and(|value| !value.is_wholly_known()) {
             let operation = match outputs.command {
                 Command::Plan => "plan",
                 Command::Apply => "apply",

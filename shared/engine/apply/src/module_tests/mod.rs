@@ -74,8 +74,8 @@ pub struct TestSummary {
 impl TestSuite {
     /// Warnings for overrides whose targets do not exist.
     pub fn superfluous_overrides(&self) -> Diagnostics {
-        let of_file = |file: &SuiteFile| doubles::without_target(&self.configuration, file);
-        self.files.iter().flat_map(of_file).collect()
+        let check_file = |file: &SuiteFile| doubles::without_target(&self.configuration, file);
+        self.files.iter().flat_map(check_file).collect()
     }
 }
 

@@ -62,7 +62,7 @@ impl Valuation<'_> {
         let failed = BTreeSet::new();
         let mut search = Search { external, pending, failed, diagnostics };
 
-        let mut found = Variables::new();
+        let mut inputs = Variables::new();
         let used = self.used_by_assertions_and_providers();
         let in_values = variables_in(self.run.variables.values());
         for (name, expression) in &self.run.variables {
@@ -76,7 +76,7 @@ impl Valuation<'_> {
                 search.diagnostics.push(warning.at(expression.span));
             }
             if let Ok(value) = self.evaluate(expression, &mut search) {
-                found.insert(name.clone(), value);
+                inputs.insert(name.clone(), value);
             }
         }
         let undeclared = used.iter().filter(|(name, _)| !module.variables.contains_key(*name));
@@ -85,18 +85,18 @@ impl Valuation<'_> {
             if !self.run.variables.contains_key(name)
                 && let Ok(Some(value)) = self.lookup(name, used_at, &mut search)
             {
-                found.insert(name.clone(), value);
+                inputs.insert(name.clone(), value);
             }
         }
 
-        let (given, others): (Variables, Variables) =
-            found.into_iter().partition(|(name, _)| module.variables.contains_key(name));
+        let (module_inputs, others): (Variables, Variables) =
+            inputs.into_iter().partition(|(name, _)| module.variables.contains_key(name));
         let others = others.into_iter().map(|(name, input)| (name, input.value)).collect();
         let mut diagnostics = search.diagnostics;
         if !diagnostics.has_errors() {
-            diagnostics.extend(self.missing(&given));
+            diagnostics.extend(self.missing(&module_inputs));
         }
-        (RunVariables { given, others }, diagnostics)
+        (RunVariables { given: module_inputs, others }, diagnostics)
     }
 
     /// The value that the test file gives to a variable, or else the external one. `used_at` is the
@@ -147,8 +147,8 @@ impl Valuation<'_> {
     /// The value of a `variable` block of the test file.
     fn declared_value(&self, variable: &Variable) -> Result<InputValue, Diagnostics> {
         let sources = &self.configuration.sources;
-        let given = self.file.values.value_for(variable, sources)?;
-        if given.is_none() && variable.is_required() {
+        let input = self.file.values.value_for(variable, sources)?;
+        if input.is_none() && variable.is_required() {
             let detail = format!(
                 "The variable {:?} of the test file has no value. Set it with -var or -var-file, or give it a default.",
                 variable.name
@@ -156,7 +156,7 @@ impl Valuation<'_> {
             let error = Diagnostic::error("Required variable not set", detail);
             return Err(error.at(variable.span).into());
         }
-        let value = final_value(variable, given.as_ref(), sources).map_err(|error| *error)?;
+        let value = final_value(variable, input.as_ref(), sources).map_err(|error| *error)?;
         Ok(InputValue { value, source: ValueSource::Test(variable.span) })
     }
 
@@ -172,14 +172,14 @@ impl Valuation<'_> {
         Ok(InputValue { value: value.ok_or(Failed)?, source: ValueSource::Test(expression.span) })
     }
 
-    fn missing(&self, given: &Variables) -> Vec<Diagnostic> {
+    fn missing(&self, inputs: &Variables) -> Vec<Diagnostic> {
         let missing = self
             .configuration
             .root
             .module
             .variables
             .values()
-            .filter(|v| v.is_required() && !given.contains_key(&v.name));
+            .filter(|v| v.is_required() && !inputs.contains_key(&v.name));
         let error = |variable: &Variable| {
             Diagnostic::error(
                 "No value for required variable",
@@ -205,8 +205,8 @@ impl Valuation<'_> {
             return None;
         }
         let mut visible = variables.others.clone();
-        let given = variables.given.iter().map(|(name, v)| (name.clone(), v.value.clone()));
-        visible.extend(given);
+        let inputs = variables.given.iter().map(|(name, v)| (name.clone(), v.value.clone()));
+        visible.extend(inputs);
         self.scope(&visible).evaluate(expression, diagnostics)
     }
 

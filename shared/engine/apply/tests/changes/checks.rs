@@ -8,13 +8,13 @@ use language::diagnostics::Diagnostics;
 
 /// Every object with its result.
 fn objects(results: &CheckResults) -> Vec<(String, &CheckResult)> {
-    let mut found = Vec::new();
+    let mut lines = Vec::new();
     for (block, result) in results {
         for (instance, result) in result.instances.iter().flatten() {
-            found.push((block.address(instance), result));
+            lines.push((block.address(instance), result));
         }
     }
-    found
+    lines
 }
 
 fn statuses(results: &CheckResults) -> Vec<(String, CheckStatus)> {

@@ -107,12 +107,12 @@ async fn a_cycle_of_one_instance_does_not_drop_the_wait_of_its_sibling() {
 
 #[tokio::test]
 async fn a_cycle_in_the_records_does_not_hide_a_user() {
-    let both = "depends_on = [terraform_data.a, terraform_data.b]";
+    let depends_on_both = "depends_on = [terraform_data.a, terraform_data.b]";
     let before = [
         block("a", ""),
         block("b", "count = 1"),
-        block("second", both),
-        block("user", &format!("{both}; provider = terraform.other")) + OTHER_PROVIDER,
+        block("second", depends_on_both),
+        block("user", &format!("{depends_on_both}; provider = terraform.other")) + OTHER_PROVIDER,
     ];
     let moved = "moved {\nfrom = terraform_data.second\nto = terraform_data.b[1]\n}\n";
     let after = block("b", "count = 2; triggers_replace = 1") + moved + OTHER_PROVIDER;

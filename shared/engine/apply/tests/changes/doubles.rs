@@ -99,11 +99,11 @@ fn estate(doubles: Doubles) -> TestEstate {
 }
 
 fn text(value: &Value, path: &[&str]) -> String {
-    let found = path.iter().fold(value.clone(), |value, step| match step.parse::<usize>() {
+    let nested = path.iter().fold(value.clone(), |value, step| match step.parse::<usize>() {
         Ok(index) => value.as_slice().unwrap()[index].clone(),
         Err(_) => value.attribute(step).unwrap(),
     });
-    found.as_str().unwrap().to_owned()
+    nested.as_str().unwrap().to_owned()
 }
 
 #[tokio::test]

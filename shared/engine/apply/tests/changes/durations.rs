@@ -103,11 +103,11 @@ fn delete(ty: &'static str, before: &[(&'static str, Value)]) -> Change {
 fn update(
     ty: &'static str,
     changed: &[(&'static str, Value)],
-    same: &[(&'static str, Value)],
+    unchanged: &[(&'static str, Value)],
 ) -> Change {
     let old = changed.iter().map(|(name, _)| (*name, Value::string("old")));
-    let before = Some(old.chain(same.iter().cloned()).collect());
-    Change { ty, before, after: Some([changed, same].concat()), ..Change::default() }
+    let before = Some(old.chain(unchanged.iter().cloned()).collect());
+    Change { ty, before, after: Some([changed, unchanged].concat()), ..Change::default() }
 }
 
 fn text(name: &'static str) -> (&'static str, Value) {

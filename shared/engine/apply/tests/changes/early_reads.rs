@@ -311,17 +311,17 @@ proptest! {
             CallLimit { provider: Some("aws".into()), calls_per_second: NonZeroU32::new(rate), ..CallLimit::default() },
         ];
         let refreshes = if adapts { RefreshConcurrency::Adaptive } else { RefreshConcurrency::Fixed };
-        let mut without = observed(1, CallLimits::default());
-        let mut with = observed(parallelism, CallLimits { limits, refreshes });
-        if without.failed {
+        let mut without_early_reads = observed(1, CallLimits::default());
+        let mut with_early_reads = observed(parallelism, CallLimits { limits, refreshes });
+        if without_early_reads.failed {
             // Reads that had started before the error are the only difference.
-            with.read.retain(|name| without.read.contains(name));
+            with_early_reads.read.retain(|name| without_early_reads.read.contains(name));
             // This request may walk again, so such a read can repeat one of an earlier walk.
             if matches!(request, Request::Changed) {
-                with.read.dedup();
-                without.read.dedup();
+                with_early_reads.read.dedup();
+                without_early_reads.read.dedup();
             }
         }
-        prop_assert_eq!(with, without);
+        prop_assert_eq!(with_early_reads, without_early_reads);
     }
 }

@@ -349,7 +349,9 @@ async fn a_failure_to_close_is_reported() {
 #[tokio::test]
 async fn what_would_be_stored_is_refused() {
     let fixture = Fixture::new();
-    let with = |more: &str| format!("ephemeral \"test_token\" \"t\" {{ name = \"t\" }}\n{more}");
+    let with_token = |extra_text: &str| {
+        format!("ephemeral \"test_token\" \"t\" {{ name = \"t\" }}\n{extra_text}")
+    };
     let refused = [
         (
             r#"resource "test_thing" "x" { name = ephemeral.test_token.t.value }"#,
@@ -387,9 +389,9 @@ async fn what_would_be_stored_is_refused() {
             "Unsupported attribute",
         ),
     ];
-    for (more, summary) in refused {
-        let (_, diagnostics) = fixture.plan(&with(more)).await;
-        assert_eq!(summaries(&diagnostics), [summary], "{more}");
+    for (extra_text, summary) in refused {
+        let (_, diagnostics) = fixture.plan(&with_token(extra_text)).await;
+        assert_eq!(summaries(&diagnostics), [summary], "{extra_text}");
         fixture.none_of(&["open"]);
     }
 }

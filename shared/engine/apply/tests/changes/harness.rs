@@ -132,7 +132,7 @@ impl TestEstate {
         let (configuration, mut diagnostics) =
             load(&*memory, Path::new("."), sources, LoadOptions::default());
         let configuration = Arc::new(configuration);
-        let given: Variables = variables
+        let inputs: Variables = variables
             .iter()
             .map(|(name, value)| {
                 let value = InputValue { value: value.clone(), source: ValueSource::Caller };
@@ -140,9 +140,9 @@ impl TestEstate {
             })
             .collect();
         let context = self.context(memory);
-        let (plan, found) =
-            context.plan(&configuration, given, Arc::new(self.state()), options).await;
-        diagnostics.extend(found);
+        let (plan, plan_diagnostics) =
+            context.plan(&configuration, inputs, Arc::new(self.state()), options).await;
+        diagnostics.extend(plan_diagnostics);
         (configuration, plan, diagnostics)
     }
 
@@ -152,8 +152,8 @@ impl TestEstate {
         let sources = Arc::new(Sources::new());
         let (configuration, mut diagnostics) =
             load(&*memory, Path::new("."), sources, LoadOptions::default());
-        let found = self.context(memory).validate(&Arc::new(configuration)).await;
-        diagnostics.extend(found);
+        let validation_diagnostics = self.context(memory).validate(&Arc::new(configuration)).await;
+        diagnostics.extend(validation_diagnostics);
         diagnostics
     }
 
@@ -179,8 +179,9 @@ impl TestEstate {
     ) -> (Plan, Applied, Diagnostics) {
         let (configuration, plan, diagnostics) = self.plan_in(files, variables, mode).await;
         assert!(!diagnostics.has_errors(), "{diagnostics:#?}");
-        let (applied, found) = self.apply_plan(files, &configuration, plan.clone()).await;
-        (plan, applied, found)
+        let (applied, apply_diagnostics) =
+            self.apply_plan(files, &configuration, plan.clone()).await;
+        (plan, applied, apply_diagnostics)
     }
 
     pub(crate) async fn apply_plan(
@@ -204,10 +205,10 @@ impl TestEstate {
         let context = self.context(memory(files)).with_targets(options.targets.clone());
         let (configuration, plan, diagnostics) = self.plan_with(files, variables, options).await;
         assert!(!diagnostics.has_errors(), "{diagnostics:#?}");
-        let (applied, found) = context
+        let (applied, apply_diagnostics) = context
             .apply(&configuration, Arc::new(plan), self.records.clone(), ApplyOptions::default())
             .await;
-        assert!(!found.has_errors(), "{found:#?}");
+        assert!(!apply_diagnostics.has_errors(), "{apply_diagnostics:#?}");
         applied
     }
 

@@ -78,12 +78,12 @@ async fn an_object_is_imported_into_a_module() {
 #[tokio::test]
 async fn identifiers_must_be_known_texts() {
     let estate = TestEstate::new();
-    let with = |id: &str| TEXT.replace("\"known\"", id);
+    let with_id = |id: &str| TEXT.replace("\"known\"", id);
     for id in ["\"\"", "null"] {
-        assert_eq!(estate.errors(&with(id)).await, ["Invalid import id argument"], "{id}");
+        assert_eq!(estate.errors(&with_id(id)).await, ["Invalid import id argument"], "{id}");
     }
-    assert_eq!(estate.errors(&with("[]")).await, ["Incorrect value type"]);
-    let unknown = with("terraform_data.other.id") + "resource \"terraform_data\" \"other\" {}";
+    assert_eq!(estate.errors(&with_id("[]")).await, ["Incorrect value type"]);
+    let unknown = with_id("terraform_data.other.id") + "resource \"terraform_data\" \"other\" {}";
     assert_eq!(estate.errors(&unknown).await, ["Invalid import id argument"]);
 }
 
@@ -121,8 +121,8 @@ async fn an_address_that_cannot_be_meant_is_found_by_validation() {
         "#
         );
         let files = [("main.tf", text.as_str()), ("m/main.tf", "")];
-        let found = estate.validate_in(&files).await;
-        found.iter().filter(|d| d.is_error()).map(|d| d.detail.clone()).collect::<Vec<_>>()
+        let diagnostics = estate.validate_in(&files).await;
+        diagnostics.iter().filter(|d| d.is_error()).map(|d| d.detail.clone()).collect::<Vec<_>>()
     };
     for (to, detail) in [
         ("terraform_data.one[0]", "The target resource does not use count."),
@@ -146,16 +146,16 @@ async fn an_address_that_cannot_be_meant_is_found_by_validation() {
     ] {
         assert_eq!(errors(to, "").await, [detail], "{to}");
     }
-    let all = "for_each = toset([\"a\"])";
-    let of_count = errors("terraform_data.many[each.key]", all).await;
-    assert_eq!(of_count, ["The target resource does not use for_each."]);
+    let for_each_argument = "for_each = toset([\"a\"])";
+    let count_errors = errors("terraform_data.many[each.key]", for_each_argument).await;
+    assert_eq!(count_errors, ["The target resource does not use for_each."]);
     for (to, for_each) in [
         ("terraform_data.one", ""),
         ("terraform_data.none", ""),
         ("terraform_data.many[7]", ""),
         ("terraform_data.each[\"b\"]", ""),
-        ("terraform_data.each[each.key]", all),
-        ("terraform_data.each[each.value]", all),
+        ("terraform_data.each[each.key]", for_each_argument),
+        ("terraform_data.each[each.value]", for_each_argument),
     ] {
         assert_eq!(errors(to, for_each).await, Vec::<String>::new(), "{to}");
     }

@@ -301,10 +301,10 @@ async fn an_output_that_is_null_is_planned_and_not_recorded() {
 #[tokio::test]
 async fn what_an_output_makes_of_nothing_is_null() {
     let estate = TestEstate::new();
-    let one = "resource \"terraform_data\" \"a\" { input = 1 }\n";
-    estate.apply(one).await;
+    let one_resource = "resource \"terraform_data\" \"a\" { input = 1 }\n";
+    estate.apply(one_resource).await;
     let text = format!(
-        "{one}resource \"terraform_data\" \"b\" {{ input = 2 }}\n{}\n{}",
+        "{one_resource}resource \"terraform_data\" \"b\" {{ input = 2 }}\n{}\n{}",
         "output \"o\" { value = [terraform_data.a.output, terraform_data.b.id] }",
         "output \"p\" { value = terraform_data.b.id }"
     );

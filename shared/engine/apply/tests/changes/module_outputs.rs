@@ -25,8 +25,8 @@ fn apply(output: &str) -> (State, Vec<String>) {
     cloud.state().has_legacy_sdk = true;
     let estate = cloud.estate(CallLimits::default());
     let files = [("main.tf", ROOT), ("m/main.tf", &*module)];
-    let (_, _, found) = cloud.run(estate.apply_in(&files, &[], PlanMode::Normal));
-    let errors = found
+    let (_, _, diagnostics) = cloud.run(estate.apply_in(&files, &[], PlanMode::Normal));
+    let errors = diagnostics
         .into_iter()
         .filter(|diagnostic| diagnostic.is_error())
         .map(|diagnostic| diagnostic.summary);

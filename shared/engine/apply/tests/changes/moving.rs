@@ -140,18 +140,18 @@ async fn objects_that_move_up_one_after_another() {
 
 #[tokio::test]
 async fn an_added_or_removed_count_implies_a_move() {
-    let one = r#"resource "terraform_data" "a" { input = 1 }"#;
+    let one_resource = r#"resource "terraform_data" "a" { input = 1 }"#;
     let counted = r#"
         resource "terraform_data" "a" {
           count = 1
           input = 1
         }
     "#;
-    let (moves, actions, addresses) = moved(one, counted).await;
+    let (moves, actions, addresses) = moved(one_resource, counted).await;
     assert_eq!(moves, ["terraform_data.a[0] <- terraform_data.a"]);
     assert!(actions.is_empty());
     assert_eq!(addresses, ["terraform_data.a[0]"]);
-    let (moves, _, addresses) = moved(counted, one).await;
+    let (moves, _, addresses) = moved(counted, one_resource).await;
     assert_eq!(moves, ["terraform_data.a <- terraform_data.a[0]"]);
     assert_eq!(addresses, ["terraform_data.a"]);
 }
@@ -225,11 +225,11 @@ async fn a_module_states_moves_for_each_of_its_instances() {
 #[tokio::test]
 async fn what_is_there_already_blocks_a_move() {
     let estate = TestEstate::new();
-    let both = r#"
+    let both_resources = r#"
         resource "terraform_data" "a" {}
         resource "terraform_data" "b" {}
     "#;
-    estate.apply(both).await;
+    estate.apply(both_resources).await;
     let after = r#"
         resource "terraform_data" "b" {}
         moved {

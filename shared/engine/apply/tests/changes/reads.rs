@@ -50,10 +50,11 @@ async fn after_base() -> TestEstate {
 
 /// Checks the reads of a new instance with these `arguments`. `more` is the rest of the
 /// configuration.
-async fn assert_reads(more: &str, arguments: &str, expected: &[&str]) {
+async fn assert_reads(extra_text: &str, arguments: &str, expected: &[&str]) {
     let estate = after_base().await;
-    let text = format!("{BASE}{more}\nresource \"terraform_data\" \"new\" {{\n{arguments}\n}}\n");
-    assert_eq!(looked_at(&estate.plan(&text).await), expected, "{more}{arguments}");
+    let text =
+        format!("{BASE}{extra_text}\nresource \"terraform_data\" \"new\" {{\n{arguments}\n}}\n");
+    assert_eq!(looked_at(&estate.plan(&text).await), expected, "{extra_text}{arguments}");
 }
 
 #[tokio::test]
@@ -92,8 +93,8 @@ async fn attributes_by_their_paths() {
     assert_reads("", vpc, &["terraform_data.vpc [.output.id]"]).await;
     let tags = "input = [terraform_data.vpc.output.tags.team, terraform_data.vpc.output.tags]";
     assert_reads("", tags, &["terraform_data.vpc [.output.tags]"]).await;
-    let one = "input = terraform_data.many[\"a\"].output.id";
-    assert_reads("", one, &["terraform_data.many[\"a\"] [.output.id]"]).await;
+    let one_instance = "input = terraform_data.many[\"a\"].output.id";
+    assert_reads("", one_instance, &["terraform_data.many[\"a\"] [.output.id]"]).await;
     let absent = "input = try(terraform_data.vpc.output.nothing, 1)";
     assert_reads("", absent, &["terraform_data.vpc [.output.nothing]"]).await;
     assert_reads("", "input = 1\ndepends_on = [terraform_data.vpc]", &[]).await;
@@ -138,24 +139,24 @@ locals {
 #[tokio::test]
 async fn of_elements_what_is_used() {
     let ids = "input = [for k, v in terraform_data.many : v.output.id]";
-    let each =
+    let each_id =
         &["terraform_data.many[\"a\"] [.output.id]", "terraform_data.many[\"b\"] [.output.id]"];
-    assert_reads("", ids, each).await;
+    assert_reads("", ids, each_id).await;
     let local = "locals {\n  all = { many = terraform_data.many }\n}\n";
-    assert_reads(local, "input = values(local.all.many)[*].output.id", each).await;
-    assert_reads(local, "input = element(values(local.all.many), 3).output.id", each).await;
+    assert_reads(local, "input = values(local.all.many)[*].output.id", each_id).await;
+    assert_reads(local, "input = element(values(local.all.many), 3).output.id", each_id).await;
     assert_reads(
         "locals { all = values(terraform_data.many) }\n",
         "input = local.all[1].output.id",
-        each,
+        each_id,
     )
     .await;
-    let whole = &["terraform_data.many[\"a\"]", "terraform_data.many[\"b\"]"];
-    assert_reads("", "input = values(terraform_data.many)", whole).await;
+    let whole_instances = &["terraform_data.many[\"a\"]", "terraform_data.many[\"b\"]"];
+    assert_reads("", "input = values(terraform_data.many)", whole_instances).await;
     let keys = "for_each = terraform_data.many\ninput = each.key";
-    let there = &["terraform_data.many[\"a\"] []", "terraform_data.many[\"b\"] []"];
-    assert_reads("", keys, there).await;
-    assert_reads("", "input = length(terraform_data.many)", there).await;
+    let existence_only = &["terraform_data.many[\"a\"] []", "terraform_data.many[\"b\"] []"];
+    assert_reads("", keys, existence_only).await;
+    assert_reads("", "input = length(terraform_data.many)", existence_only).await;
     let values = "for_each = terraform_data.many\ninput = each.value.output.size";
     let sizes =
         &["terraform_data.many[\"a\"] [.output.size]", "terraform_data.many[\"b\"] [.output.size]"];
@@ -170,10 +171,10 @@ async fn which_instances_there_are_of_a_resource_used_whole() {
     };
     let sets =
         |plan: &Plan| plan.reads.key_sets.iter().map(ToString::to_string).collect::<Vec<_>>();
-    let whole = estate.plan(&new("length(terraform_data.many)")).await;
-    assert_eq!(sets(&whole), ["terraform_data.many"]);
-    let one = estate.plan(&new("terraform_data.many[\"a\"].id")).await;
-    assert!(sets(&one).is_empty());
+    let length_plan = estate.plan(&new("length(terraform_data.many)")).await;
+    assert_eq!(sets(&length_plan), ["terraform_data.many"]);
+    let id_plan = estate.plan(&new("terraform_data.many[\"a\"].id")).await;
+    assert!(sets(&id_plan).is_empty());
 }
 
 #[tokio::test]

@@ -98,11 +98,11 @@ async fn an_obsolete_dependency_holds_back_a_destroy_only_for_a_changed_object()
             "resource \"terraform_data\" \"a\" {{}}\nresource \"terraform_data\" \"b\" {{\n{argument}\n{UNDELETABLE}\n}}"
         )
     };
-    for (argument, left) in [("", 1), ("input = 1", 2)] {
+    for (argument, remaining) in [("", 1), ("input = 1", 2)] {
         let estate = TestEstate::new();
         estate.apply(&text("depends_on = [terraform_data.a]")).await;
         estate.apply_in(&[("main.tf", &text(argument))], &[], PlanMode::Destroy).await;
-        assert_eq!(estate.state().instances.len(), left, "{argument}");
+        assert_eq!(estate.state().instances.len(), remaining, "{argument}");
     }
 }
 

@@ -129,8 +129,8 @@ async fn both_ends_of_a_move_are_planned_or_none() {
     let error = diagnostics.iter().find(|d| d.is_error()).unwrap();
     assert_eq!(error.summary, "Moved resource instances excluded by targeting");
     assert!(error.detail.contains("\n  -target=\"terraform_data.other\"\n"), "{}", error.detail);
-    let both = ["terraform_data.new", "terraform_data.other"];
-    let (plan, diagnostics) = targeted(&estate, &text, &both, PlanMode::Normal).await;
+    let both_addresses = ["terraform_data.new", "terraform_data.other"];
+    let (plan, diagnostics) = targeted(&estate, &text, &both_addresses, PlanMode::Normal).await;
     assert!(!diagnostics.has_errors(), "{diagnostics:#?}");
     assert_eq!(plan.moves.len(), 2);
 }

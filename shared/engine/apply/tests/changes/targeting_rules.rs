@@ -164,14 +164,14 @@ fn a_destroy_refreshes_its_targets_and_their_dependencies() {
         resource "aws_s3_thing" "c" { name = "${aws_s3_thing.b.name}c" }
     "#;
     // A vanished target takes no dependents with it, and a vanished dependent is still deleted.
-    for (gone, destroyed, left) in [("a", 2, 0), ("ab", 0, 2), ("abc", 2, 1)] {
+    for (gone, destroyed, remaining) in [("a", 2, 0), ("ab", 0, 2), ("abc", 2, 1)] {
         let cloud = Cloud::default();
         let estate = cloud.estate(CallLimits::default());
         cloud.run(estate.apply(text));
         cloud.state().gone.insert(gone.into());
         let counts =
             cloud.run(applied(&estate, &[("main.tf", text)], destroying("aws_s3_thing.b")));
-        assert_eq!((counts[2], estate.state().instances.len()), (destroyed, left), "{gone}");
+        assert_eq!((counts[2], estate.state().instances.len()), (destroyed, remaining), "{gone}");
     }
 }
 

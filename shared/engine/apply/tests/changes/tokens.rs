@@ -134,8 +134,8 @@ fn with<const N: usize>(object: &Value, changes: [(&str, Value); N]) -> Value {
     Value::object(map)
 }
 
-fn refused<T>(what: &str) -> Response<T> {
-    Response::failed(ProviderDiagnostic::error(format!("{what} refused"), "By the test."))
+fn refused<T>(operation: &str) -> Response<T> {
+    Response::failed(ProviderDiagnostic::error(format!("{operation} refused"), "By the test."))
 }
 
 /// The provider's private data for a token, stored as its fields with semicolons between them.
@@ -205,8 +205,8 @@ impl Tokens {
 
     async fn apply_resource(self, request: ApplyResourceRequest) -> Reply<ApplyResourceResponse> {
         let planned = request.planned_state;
-        let named = if planned.is_null() { &request.prior_state } else { &planned };
-        let name = text(named, "name");
+        let named_object = if planned.is_null() { &request.prior_state } else { &planned };
+        let name = text(named_object, "name");
         let action = if planned.is_null() { "delete" } else { "apply" };
         self.log(format!("{action} {name} with {:?}", text(&request.config, "password")));
         if name.starts_with("slow") {

@@ -230,10 +230,10 @@ async fn an_object_that_another_instance_records_is_neither_offered_nor_adopted(
         Candidate::found(Some(id.into()), String::new())
             .identified(ObjectId::from_stored(&object(id)))
     };
-    let own = object("i-1").provider.to_string();
+    let own_provider = object("i-1").provider.to_string();
     // Under another provider, the same ID may belong to another object.
     for (provider, is_same) in
-        [(own.as_str(), true), ("provider[\"example.com/other/test\"]", false)]
+        [(own_provider.as_str(), true), ("provider[\"example.com/other/test\"]", false)]
     {
         let fixture = fixture();
         let mut neighbour = body("i-1", "r1");

@@ -45,9 +45,9 @@ fn unknown_formats_are_refused_by_key_even_where_nothing_else_fits() {
 
 #[test]
 fn damaged_bodies_give_one_error_that_names_the_key_and_quotes_nothing() {
-    let whole = INSTANCE.as_bytes();
-    for cut in 0..whole.len() {
-        let error = decode::<InstanceBody>(&key(), &whole[..cut]).unwrap_err().to_string();
+    let whole_body = INSTANCE.as_bytes();
+    for cut in 0..whole_body.len() {
+        let error = decode::<InstanceBody>(&key(), &whole_body[..cut]).unwrap_err().to_string();
         assert!(error.contains("state/prod/r/i/x is damaged"), "{error}");
     }
     let wrong = INSTANCE.replace("\"written_at\": 5", "\"written_at\": \"s3cret\"");

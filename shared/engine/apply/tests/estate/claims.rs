@@ -39,11 +39,11 @@ async fn update(run: &Executing, name: &str) {
 #[tokio::test]
 async fn transactions_that_do_not_touch_both_commit_at_once() {
     let (_, first, second) = two().await;
-    let one = claiming(&first, "p1", &[A]).await;
+    let first_run = claiming(&first, "p1", &[A]).await;
     let other = claiming(&second, "p2", &[B]).await;
-    update(&one, A.0).await;
+    update(&first_run, A.0).await;
     update(&other, B.0).await;
-    one.commit().await.unwrap();
+    first_run.commit().await.unwrap();
     let header = other.commit().await.unwrap();
     assert!(header.under_way.is_empty());
     let reading = first.read().await.unwrap();
@@ -77,15 +77,15 @@ async fn a_claim_keeps_revision_and_writer_and_is_given_back_without_a_trace() {
 async fn of_two_that_meet_the_larger_is_busy_and_then_stale() {
     let (_, first, second) = two().await;
     let members = members_now(&second, &[A]).await;
-    let one = claiming(&first, "p1", &[A]).await;
+    let first_run = claiming(&first, "p1", &[A]).await;
     let mut other = undecided(&second, request("p2", "r2")).await;
     let verdicts = other.claim(members.clone(), None).await.unwrap();
     assert!(is_only_busy(&verdicts));
     let text = verdicts[0].to_string();
     assert!(text.contains("test_thing.a: run run-p1 by ada (plan p1)"), "{text}");
     other.put_off().await.unwrap();
-    update(&one, A.0).await;
-    one.commit().await.unwrap();
+    update(&first_run, A.0).await;
+    first_run.commit().await.unwrap();
     let mut other = undecided(&second, request("p2", "r2")).await;
     let verdicts = other.claim(members, None).await.unwrap();
     assert_eq!(verdicts[0].code, Some(RejectCode::Stale));

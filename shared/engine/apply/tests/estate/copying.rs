@@ -25,9 +25,9 @@ async fn filled() -> Arc<MemoryStore> {
 }
 
 async fn bodies(store: &MemoryStore) -> BTreeMap<Key, bytes::Bytes> {
-    let all = store.get_all("").await.unwrap().into_iter();
+    let objects = store.get_all("").await.unwrap().into_iter();
     let body = |(key, record): (Key, Record)| (key, record.body);
-    all.map(body).filter(|(k, _)| *k != key("estate")).collect()
+    objects.map(body).filter(|(k, _)| *k != key("estate")).collect()
 }
 
 fn is_sealed<T: std::fmt::Debug>(answer: &Result<T, EstateError>) -> bool {

@@ -19,7 +19,7 @@ const UPDATE: (&str, ClaimedAction) = ("test_thing.b", ClaimedAction::Update);
 
 /// Makes all writes of an apply, and tracks whether a provider call was made whose result is not
 /// recorded yet.
-async fn apply(estate: &Estate, plan: &str, asked: &AtomicBool) {
+async fn apply(estate: &Estate, plan: &str, was_called: &AtomicBool) {
     let members = members_now(estate, &[CREATE, UPDATE]).await;
     let begun = Transaction::begin(estate, request(plan, "r1")).await.unwrap();
     let Begun::Undecided(mut begun) = begun else { panic!("decided before") };
@@ -29,9 +29,9 @@ async fn apply(estate: &Estate, plan: &str, asked: &AtomicBool) {
     for (name, action) in [CREATE, UPDATE] {
         let a = address(name);
         run.recorder().begin(&a, &call(action)).await.unwrap();
-        asked.store(action == ClaimedAction::Create, Ordering::SeqCst);
+        was_called.store(action == ClaimedAction::Create, Ordering::SeqCst);
         run.recorder().write(&a, &instance("new"), Step::Done).await.unwrap();
-        asked.store(false, Ordering::SeqCst);
+        was_called.store(false, Ordering::SeqCst);
     }
     run.commit().await.unwrap();
 }
@@ -60,10 +60,10 @@ async fn dies_after(last: u64, lose_answers: bool) -> bool {
         }
         if lose_answers { Answer::Lose } else { Answer::Deliver }
     });
-    let asked = AtomicBool::new(false);
+    let was_called = AtomicBool::new(false);
     let dying = estate_with(Arc::new(store), clock.clone(), 1);
     let is_dead = tokio::select! {
-        () = apply(&dying, "p1", &asked) => false,
+        () = apply(&dying, "p1", &was_called) => false,
         () = died.notified() => true,
     };
     clock.0.store(NOW + 200, Ordering::Relaxed);
@@ -73,7 +73,7 @@ async fn dies_after(last: u64, lose_answers: bool) -> bool {
     let was_in_flight = claim.is_some_and(|claim| claim.state == ClaimState::Applying);
     let recorded = reading.state.instances.contains_key(&address(CREATE.0));
     // If the provider was called, the record shows either the call in flight or its result.
-    assert!(!asked.load(Ordering::SeqCst) || was_in_flight || recorded, "after {last}");
+    assert!(!was_called.load(Ordering::SeqCst) || was_in_flight || recorded, "after {last}");
     let members = members_now(&estate, &[CREATE, UPDATE]).await;
     let mut next = undecided(&estate, request("p2", "r2")).await;
     let mut verdicts = next.claim(members, None).await.unwrap();

@@ -54,7 +54,7 @@ async fn a_module_goes_with_what_is_below_it_and_dependents_follow() {
     let reading = estate.read().await.unwrap();
     let (reported, edits) =
         relocate(&reading, &target("module.a"), &target("module.b[\"k\"]")).unwrap();
-    let reported: Vec<&str> = reported.iter().map(|one| &*one.to).collect();
+    let reported: Vec<&str> = reported.iter().map(|recorded_move| &*recorded_move.to).collect();
     assert_eq!(reported, ["module.b[\"k\"]", "module.b[\"k\"].module.in[0]"]);
     carry_out(&estate, "p1", &edits).await;
     assert_eq!(

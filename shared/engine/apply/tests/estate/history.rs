@@ -77,7 +77,7 @@ async fn a_crash_after_any_write_loses_no_state_and_invents_none() {
             assert_eq!(ids_at(&estate, "before-crashed").await.unwrap(), ["first"; 2], "{last}");
         }
         match ids_at(&estate, "crashed").await {
-            Ok(found) => assert_eq!(found, ["crashed"; 3], "{last}"),
+            Ok(values) => assert_eq!(values, ["crashed"; 3], "{last}"),
             Err(error) => assert!(is_dead && matches!(error, HistoryError::NoSuchPoint(_))),
         }
         if !is_dead {

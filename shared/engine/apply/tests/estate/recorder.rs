@@ -48,8 +48,9 @@ async fn an_apply_costs_k_plus_two_for_each_call_plus_outputs_plus_ten_writes_at
     let key = DeposedKey::new([0, 0, 0, 1]);
     let create = Call { put_aside: Some(key.clone()), ..call(ClaimedAction::Create) };
     run.recorder().begin(&first, &create).await.unwrap();
-    let both = InstanceState { deposed: [(key.clone(), object("i"))].into(), ..instance("j") };
-    run.recorder().write(&first, &both, Step::Between).await.unwrap();
+    let with_deposed =
+        InstanceState { deposed: [(key.clone(), object("i"))].into(), ..instance("j") };
+    run.recorder().write(&first, &with_deposed, Step::Between).await.unwrap();
     let delete = Call::new(Some(&key).into(), ClaimedAction::Delete);
     run.recorder().begin(&first, &delete).await.unwrap();
     run.recorder().write(&first, &instance("j"), Step::Done).await.unwrap();

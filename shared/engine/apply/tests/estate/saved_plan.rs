@@ -350,9 +350,9 @@ fn actions_come_back_as_they_were() {
         block: 1,
         position: 2,
     };
-    let all = [InvocationTrigger::Command, InvocationTrigger::Lifecycle(trigger)];
+    let triggers = [InvocationTrigger::Command, InvocationTrigger::Lifecycle(trigger)];
     plan.plan.changes.actions = ActionInvocations {
-        all: all.map(invocation).into(),
+        all: triggers.map(invocation).into(),
         schemas: [((ProviderAddress::implied("test"), "test_act".into()), Arc::new(schema()))]
             .into(),
     };

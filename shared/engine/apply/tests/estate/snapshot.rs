@@ -245,10 +245,10 @@ async fn looking_back_after_600_runs_takes_at_most_60_requests() {
     assert_eq!(requests(), 16);
 
     let outline = estate.history_outline().await.unwrap();
-    let mut one = Selection::default();
-    one.add("test_thing.a[0]").unwrap();
+    let mut selection = Selection::default();
+    selection.add("test_thing.a[0]").unwrap();
     let points = outline.points(&Selection::default());
-    assert_eq!((points.len(), outline.points(&one).len(), requests()), (608, 50, 14));
+    assert_eq!((points.len(), outline.points(&selection).len(), requests()), (608, 50, 14));
 
     estate.read().await.unwrap();
     let fixed = requests() + 8;
@@ -278,9 +278,9 @@ async fn looking_back_stays_cheap_after_postponed_runs_a_purge_and_a_copy() {
     }
     assert_eq!(looking_back(&source).await, "get 3, list 3");
 
-    let mut one = Selection::default();
-    one.add("test_thing.a[1]").unwrap();
-    estate.purge_history(&one, &Principal::from_stored("ada")).await.unwrap();
+    let mut selection = Selection::default();
+    selection.add("test_thing.a[1]").unwrap();
+    estate.purge_history(&selection, &Principal::from_stored("ada")).await.unwrap();
     assert_eq!(looking_back(&source).await, "get 3, list 3");
 
     estate.copy_to(&copied.estate(2)).await.unwrap();
@@ -299,9 +299,9 @@ async fn the_snapshot_of_the_history_hides_no_change_to_an_entry() {
     let key = Key::new("state/prod/snapshot-h").unwrap();
     let snapshot = store.get(&key).await.unwrap().unwrap().body;
 
-    let mut one = Selection::default();
-    one.add("test_thing.a[1]").unwrap();
-    estate.purge_history(&one, &Principal::from_stored("ada")).await.unwrap();
+    let mut selection = Selection::default();
+    selection.add("test_thing.a[1]").unwrap();
+    estate.purge_history(&selection, &Principal::from_stored("ada")).await.unwrap();
     // A purge by an earlier release leaves the snapshot as it was.
     let rewritten = store.get(&key).await.unwrap().unwrap().version;
     store.put_if_version(&key, snapshot, &rewritten).await.unwrap();

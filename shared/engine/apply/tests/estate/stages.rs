@@ -109,20 +109,24 @@ async fn providers_must_be_those_of_the_plan() {
 async fn a_plan_that_was_used_is_rejected() {
     let estate = estate(Arc::new(MemoryStore::new()));
     let begun = Transaction::begin(&estate, request("plan-1", "r1")).await.unwrap();
-    let found = Transaction::find(&estate, &plan().id).await.unwrap().unwrap();
+    let stored_transaction = Transaction::find(&estate, &plan().id).await.unwrap().unwrap();
     let with = |transaction: TransactionBody, run: Option<&'static str>| async move {
         let run = run.map(RunId::from_stored);
         let facts =
             AuthenticityFacts { transaction: Some(&transaction), run: run.as_ref(), ..facts() };
         authenticity(&plan(), facts).await
     };
-    rejects(&with(found.clone(), None).await, RejectCode::Busy, "r1 by ada is applying this plan");
-    assert_eq!(with(found.clone(), Some("r1")).await.outcome, Outcome::Pass);
-    let waiting = TransactionBody { phase: Phase::Waiting, ..found.clone() };
+    rejects(
+        &with(stored_transaction.clone(), None).await,
+        RejectCode::Busy,
+        "r1 by ada is applying this plan",
+    );
+    assert_eq!(with(stored_transaction.clone(), Some("r1")).await.outcome, Outcome::Pass);
+    let waiting = TransactionBody { phase: Phase::Waiting, ..stored_transaction.clone() };
     assert_eq!(with(waiting, None).await.outcome, Outcome::Pass);
-    let dead = TransactionBody { lease_until: NOW, ..found.clone() };
+    let dead = TransactionBody { lease_until: NOW, ..stored_transaction.clone() };
     assert_eq!(with(dead, None).await.outcome, Outcome::Pass);
-    let done = TransactionBody { phase: Phase::Done, ..found };
+    let done = TransactionBody { phase: Phase::Done, ..stored_transaction };
     rejects(&with(done, None).await, RejectCode::Unauthentic, "r1 (ada); its status is done");
     drop(begun);
 }
@@ -360,8 +364,8 @@ async fn the_snapshot_costs_one_request_where_nothing_moved() {
         .unwrap();
     run.recorder().write(&address("test_thing.c"), &instance("i"), Step::Done).await.unwrap();
     let verdicts = check_snapshot(&estate, &before).await;
-    let named: Vec<_> = verdicts.iter().filter_map(|v| v.address.as_deref()).collect();
-    assert_eq!(named, ["test_thing.a", "test_thing.b", "test_thing.c"]);
+    let addresses: Vec<_> = verdicts.iter().filter_map(|v| v.address.as_deref()).collect();
+    assert_eq!(addresses, ["test_thing.a", "test_thing.b", "test_thing.c"]);
     for (verdict, words) in verdicts.iter().zip(["was changed", "was removed", "was created"]) {
         assert_eq!(verdict.outcome, Outcome::Warn);
         assert!(verdict.message.contains(words) && verdict.message.contains("run-p9"), "{verdict}");
@@ -416,7 +420,7 @@ async fn validation_runs_every_stage_and_stops_at_none() {
     assert!(validation.passes(), "{:#?}", validation.verdicts);
     let stages: Vec<Stage> = validation.verdicts.iter().map(|v| v.stage).collect();
     assert!(stages.is_sorted());
-    let all = [
+    let all_stages = [
         Stage::Snapshot,
         Stage::Authenticity,
         Stage::Lineage,
@@ -425,7 +429,7 @@ async fn validation_runs_every_stage_and_stops_at_none() {
         Stage::Resources,
         Stage::Upstream,
     ];
-    assert!(all.iter().all(|stage| stages.contains(stage)));
+    assert!(all_stages.iter().all(|stage| stages.contains(stage)));
     assert_eq!(
         one(check_upstream(&saved, RemoteObjects::NotRead, &[])).outcome,
         Outcome::NotChecked

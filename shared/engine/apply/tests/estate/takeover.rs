@@ -342,8 +342,8 @@ async fn a_move_that_died_half_way_is_settled_from_its_target() {
         run.commit().await.unwrap();
         let a = address("test_thing.a");
         let b = address("test_thing.b");
-        let both = [(A, ClaimedAction::Move), (B, ClaimedAction::Move)];
-        let mut members = members_now(&estate, &both).await;
+        let both_moves = [(A, ClaimedAction::Move), (B, ClaimedAction::Move)];
+        let mut members = members_now(&estate, &both_moves).await;
         members.get_mut(&a).unwrap().moves_to = Some(b.clone());
 
         // Two writes to begin, two claims, the decision, and then the two ends of the move.
@@ -370,11 +370,11 @@ async fn a_move_that_died_half_way_is_settled_from_its_target() {
         }
         clock.0.store(NOW + 200, Ordering::Relaxed);
         let mut next = undecided(&estate, request("p2", "r2")).await;
-        let members = members_now(&estate, &both).await;
+        let members = members_now(&estate, &both_moves).await;
         assert_eq!(next.claim(members, None).await.unwrap(), []);
         let reading = estate.read().await.unwrap();
-        let there: Vec<_> = reading.state.instances.keys().cloned().collect();
-        assert_eq!(there, [if written == 0 { a.clone() } else { b }], "{written}");
+        let addresses: Vec<_> = reading.state.instances.keys().cloned().collect();
+        assert_eq!(addresses, [if written == 0 { a.clone() } else { b }], "{written}");
         let source = reading.records[&a].kind;
         assert_eq!(source == RecordKind::Tombstone, written == 1, "{written}");
     }

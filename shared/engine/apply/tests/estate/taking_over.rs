@@ -104,10 +104,13 @@ async fn killed_after_any_write_the_estate_stays_closed_and_the_same_call_begins
             () = killed.notified() => {}
         }
         let estate = estate_with(store.clone(), clock(), 2);
-        let found = estate.read_header().await;
+        let read_result = estate.read_header().await;
         match last {
-            5 => assert!(found.unwrap().is_some()),
-            _ => assert!(matches!(found, Err(EstateError::Sealed { .. })), "{last}: {found:?}"),
+            5 => assert!(read_result.unwrap().is_some()),
+            _ => assert!(
+                matches!(read_result, Err(EstateError::Sealed { .. })),
+                "{last}: {read_result:?}"
+            ),
         }
         // The state may have changed between the attempts.
         let later = State { serial: 8, ..state };

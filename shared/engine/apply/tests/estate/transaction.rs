@@ -37,8 +37,8 @@ async fn a_plan_is_used_once() {
     let text = error.to_string();
     assert!(text.contains("run-p1 (ada); its status is done"), "{text}");
     assert!(text.contains("plumb plan"), "{text}");
-    let found = Transaction::find(&estate, &plan).await.unwrap().unwrap();
-    assert_eq!((found.phase, found.attempt), (Phase::Done, 1));
+    let stored = Transaction::find(&estate, &plan).await.unwrap().unwrap();
+    assert_eq!((stored.phase, stored.attempt), (Phase::Done, 1));
 }
 
 #[tokio::test]
@@ -56,8 +56,8 @@ async fn a_live_lease_answers_busy_and_a_dead_one_is_taken_over() {
     let late = dead.execute(reading.clone(), None).await;
     assert!(matches!(late, Err(TransactionError::TakenOver { .. })));
     let next = next.execute(reading, None).await.unwrap();
-    let found = Transaction::find(&estate, &PlanId::from_stored("p1")).await.unwrap().unwrap();
-    assert_eq!((found.attempt, found.phase), (2, Phase::Executing));
+    let stored = Transaction::find(&estate, &PlanId::from_stored("p1")).await.unwrap().unwrap();
+    assert_eq!((stored.attempt, stored.phase), (2, Phase::Executing));
     assert!(next.commit().await.unwrap().under_way.is_empty());
 }
 
@@ -281,8 +281,8 @@ async fn a_heartbeat_renews_the_lease_for_as_long_as_its_process_lives() {
     clock.beats.add_permits(5);
     clock.now.store(NOW + 300, Ordering::SeqCst);
     tokio::task::yield_now().await;
-    let found = Transaction::find(&estate, &PlanId::from_stored("p1")).await.unwrap().unwrap();
-    assert_eq!(found.lease_until, NOW + 160);
+    let stored = Transaction::find(&estate, &PlanId::from_stored("p1")).await.unwrap().unwrap();
+    assert_eq!(stored.lease_until, NOW + 160);
 }
 
 #[tokio::test]

@@ -108,8 +108,8 @@ impl AssumedRole {
     /// session is used while it lasts.
     pub(crate) async fn session(&self) -> Result<Session, RoleError> {
         let latest = self.latest_session();
-        let left = || latest.expires - self.request.clock.seconds();
-        if left() >= RENEW_WITHIN {
+        let seconds_left = || latest.expires - self.request.clock.seconds();
+        if seconds_left() >= RENEW_WITHIN {
             return Ok(latest);
         }
         match self.request.send().await {
@@ -117,7 +117,7 @@ impl AssumedRole {
                 self.renewed.lock().unwrap_or_else(PoisonError::into_inner).push(session.clone());
                 Ok(session)
             }
-            Err(_) if left() > 0 => Ok(latest),
+            Err(_) if seconds_left() > 0 => Ok(latest),
             Err(error) => Err(error),
         }
     }
@@ -191,10 +191,10 @@ impl StoreEnvironment for AssumedRole {
 }
 
 fn credentials_of(answer: AssumeRoleOutput) -> Option<Credentials> {
-    let given = answer.credentials?;
-    let key = given.access_key_id;
-    let secret = given.secret_access_key;
-    let token = given.session_token;
+    let credentials = answer.credentials?;
+    let key = credentials.access_key_id;
+    let secret = credentials.secret_access_key;
+    let token = credentials.session_token;
     Some(Credentials::new(key, secret, Some(token), None, "AssumeRole"))
 }
 

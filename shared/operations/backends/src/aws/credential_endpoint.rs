@@ -123,12 +123,12 @@ async fn accept(listener: TcpListener, source: Source, token: Secret) {
 
 async fn respond(mut stream: TcpStream, source: Source, token: Secret) -> io::Result<()> {
     // Digests are compared so that the time of the comparison reveals nothing about the token.
-    let is_token = |given: &str| Sha256::digest(given) == Sha256::digest(token.expose());
+    let is_token = |token_sent: &str| Sha256::digest(token_sent) == Sha256::digest(token.expose());
     let Head { path, authorization } = Head::read(&mut stream).await?;
     let in_path = path.strip_prefix(METADATA_PATH);
-    let given = in_path.and_then(|rest| rest.split('/').next()).or(authorization.as_deref());
+    let token_sent = in_path.and_then(|rest| rest.split('/').next()).or(authorization.as_deref());
     let failure = |code: &str, message: &str| json!({"code": code, "message": message}).to_string();
-    let (status, kind, body) = if !given.is_some_and(is_token) {
+    let (status, kind, body) = if !token_sent.is_some_and(is_token) {
         ("403 Forbidden", JSON, failure("AccessDenied", "wrong token"))
     } else if in_path.is_some_and(|rest| !rest.contains('/')) {
         ("200 OK", "text/plain", ROLE_NAME.to_owned())

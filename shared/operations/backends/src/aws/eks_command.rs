@@ -28,9 +28,9 @@ impl GetToken {
     /// # Errors
     /// If they are another command, or have an option that is not supported.
     pub fn parse(arguments: &[String]) -> Result<GetToken, String> {
-        let unsupported = |what: &str| {
+        let unsupported = |remark: &str| {
             format!(
-                "The AWS CLI is not installed, and the built-in `aws` supports only `aws eks get-token`{what}. List the AWS CLI under [tools] in deployment.toml."
+                "The AWS CLI is not installed, and the built-in `aws` supports only `aws eks get-token`{remark}. List the AWS CLI under [tools] in deployment.toml."
             )
         };
         if !["eks", "get-token"]
@@ -52,14 +52,14 @@ impl GetToken {
             }
             let (name, value) =
                 argument.split_once('=').unwrap_or_else(|| (argument, rest.next().unwrap_or("")));
-            let given = Some(value.to_owned()).filter(|value| !value.is_empty());
+            let option_value = Some(value.to_owned()).filter(|value| !value.is_empty());
             match name {
                 "--cluster-name" | "--cluster-id" => value.clone_into(&mut request.cluster),
-                "--region" => request.region = given,
+                "--region" => request.region = option_value,
                 // The AWS CLI accepts abbreviations, and kubeconfig files use this one.
-                "--role-arn" | "--role" if given.is_some() => request.role = given,
+                "--role-arn" | "--role" if option_value.is_some() => request.role = option_value,
                 "--role-arn" | "--role" => return Err(format!("{name} needs the ARN of a role.")),
-                "--profile" => request.profile = given,
+                "--profile" => request.profile = option_value,
                 "--output" if value == "json" => {}
                 _ => return Err(unsupported(&format!(", without this use of {name}"))),
             }

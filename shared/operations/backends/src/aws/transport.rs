@@ -82,7 +82,7 @@ impl Transport {
         }
         let settings = (values, variable(CA_BUNDLE).and_then(|path| std::fs::read(path).ok()));
         let mut last = LAST.lock().unwrap_or_else(PoisonError::into_inner);
-        last.take_if(|(known, _)| *known != settings);
+        last.take_if(|(cached_settings, _)| *cached_settings != settings);
         Some(last.get_or_insert_with(|| (settings, Transport::new(&variable))).1.clone())
     }
 

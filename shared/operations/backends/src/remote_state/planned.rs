@@ -60,10 +60,14 @@ impl StateFiles {
     /// The estate that will have a state which could not be read, and which no records replace.
     /// Also notes that it was requested.
     pub(super) fn future_owner(&self, wanted: &Wanted<'_>) -> Option<&EstateName> {
-        let known = &wanted.failure.and(self.estates.as_ref())?.known;
+        let known_estates = &wanted.failure.and(self.estates.as_ref())?.known;
         let workspace = WorkspaceName::new(wanted.workspace).ok()?;
-        let state =
-            StateName::new(wanted.backend, &workspace, &known.working_directory, &known.root);
+        let state = StateName::new(
+            wanted.backend,
+            &workspace,
+            &known_estates.working_directory,
+            &known_estates.root,
+        );
         self.read.add_absent(state.clone());
         Some(&self.overlay.as_ref()?.of_state(&state)?.records)
     }
@@ -75,11 +79,16 @@ impl StateFiles {
         if !read.names().is_empty() {
             return self.add_planned(read, selector, &mut outputs).then_some(outputs);
         }
-        let known = &self.estates.as_ref()?.known;
+        let known_estates = &self.estates.as_ref()?.known;
         let backend = BackendSettings::of_value(&request.backend, &request.config).ok()?;
         let backend = backend.with_variables(|name| self.variable(name));
         let workspace = WorkspaceName::new(&request.workspace).ok()?;
-        let state = StateName::new(&backend, &workspace, &known.working_directory, &known.root);
+        let state = StateName::new(
+            &backend,
+            &workspace,
+            &known_estates.working_directory,
+            &known_estates.root,
+        );
         self.read.add_absent(state.clone());
         let overlay = self.overlay.as_ref()?;
         overlay.apply(overlay.of_absent(&state)?, selector, &mut outputs);

@@ -22,17 +22,17 @@ impl Lookup<'_> {
     pub(super) async fn claimants(&self, file: Option<&[u8]>) -> Result<Vec<Claimant>, RunError> {
         let module = &self.resolution.module;
         let owners = self.caller.owners();
-        let own = module.owner()?;
+        let own_owner = module.owner()?;
         let sought = Sought {
             module,
-            directory: own.directory.clone(),
+            directory: own_owner.directory.clone(),
             pointer: file.and_then(Pointer::find),
             version: file.filter(|file| has_content(file)).and_then(parse),
         };
         let repository = LazyLock::new(|| self.caller.repository(&Repository::default()));
         let is_tied = |entry: &Entry| {
             let is_other = estate_of(entry.name.as_str()) != module.estate.as_str()
-                || own.name.is_none() && entry.directory.is_some();
+                || own_owner.name.is_none() && entry.directory.is_some();
             if !is_other {
                 return false;
             }
@@ -45,7 +45,7 @@ impl Lookup<'_> {
                 tie => tie.is_some(),
             }
         };
-        let found = owners.find(Unregistered::for_state(file), &is_tied).await;
+        let tied_estates = owners.find(Unregistered::for_state(file), &is_tied).await;
         // A run's checkout is temporary, so advice names the file from the estate's directory.
         let depth = module
             .checkout
@@ -53,7 +53,7 @@ impl Lookup<'_> {
             .map_or(0, |path| normalize(path).iter().count());
         let project = "../".repeat(depth) + project_settings::FILE;
         let mut claimants = Vec::new();
-        for RecordedEstate { entry, estate, origin } in found.map_err(unreadable)? {
+        for RecordedEstate { entry, estate, origin } in tied_estates.map_err(unreadable)? {
             if origin.moved {
                 continue;
             }
@@ -66,7 +66,7 @@ impl Lookup<'_> {
                 tie,
                 name: entry.name.to_string(),
                 is_declared: entry.directory.is_some()
-                    || module.existing_owner(&origin.recorded_owner(), &own).is_some(),
+                    || module.existing_owner(&origin.recorded_owner(), &own_owner).is_some(),
                 relation: self.relation(&origin),
                 store: if owners.is_shared() { project.clone() } else { estate.location() },
             });
@@ -90,8 +90,9 @@ impl Lookup<'_> {
             }
             Some(Tie::Objects) | None => false,
         };
-        let found = self.caller.owners().unpublished_matches(&is_tied).await.map_err(unreadable)?;
-        let names = found
+        let matches =
+            self.caller.owners().unpublished_matches(&is_tied).await.map_err(unreadable)?;
+        let names = matches
             .iter()
             .filter_map(|candidate| match candidate {
                 Unpublished::Unknown(entry) if entry.directory.is_some() => None,
@@ -116,7 +117,7 @@ impl Lookup<'_> {
             entry.workspace == module.workspace
                 && rivals.iter().any(|rival| rival == estate_of(entry.name.as_str()))
         };
-        let found = self
+        let rival_estates = self
             .caller
             .owners()
             .find(Unregistered::Indexed, &is_rival)
@@ -125,7 +126,9 @@ impl Lookup<'_> {
         // An unlisted directory is no estate of `plumb.toml`, and may be a second way into one.
         rivals.retain(|name| {
             module.table().is_some()
-                && !found.iter().any(|records| name == estate_of(records.entry.name.as_str()))
+                && !rival_estates
+                    .iter()
+                    .any(|records| name == estate_of(records.entry.name.as_str()))
         });
         Ok(rivals)
     }

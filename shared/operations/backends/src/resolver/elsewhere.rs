@@ -46,7 +46,7 @@ impl Resolver {
     ) -> Result<Option<Elsewhere>, RunError> {
         match self.in_repository(resolution).await? {
             None => self.next_to_state(resolution).await,
-            found => Ok(found),
+            result => Ok(result),
         }
     }
 
@@ -79,7 +79,7 @@ impl Resolver {
         let place = location.describe(&module.checkout);
         match self.records(&location).await {
             Err(error) if is_denial(&error) => Ok(None),
-            found => Ok(found?.map(|estate| Elsewhere::NextToState { place, estate })),
+            result => Ok(result?.map(|estate| Elsewhere::NextToState { place, estate })),
         }
     }
 

@@ -84,7 +84,7 @@ impl Entry {
     fn is_on_same_server(&self, module: &RootModule) -> bool {
         match (module.backend.server(&module.checkout), &self.summary.server) {
             (Server::Unnamed, _) => false,
-            (own, Some(recorded)) => own.digest() == *recorded,
+            (configured, Some(recorded)) => configured.digest() == *recorded,
             (Server::Usual, None) => true,
             // On the same server, the state would have the pointer.
             (Server::Named(_), None) => self.summary.handover.is_none(),
@@ -104,9 +104,9 @@ impl Entry {
         let Summary { backend, server, environment, .. } = &self.summary;
         // An estate without an environment may replace any. Earlier releases recorded neither the
         // server nor the environment, but the environment is part of the name.
-        let may_be_same_environment = module.environment().is_none_or(|own| {
-            environment.as_deref() == Some(own)
-                || server.is_none() && self.name.as_str().contains(own)
+        let may_be_same_environment = module.environment().is_none_or(|own_environment| {
+            environment.as_deref() == Some(own_environment)
+                || server.is_none() && self.name.as_str().contains(own_environment)
         });
         self.workspace == module.workspace
             && may_be_same_environment
@@ -125,38 +125,38 @@ impl Entry {
     ) -> bool {
         // Compare the states' normalized IDs, because a `terraform_remote_state` block may give a
         // workspace's full key or name instead of setting `workspace`.
-        if let Some(wanted) = backend.state_id(workspace) {
+        if let Some(wanted_id) = backend.state_id(workspace) {
             let Some(recorded) = &self.summary.backend else { return false };
             if backend.is_on_other_host(recorded) {
                 return false;
             }
-            let mut own = BackendSettings::of_location(recorded);
-            let is_wanted = |own: &BackendSettings| {
-                own.state_id(self.workspace.as_str()).as_ref() == Some(&wanted)
+            let mut own_settings = BackendSettings::of_location(recorded);
+            let is_wanted = |settings: &BackendSettings| {
+                settings.state_id(self.workspace.as_str()).as_ref() == Some(&wanted_id)
             };
-            if is_wanted(&own) || self.setting("workspace_key_prefix").is_some() {
-                return is_wanted(&own);
+            if is_wanted(&own_settings) || self.setting("workspace_key_prefix").is_some() {
+                return is_wanted(&own_settings);
             }
             // An empty prefix of an `s3` backend is recorded in the same way as an unset one.
-            own.set("workspace_key_prefix", "");
-            return is_wanted(&own);
+            own_settings.set("workspace_key_prefix", "");
+            return is_wanted(&own_settings);
         }
         if self.setting("type").unwrap_or(BackendSettings::LOCAL) != backend.kind {
             return false;
         }
         let same_backend = match self.setting("path").zip(backend.string("path")) {
-            Some((own, wanted)) if backend.kind == BackendSettings::LOCAL => {
+            Some((own_path, wanted_path)) if backend.kind == BackendSettings::LOCAL => {
                 self.directory.as_ref().is_some_and(|former| {
-                    normalize(&former.join(own)) == normalize(&directory.join(wanted))
+                    normalize(&former.join(own_path)) == normalize(&directory.join(wanted_path))
                 })
             }
             // A location that has only the backend's type, and no other setting, does not identify
             // a state.
             _ => {
-                let wanted = backend.location();
+                let wanted_location = backend.location();
                 backend.kind != BackendSettings::LOCAL
-                    && wanted.0.len() > 1
-                    && self.summary.backend.as_ref() == Some(&wanted)
+                    && wanted_location.0.len() > 1
+                    && self.summary.backend.as_ref() == Some(&wanted_location)
             }
         };
         same_backend && self.workspace.as_str() == workspace

@@ -128,10 +128,10 @@ impl Resolver {
         module: &RootModule,
         configured: &Location,
     ) -> Result<bool, RunError> {
-        if let Some(own) = self.origin(&module.in_project()?).await? {
+        if let Some(project_origin) = self.origin(&module.in_project()?).await? {
             // If the records moved to a store other than the configured one, keep using `.plumb/`.
             // Opening the estate then fails with an error that names the store they moved to.
-            return Ok(!own.moved || self.origin(configured).await?.is_none());
+            return Ok(!project_origin.moved || self.origin(configured).await?.is_none());
         }
         // A new workspace joins the estate's other workspaces.
         let default = module.in_workspace(WorkspaceName::default()).in_project()?;
@@ -158,8 +158,8 @@ impl Resolver {
     /// # Errors
     /// If the store cannot be read.
     pub async fn records(&self, location: &Location) -> Result<Option<Estate>, RunError> {
-        let found = self.find(location).await?;
-        Ok(found
+        let records = self.find(location).await?;
+        Ok(records
             .filter(|(_, origin)| origin.has_history && !origin.moved)
             .map(|(estate, _)| estate))
     }

@@ -133,23 +133,23 @@ pub(super) fn recorded_repository(origin: &EstateOrigin) -> Repository {
 impl RootModule {
     /// The project's estates, except this one.
     pub fn others(&self) -> impl Iterator<Item = (&str, &EstateTable)> {
-        let own = self.table().map(|_| self.estate.as_str());
+        let own_name = self.table().map(|_| self.estate.as_str());
         self.project
             .estates
             .iter()
             .map(|(name, table)| (name.as_str(), table))
-            .filter(move |(name, _)| Some(*name) != own)
+            .filter(move |(name, _)| Some(*name) != own_name)
     }
 
     /// Describes the recorded owner, if it is another estate than `own` and still exists.
-    pub(super) fn existing_owner(&self, recorded: &Owner, own: &Owner) -> Option<String> {
+    pub(super) fn existing_owner(&self, recorded: &Owner, own_owner: &Owner) -> Option<String> {
         if let Some(name) = recorded.name.as_deref().map(estate_of)
-            && recorded.name != own.name
+            && recorded.name != own_owner.name
             && self.others().any(|(other, _)| other == name)
         {
             return Some(format!("the estate {name}"));
         }
-        if recorded.directory == own.directory {
+        if recorded.directory == own_owner.directory {
             return None;
         }
         let relative = recorded.directory.as_ref()?;

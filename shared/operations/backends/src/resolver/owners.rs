@@ -111,17 +111,17 @@ impl Owners {
         unregistered: Unregistered,
         matches: &(dyn Fn(&Entry) -> bool + Sync),
     ) -> Result<Vec<RecordedEstate>, Failure> {
-        let mut found = Vec::new();
+        let mut estates = Vec::new();
         for (store, entry) in self.entries(unregistered).await? {
             if matches(entry) {
-                found.extend(
+                estates.extend(
                     self.verify(store, entry.clone())
                         .await?
                         .filter(|verified| matches(&verified.entry)),
                 );
             }
         }
-        Ok(found)
+        Ok(estates)
     }
 
     /// The estate of `plumb.toml` that a pointer names, in one request and without the index.
@@ -219,7 +219,10 @@ impl Owners {
                 {
                     // A store that was copied along with its directory is not that estate's.
                     if self.is_shared()
-                        || entry.directory.as_ref().is_none_or(|own| *own == directory)
+                        || entry
+                            .directory
+                            .as_ref()
+                            .is_none_or(|recorded_directory| *recorded_directory == directory)
                     {
                         entries.push((store.clone(), entry));
                     }

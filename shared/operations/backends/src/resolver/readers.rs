@@ -59,24 +59,24 @@ impl Owners {
                 _ => {}
             }
         }
-        let found = self.by_file(wanted).await?;
-        if found.is_none() {
+        let file_estate = self.by_file(wanted).await?;
+        if file_estate.is_none() {
             self.refuse_unpublished(wanted).await?;
         }
-        Ok(found)
+        Ok(file_estate)
     }
 
     /// For the `local` backend: the records next to the file, the estate in the file's folder, or
     /// the project's estate that recorded this path or that the file points to.
     pub(crate) async fn of_file(&self, wanted: &Wanted<'_>) -> Result<Option<Estate>, Failure> {
-        let known = &self.known;
+        let known_estates = &self.known;
         let resolver = Resolver::new(
-            known.store_environment.clone(),
-            known.clock.clone(),
-            known.random.clone(),
+            known_estates.store_environment.clone(),
+            known_estates.clock.clone(),
+            known_estates.random.clone(),
         );
         let path = wanted.backend.string("path").unwrap_or(DEFAULT_FILE);
-        let store = known.working_directory.join(format!("{path}{NEXT_TO_STATE}"));
+        let store = known_estates.working_directory.join(format!("{path}{NEXT_TO_STATE}"));
         let next = if store.is_dir() {
             let workspace = WorkspaceName::new(wanted.workspace)?;
             resolver.find(&Location::next_to_file(store, &workspace)?).await?
@@ -90,15 +90,15 @@ impl Owners {
         if let Some(estate) = self.in_folder(&resolver, Path::new(path), wanted).await? {
             return Ok(Some(estate));
         }
-        let found = match self.by_backend(wanted).await? {
+        let matched = match self.by_backend(wanted).await? {
             None if wanted.file.and_then(Pointer::find).is_some() => self.by_file(wanted).await?,
-            found => found,
+            matched => matched,
         };
-        if found.is_none() {
+        if matched.is_none() {
             self.refuse_unpublished(wanted).await?;
         }
         // Records that have moved to an unknown store fail with an error that names it.
-        Ok(found.or(moved))
+        Ok(matched.or(moved))
     }
 
     /// The estate that has the pointer's ID. Without a pointer, the estate that this exact version
@@ -129,25 +129,25 @@ impl Owners {
         matches: &(dyn Fn(&Entry) -> bool + Sync),
     ) -> Result<Option<Estate>, Failure> {
         let is_wanted = |entry: &Entry| entry.directory.is_some() && matches(entry);
-        let mut found = self.find(Unregistered::Indexed, &is_wanted).await?;
-        if found.is_empty() && Unregistered::for_state(wanted.file) == Unregistered::Reread {
-            found = self.find(Unregistered::Reread, &is_wanted).await?;
+        let mut candidates = self.find(Unregistered::Indexed, &is_wanted).await?;
+        if candidates.is_empty() && Unregistered::for_state(wanted.file) == Unregistered::Reread {
+            candidates = self.find(Unregistered::Reread, &is_wanted).await?;
         }
-        let mut found = self.believable(found, wanted).await?;
-        found.sort_by_key(|records| records.origin.moved);
-        if let [one, other, ..] = &found[..]
+        let mut matches = self.believable(candidates, wanted).await?;
+        matches.sort_by_key(|records| records.origin.moved);
+        if let [first, other, ..] = &matches[..]
             && !other.origin.moved
         {
-            let one = &one.entry.name;
+            let first_name = &first.entry.name;
             let other = &other.entry.name;
             return Err(format!(
-                "the estates {one} and {other} both stand for this state. Remove the one that is not in use from plumb.toml"
+                "the estates {first_name} and {other} both stand for this state. Remove the one that is not in use from plumb.toml"
             )
             .into());
         }
-        let Some(found) = found.into_iter().next() else { return Ok(None) };
-        self.admit(found.estate.name(), wanted).await?;
-        Ok(Some(found.estate))
+        let Some(matched) = matches.into_iter().next() else { return Ok(None) };
+        self.admit(matched.estate.name(), wanted).await?;
+        Ok(Some(matched.estate))
     }
 
     /// The estate in the folder of `path`, if the file has the default name or the estate's
@@ -158,12 +158,12 @@ impl Owners {
         path: &Path,
         wanted: &Wanted<'_>,
     ) -> Result<Option<Estate>, Failure> {
-        let known = &self.known;
+        let known_estates = &self.known;
         let Some(folder) = path.parent() else { return Ok(None) };
-        let directory = normalize(&known.working_directory.join(folder));
-        let is_own = directory.starts_with(&known.root);
+        let directory = normalize(&known_estates.working_directory.join(folder));
+        let is_own = directory.starts_with(&known_estates.root);
         let (project, root) = if is_own {
-            (known.project.clone(), known.root.clone())
+            (known_estates.project.clone(), known_estates.root.clone())
         } else {
             project_of(&directory)?
         };
@@ -176,7 +176,7 @@ impl Owners {
             Err(error @ ProjectError::Ambiguous { .. }) if is_own => {
                 return match self.environment_in(&directory, wanted).await? {
                     None if wanted.file.is_none() => Err(error.into()),
-                    found => Ok(found),
+                    result => Ok(result),
                 };
             }
             Err(_) if wanted.file.is_some() => return Ok(None),
@@ -187,8 +187,12 @@ impl Owners {
             self.admit(&name, wanted).await?;
         }
         let excerpt = if is_own { self.open_excerpt(&name).await? } else { None };
-        let location =
-            Location::in_project(Arc::new(project), root, directory.join(&known.store), name);
+        let location = Location::in_project(
+            Arc::new(project),
+            root,
+            directory.join(&known_estates.store),
+            name,
+        );
         let opened = match excerpt {
             None => resolver.open(&location, Opening::Existing).await?.map(|(estate, _)| estate),
             excerpt => excerpt,

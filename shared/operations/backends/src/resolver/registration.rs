@@ -112,7 +112,7 @@ impl<'a> Registration<'a> {
                     {
                         return Err(StateSourceError::Locked { problem: error.to_string() }.into());
                     }
-                    left => left.err().as_ref().map(MissingPointer::from_error),
+                    result => result.err().as_ref().map(MissingPointer::from_error),
                 };
                 header = estate.read_header().await?.unwrap_or(header);
             }
@@ -238,10 +238,12 @@ impl Lookup<'_> {
     /// Makes the caller's repository and estate the owner of the records, whichever it was.
     pub async fn transfer(&self, estate: &Estate) -> Result<(), RunError> {
         let Some(header) = estate.read_header().await? else { return Ok(()) };
-        let own = self.evidence(&Repository::default());
+        let own_evidence = self.evidence(&Repository::default());
         let former = recorded_repository(&header.origin());
-        let former_names = &(&former.names | &former.former_names) - &own.names;
-        self.record_owner(estate, header, Repository { former_names, ..own }).await.map(drop)
+        let former_names = &(&former.names | &former.former_names) - &own_evidence.names;
+        self.record_owner(estate, header, Repository { former_names, ..own_evidence })
+            .await
+            .map(drop)
     }
 
     /// The caller's repository. It does not matter for a store that only this checkout leads to.
@@ -258,10 +260,12 @@ impl Lookup<'_> {
         repository: Repository,
     ) -> Result<EstateHeader, RunError> {
         let module = &self.resolution.module;
-        let own = module.owner()?;
+        let own_owner = module.owner()?;
         let former = header.origin().recorded_owner();
-        let owner =
-            Owner { name: own.name.or(former.name), directory: own.directory.or(former.directory) };
+        let owner = Owner {
+            name: own_owner.name.or(former.name),
+            directory: own_owner.directory.or(former.directory),
+        };
         let details = OwnerDetails {
             repository,
             environment: module.environment().map(str::to_owned),
@@ -275,7 +279,7 @@ impl Resolution {
     /// Whether a pointer has the store and the name of this location, whatever its ID.
     pub fn is_named_by(&self, pointer: &Pointer) -> bool {
         match Location::of_pointer(pointer) {
-            Some(named) => named.is_same_as(&self.location),
+            Some(named_location) => named_location.is_same_as(&self.location),
             None => {
                 pointer.store == self.store() && pointer.estate == self.location.name().as_str()
             }

@@ -71,7 +71,9 @@ impl<'a> Lookup<'a> {
                 facts.unchecked = Some(StateSourceError::NotProvenNew { doubt });
             }
             let source = match (decide(Facts::NoRecords(facts)), elsewhere) {
-                (Decision::Elsewhere, Some(found)) => return Ok(Selection::Elsewhere(found)),
+                (Decision::Elsewhere, Some(other_records)) => {
+                    return Ok(Selection::Elsewhere(other_records));
+                }
                 (decision, _) => terraform.carry_out(decision, intent, state).await?,
             };
             Ok(match source {
@@ -104,7 +106,7 @@ impl<'a> Lookup<'a> {
         }
         match (decide(Facts::NoRecords(facts)), elsewhere) {
             (Decision::Refused(error) | Decision::Doubt(error), _) => Err(error.into()),
-            (_, Some(found)) => Err(found.into()),
+            (_, Some(other_records)) => Err(other_records.into()),
             (_, None) => Ok(()),
         }
     }
@@ -168,7 +170,7 @@ impl<'a> Lookup<'a> {
         let mut elsewhere = if guesses { in_default_store } else { None };
         if elsewhere.is_none() {
             match Box::pin(self.resolver.known_elsewhere(self.resolution)).await {
-                Ok(found) => elsewhere = found,
+                Ok(other_records) => elsewhere = other_records,
                 Err(error) => facts.unchecked = Some(unreadable(error)),
             }
         }
@@ -212,12 +214,12 @@ impl<'a> Lookup<'a> {
         // A commit must not make a run look into a directory of its choice.
         let is_users_file =
             module.backend.kind == BackendSettings::LOCAL && self.caller.local_state().is_some();
-        let named = if is_users_file { Location::of_pointer(&pointer) } else { None };
-        if named.is_none() && !self.resolution.is_named_by(&pointer) {
+        let named_location = if is_users_file { Location::of_pointer(&pointer) } else { None };
+        if named_location.is_none() && !self.resolution.is_named_by(&pointer) {
             return false;
         }
         // The records may have moved along with the checkout.
-        for location in named.iter().chain([location]) {
+        for location in named_location.iter().chain([location]) {
             let Ok(origin) = Box::pin(self.resolver.origin(location)).await else { return false };
             if origin.and_then(|origin| origin.handover).as_ref() == Some(&pointer.id) {
                 return false;

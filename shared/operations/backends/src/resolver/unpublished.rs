@@ -27,7 +27,7 @@ impl Owners {
         let Some((store, _)) = closed.first() else { return Ok(Vec::new()) };
         let mut index = Index::read(store).await?.estates;
         let without_excerpt = self.unpublished.names();
-        let mut found = Vec::new();
+        let mut matching = Vec::new();
         for (store, entry) in closed {
             // A declared estate with an empty excerpt is new, and its first apply will publish.
             let is_unknown = without_excerpt.contains(&entry.name)
@@ -41,9 +41,9 @@ impl Owners {
             let excerpt = access.excerpt(&entry.name).await?.unwrap_or_default();
             let estate = self.open_in(store.records_of(&entry.name)?, &entry.name)?;
             if !excerpt.has_header_of(&estate).await? {
-                found.push(candidate);
+                matching.push(candidate);
             }
         }
-        Ok(found)
+        Ok(matching)
     }
 }

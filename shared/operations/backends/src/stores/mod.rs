@@ -250,11 +250,12 @@ async fn cluster_contract(
     environment: &dyn StoreEnvironment,
 ) -> Result<ClusterContract, StoresError> {
     let mut contract = ClusterContract::new(store);
-    let named = table.managed_cluster.as_deref().map(str::parse::<ManagedCluster>).transpose()?;
-    if let Some(named) = &named {
-        contract = contract.managed_as(named.clone());
+    let parsed_cluster =
+        table.managed_cluster.as_deref().map(str::parse::<ManagedCluster>).transpose()?;
+    if let Some(managed_cluster) = &parsed_cluster {
+        contract = contract.managed_as(managed_cluster.clone());
     }
-    let managed = named.or_else(|| cluster.exec_plugin().and_then(ManagedCluster::infer));
+    let managed = parsed_cluster.or_else(|| cluster.exec_plugin().and_then(ManagedCluster::infer));
     let credentials: Option<Arc<dyn ProviderCredentials>> = match &managed {
         None => None,
         Some(ManagedCluster::Eks { .. }) => {

@@ -14,8 +14,8 @@ impl Access {
         let mut variables = self.sources.iter().filter(|(setting, _)| *setting == name);
         let is_deployed =
             confinement.backend_config.get(name).is_some_and(|configured| configured == value)
-                || variables.any(|(_, all)| {
-                    all.iter().any(|variable| self.variable(variable) == Some(value))
+                || variables.any(|(_, names)| {
+                    names.iter().any(|variable| self.variable(variable) == Some(value))
                 });
         (!is_deployed).then_some(&*confinement.files)
     }
@@ -72,8 +72,9 @@ impl BackendReader {
         let Some(confinement) = &environment.confinement else { return self.clone() };
         let server = |address: &str| Url::parse(address).ok().map(|url| url.origin());
         let configured = confinement.backend_config.get("address").map(String::as_str);
-        let mut named = configured.into_iter().chain(environment.variable("TF_HTTP_ADDRESS"));
-        if named.any(|named| server(named) == server(address)) {
+        let mut allowed_addresses =
+            configured.into_iter().chain(environment.variable("TF_HTTP_ADDRESS"));
+        if allowed_addresses.any(|allowed| server(allowed) == server(address)) {
             return self.clone();
         }
         let environment = BackendEnvironment {

@@ -61,8 +61,12 @@ impl BackendReader {
     /// A variable of the environment in which Terraform would run. An empty one hides the
     /// variable of the stores' environment.
     pub(crate) fn variable(&self, name: &str) -> Option<String> {
-        match self.environment.as_ref().filter(|own| own.variables.contains_key(OsStr::new(name))) {
-            Some(own) => own.variable(name).map(str::to_owned),
+        match self
+            .environment
+            .as_ref()
+            .filter(|environment| environment.variables.contains_key(OsStr::new(name)))
+        {
+            Some(environment) => environment.variable(name).map(str::to_owned),
             None => self.store_environment.variable(name),
         }
     }

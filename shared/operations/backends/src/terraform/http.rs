@@ -187,7 +187,7 @@ fn request(
     mut address: Url,
     body: Bytes,
 ) -> Result<Request<Bytes>, BackendError> {
-    let of_address = basic(&address);
+    let address_login = basic(&address);
     // This fails only for URLs that cannot have credentials.
     let _ = (address.set_username(""), address.set_password(None));
     let mut request = Request::builder().method(method).uri(address.as_str());
@@ -195,7 +195,7 @@ fn request(
         let password = settings.text("password")?.unwrap_or_default();
         let token = STANDARD.encode(format!("{name}:{password}"));
         request = request.header(AUTHORIZATION, format!("Basic {token}"));
-    } else if let Some(authorization) = of_address {
+    } else if let Some(authorization) = address_login {
         request = request.header(AUTHORIZATION, authorization);
     }
     for (name, value) in settings.texts("headers")? {

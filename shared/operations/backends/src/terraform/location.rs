@@ -99,7 +99,8 @@ impl BackendSettings {
     pub(crate) fn names_other_state(&self, recorded: &BackendLocation, workspace: &str) -> bool {
         let ids = self.state_id(workspace).zip(Self::of_location(recorded).state_id(workspace));
         self.is_on_other_host(recorded)
-            || self.location() != *recorded && ids.is_some_and(|(own, recorded)| own != recorded)
+            || self.location() != *recorded
+                && ids.is_some_and(|(own_id, recorded)| own_id != recorded)
     }
 
     /// Whether the estate has recorded a host of HCP Terraform, and these settings lead to another.
@@ -137,7 +138,7 @@ impl BackendSettings {
             return;
         }
         for (name, value) in recorded.settings {
-            if self.settings.get(&name).is_none_or(|own| own == "") {
+            if self.settings.get(&name).is_none_or(|current| current == "") {
                 self.settings.insert(name, value);
             }
         }
@@ -149,17 +150,17 @@ impl BackendSettings {
             let mut steps = name.split('.');
             let first = self.settings.get(steps.next()?)?;
             // A block may be written as a list of one object.
-            let found =
+            let setting =
                 steps.try_fold(first, |at: &Json, step| at.get(0).unwrap_or(at).get(step))?;
-            found.as_str().filter(|text| !text.is_empty())
+            setting.as_str().filter(|text| !text.is_empty())
         };
-        let named = NAMES
+        let named_settings = NAMES
             .into_iter()
             .filter_map(|name| Some((name, text(name)?.trim_start_matches("./").to_owned())));
         let addressed = ADDRESSES.into_iter().filter_map(|name| Some((name, digest(text(name)?))));
         let kind = (self.kind != BackendSettings::LOCAL).then(|| ("type", self.kind.clone()));
-        let all = named.chain(addressed).chain(kind);
-        BackendLocation(all.map(|(name, value)| (name.to_owned(), value)).collect())
+        let parts = named_settings.chain(addressed).chain(kind);
+        BackendLocation(parts.map(|(name, value)| (name.to_owned(), value)).collect())
     }
 }
 

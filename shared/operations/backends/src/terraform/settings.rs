@@ -208,8 +208,8 @@ impl BackendSettings {
     /// Fails if a setting has a value but is in neither `used` nor `ignored`.
     pub(super) fn check(&self, used: &[&str], ignored: &[&str]) -> Result<(), BackendError> {
         let unknown = self.settings.iter().find(|(name, value)| {
-            let known = used.contains(&name.as_str()) || ignored.contains(&name.as_str());
-            !known && !is_unset(value)
+            let is_known = used.contains(&name.as_str()) || ignored.contains(&name.as_str());
+            !is_known && !is_unset(value)
         });
         match unknown {
             None => Ok(()),
@@ -250,7 +250,8 @@ impl BackendSettings {
     pub(super) fn object(&self, name: &str) -> Result<Option<BackendSettings>, BackendError> {
         let Some(value) = self.settings.get(name) else { return Ok(None) };
         // A block may be written as a list of one object.
-        let value = value.as_array().filter(|all| all.len() == 1).map_or(value, |all| &all[0]);
+        let value =
+            value.as_array().filter(|items| items.len() == 1).map_or(value, |items| &items[0]);
         let settings = value.as_object().ok_or_else(|| self.wrong(name, "must be an object"))?;
         Ok(Some(BackendSettings::new(self.kind.clone(), settings.clone())))
     }
@@ -261,8 +262,9 @@ impl BackendSettings {
         service: &str,
         older: &str,
     ) -> Result<Option<&str>, BackendError> {
-        let named = self.texts("endpoints")?.into_iter().find(|(name, _)| *name == service);
-        Ok(named.map(|(_, address)| address).or(self.text(older)?))
+        let service_endpoint =
+            self.texts("endpoints")?.into_iter().find(|(name, _)| *name == service);
+        Ok(service_endpoint.map(|(_, address)| address).or(self.text(older)?))
     }
 
     /// A setting that is a list of strings.
@@ -303,17 +305,17 @@ fn is_unset(value: &Json) -> bool {
 }
 
 fn constants(body: &Body, diagnostics: &mut Diagnostics) -> Map<String, Json> {
-    let mut known = Map::new();
+    let mut known_values = Map::new();
     for attribute in &body.attributes {
-        let (value, found) = constant(&attribute.expression);
-        if !found.has_errors()
+        let (value, problems) = constant(&attribute.expression);
+        if !problems.has_errors()
             && let Ok(json) = json(&value)
         {
-            known.insert(attribute.name.to_string(), json);
+            known_values.insert(attribute.name.to_string(), json);
         }
-        diagnostics.extend(found);
+        diagnostics.extend(problems);
     }
-    known
+    known_values
 }
 
 fn json(value: &Value) -> Result<Json, JsonError> {

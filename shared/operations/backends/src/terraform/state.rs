@@ -70,16 +70,21 @@ pub struct LockHolder {
 
 impl LockHolder {
     /// A holder with a new id.
-    pub fn new(who: &str, operation: &str, clock: &dyn Clock, random: &dyn Random) -> LockHolder {
+    pub fn new(
+        principal: &str,
+        operation: &str,
+        clock: &dyn Clock,
+        random: &dyn Random,
+    ) -> LockHolder {
         let mut id = [0; 16];
         random.fill(&mut id);
-        LockHolder::with_id(id, who, operation, clock)
+        LockHolder::with_id(id, principal, operation, clock)
     }
 
     /// All holders with one id share their lock, so each can release what another has left.
     pub(crate) fn with_id(
         id: [u8; 16],
-        who: &str,
+        principal: &str,
         operation: &str,
         clock: &dyn Clock,
     ) -> LockHolder {
@@ -88,7 +93,7 @@ impl LockHolder {
             "ID": id,
             "Operation": operation,
             "Info": "",
-            "Who": who,
+            "Who": principal,
             "Version": TERRAFORM_VERSION,
             "Created": clock.now().to_string(),
         });
@@ -133,7 +138,9 @@ pub(super) fn holder_of(info: &[u8]) -> String {
     let info: Json = serde_json::from_slice(info).unwrap_or_default();
     let field = |name: &str| info[name].as_str().map(|text| text.replace(char::is_control, " "));
     match (field("Who"), field("Operation"), field("Created")) {
-        (Some(who), Some(operation), Some(since)) => format!("{who} ({operation}, since {since})"),
+        (Some(principal), Some(operation), Some(since)) => {
+            format!("{principal} ({operation}, since {since})")
+        }
         _ => "another process".to_owned(),
     }
 }

@@ -3,11 +3,11 @@
 use backends::repository::{Relation, Repository, relation};
 
 fn repository(name: &str, root: &str, commit: &str) -> Repository {
-    let all = |text: &str| text.split_whitespace().map(str::to_owned).collect::<Vec<_>>();
+    let split_words = |text: &str| text.split_whitespace().map(str::to_owned).collect::<Vec<_>>();
     Repository {
-        names: all(name).into_iter().collect(),
-        roots: all(root).into_iter().collect(),
-        commits: all(commit),
+        names: split_words(name).into_iter().collect(),
+        roots: split_words(root).into_iter().collect(),
+        commits: split_words(commit),
         ..Repository::default()
     }
 }

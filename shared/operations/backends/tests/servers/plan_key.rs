@@ -33,8 +33,8 @@ fn endpoint(variable: &str) -> String {
 
 async fn new_key(sdk: &SdkConfig) -> String {
     let make = Client::new(sdk).create_key().key_usage(KeyUsageType::GenerateVerifyMac);
-    let made = make.key_spec(KeySpec::Hmac256).send().await.unwrap();
-    made.key_metadata().and_then(|metadata| metadata.arn()).unwrap().to_owned()
+    let created = make.key_spec(KeySpec::Hmac256).send().await.unwrap();
+    created.key_metadata().and_then(|metadata| metadata.arn()).unwrap().to_owned()
 }
 
 #[tokio::test]
@@ -51,12 +51,12 @@ async fn a_plan_is_verified_by_the_key_that_signed_it_and_by_no_other() {
     // algorithm.
     assert!(!key.verify(&PlanDigest([8; 32]), &signature).await.unwrap());
     assert!(!KmsKey::of(&sdk, &other).verify(&DIGEST, &signature).await.unwrap());
-    let with = |mac: String| PlanSignature { mac, ..signature.clone() };
+    let with_mac = |mac: String| PlanSignature { mac, ..signature.clone() };
     let first = if signature.mac.starts_with('0') { "1" } else { "0" };
     let mut changed = signature.mac.clone();
     changed.replace_range(..1, first);
     for mac in [changed, String::new(), "no hex".to_owned(), signature.mac[..32].to_owned()] {
-        assert!(!key.verify(&DIGEST, &with(mac.clone())).await.unwrap(), "{mac}");
+        assert!(!key.verify(&DIGEST, &with_mac(mac.clone())).await.unwrap(), "{mac}");
     }
     let renamed = PlanSignature { algorithm: "HMAC_SHA_512".into(), ..signature.clone() };
     assert!(!key.verify(&DIGEST, &renamed).await.unwrap());

@@ -71,8 +71,8 @@ async fn admit_file(
         run: Some(run),
     };
     let mut verdicts = contents.snapshot.clone();
-    let (found, plan) = authenticate(plan, verifier, &facts).await?;
-    verdicts.extend(found);
+    let (authenticity, plan) = authenticate(plan, verifier, &facts).await?;
+    verdicts.extend(authenticity);
     Ok(match plan {
         None => Break(Box::new(rejected(contents, verdicts))),
         Some(plan) => {

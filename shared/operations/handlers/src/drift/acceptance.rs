@@ -54,7 +54,7 @@ pub(crate) fn complete_plan(
 /// Adds the changes that other applies have copied into the records to the plan's drift, so that
 /// there is something to review and to apply.
 fn show(plan: &mut Plan, unaccepted: &BTreeMap<ResourceInstance, ObjectDrift>) {
-    let own = OwnExplanations::of_plan(plan);
+    let own_explanations = OwnExplanations::of_plan(plan);
     let mut drift: BTreeMap<_, _> = std::mem::take(&mut plan.drift)
         .into_iter()
         .map(|change| (change.address.clone(), change))
@@ -68,7 +68,7 @@ fn show(plan: &mut Plan, unaccepted: &BTreeMap<ResourceInstance, ObjectDrift>) {
         let record = drift.get(address).map_or(&object.value, |change| &change.before);
         let recorded = Snapshot::new(&resource.ty, &schema.block, record);
         let explained = |attribute: &str| {
-            own.explained_entries(&recorded, &Path::attribute(attribute), provider)
+            own_explanations.explained_entries(&recorded, &Path::attribute(attribute), provider)
         };
         let attributes = recorded.arguments();
         let open = attributes.iter().map(|name| &**name).filter(|name| {

@@ -18,11 +18,11 @@ pub(super) fn text(value: &Value) -> Option<String> {
 
 /// All non-empty strings in a value, at any depth.
 pub(super) fn strings(value: &Value) -> BTreeSet<String> {
-    let mut found = BTreeSet::new();
+    let mut names = BTreeSet::new();
     let mut open = vec![value.clone()];
     while let Some(value) = open.pop() {
-        found.extend(value.as_str().filter(|text| !text.is_empty()).map(str::to_owned));
+        names.extend(value.as_str().filter(|text| !text.is_empty()).map(str::to_owned));
         value.for_each_child(|_, child| open.push(child.clone()));
     }
-    found
+    names
 }

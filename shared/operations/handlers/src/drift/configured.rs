@@ -73,13 +73,13 @@ impl ConfiguredCollector {
             .iter()
             .filter(|change| providers.contains(&change.provider.provider));
         let drifted = plan.drift.iter().filter(|change| change.action == Action::Update);
-        let wanted: BTreeSet<_> =
+        let wanted_addresses: BTreeSet<_> =
             parents.chain(drifted).map(|change| &change.address).chain(unaccepted).collect();
-        let all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        let stored = all.iter().filter_map(|(arguments, addresses)| {
+        let by_address = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let stored = by_address.iter().filter_map(|(arguments, addresses)| {
             let addresses: Vec<_> = addresses
                 .iter()
-                .filter(|at| wanted.contains(at))
+                .filter(|at| wanted_addresses.contains(at))
                 .map(ToString::to_string)
                 .collect();
             (!addresses.is_empty()).then(|| (arguments.clone(), addresses))
@@ -96,7 +96,7 @@ impl ConfiguredCollector {
 impl Hook for ConfiguredCollector {
     fn configured(&self, address: &ResourceInstance, _: &Block, config: &Value, ignored: &[Path]) {
         let arguments = Arguments::from_config(&address.resource.ty, config).ignoring(ignored);
-        let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        all.entry(arguments).or_default().insert(address.clone());
+        let mut by_address = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        by_address.entry(arguments).or_default().insert(address.clone());
     }
 }

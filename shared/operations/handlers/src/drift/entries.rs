@@ -113,10 +113,11 @@ impl Entries for Part {
         if !matches!(self.form, Form::Elements(_)) {
             return vec![vec![key_in(self, ALL)]];
         }
-        let known: BTreeSet<_> = self.entries(old).into_iter().map(|entry| entry.digest).collect();
+        let old_digests: BTreeSet<_> =
+            self.entries(old).into_iter().map(|entry| entry.digest).collect();
         self.entries(new)
             .into_iter()
-            .filter(|entry| !known.contains(&entry.digest))
+            .filter(|entry| !old_digests.contains(&entry.digest))
             .map(|entry| self.explaining_keys(&entry))
             .collect()
     }
@@ -126,8 +127,8 @@ impl Entries for Part {
             _ if !has_values(record, &child.only_if) => Vec::new(),
             Manages::All => vec![ALL.to_owned()],
             Manages::Element(names) => {
-                let Some(named) = first_set(record, names) else { return Vec::new() };
-                let elements = named.as_slice().unwrap_or(std::slice::from_ref(&named));
+                let Some(attribute) = first_set(record, names) else { return Vec::new() };
+                let elements = attribute.as_slice().unwrap_or(std::slice::from_ref(&attribute));
                 elements.iter().filter_map(text).collect()
             }
             Manages::Rules => {
@@ -152,12 +153,15 @@ fn first_set(object: &Value, names: &[String]) -> Option<Value> {
 }
 
 fn sources(rule: &Value, group: &str) -> BTreeSet<String> {
-    let named = SOURCES
+    let listed_sources = SOURCES
         .iter()
         .filter_map(|name| rule.attribute(name))
         .flat_map(|sources| strings(&sources));
     let is_self = rule.attribute("self").and_then(|flag| flag.as_bool()) == Some(true);
-    named.map(|source| normal_source(&source)).chain(is_self.then(|| group.to_owned())).collect()
+    listed_sources
+        .map(|source| normal_source(&source))
+        .chain(is_self.then(|| group.to_owned()))
+        .collect()
 }
 
 /// A group of another account may be written as `ACCOUNT/sg-ID`.

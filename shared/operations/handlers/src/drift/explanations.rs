@@ -124,8 +124,8 @@ impl Explanations {
     }
 
     pub(super) fn has_any(&self, identifiers: &[String], keys: &[String]) -> bool {
-        let mut known = identifiers.iter().filter_map(|identifier| self.keys.get(identifier));
-        known.any(|known| keys.iter().any(|key| known.contains(key)))
+        let mut key_sets = identifiers.iter().filter_map(|identifier| self.keys.get(identifier));
+        key_sets.any(|key_set| keys.iter().any(|key| key_set.contains(key)))
     }
 }
 
@@ -145,29 +145,29 @@ mod tests {
         children: &[(&str, serde_json::Value)],
     ) -> Vec<String> {
         let parent = value(&parent);
-        let mut known = Explanations::default();
-        children.iter().for_each(|(ty, record)| known.add(ty, &value(record)));
-        let of_part = |part: &Part| {
+        let mut explanations = Explanations::default();
+        children.iter().for_each(|(ty, record)| explanations.add(ty, &value(record)));
+        let unexplained_in = |part: &Part| {
             let mut entries = part.entries(&parent);
             entries.retain(|entry| {
-                !known.has_any(&identifiers(&parent), &part.explaining_keys(entry))
+                !explanations.has_any(&identifiers(&parent), &part.explaining_keys(entry))
             });
             entries
         };
-        parts_of(ty).flat_map(of_part).map(|entry| entry.key).collect()
+        parts_of(ty).flat_map(unexplained_in).map(|entry| entry.key).collect()
     }
 
     #[test]
     fn a_rule_explains_only_its_own_group_direction_ports_and_source() {
         let https = json!({"protocol": "tcp", "from_port": 443, "to_port": 443, "self": true,
             "cidr_blocks": ["10.0.0.0/8", "0.0.0.0/0"], "security_groups": ["111122223333/sg-2"]});
-        let all =
+        let all_traffic =
             json!({"protocol": "-1", "from_port": 0, "to_port": 0, "cidr_blocks": ["0.0.0.0/0"]});
         let controller = |cidr| {
             json!({"protocol": "udp", "from_port": 53, "to_port": 53, "cidr_blocks": [cidr],
             "description": "elbv2.k8s.aws/targetGroupBinding=shared"})
         };
-        let group = json!({"id": "sg-1", "ingress": [https, all, controller("10.0.0.0/8"), controller("0.0.0.0/0")], "egress": [all]});
+        let group = json!({"id": "sg-1", "ingress": [https, all_traffic, controller("10.0.0.0/8"), controller("0.0.0.0/0")], "egress": [all_traffic]});
         let new = |group, source: &str, value| {
             let rule = json!({"security_group_id": group, "ip_protocol": "6", "from_port": 443, "to_port": 443, source: value});
             ("aws_vpc_security_group_ingress_rule", rule)

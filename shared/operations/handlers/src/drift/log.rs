@@ -101,7 +101,7 @@ impl EstateDriftLog {
             .filter_map(|at| self.as_planned(at, drift.get(at).copied(), &state));
         let changes: Vec<_> = changes.collect();
         let unaccepted = changes.iter().filter(|change| !self.accepted.names(&change.address));
-        let found = self.unexplained(unaccepted);
+        let unexplained = self.unexplained(unaccepted);
 
         self.stored.lock().await.0 = header.clone();
         self.write(|drift, now| {
@@ -117,7 +117,7 @@ impl EstateDriftLog {
             }
             drift.objects =
                 objects.into_iter().map(|(at, object)| (at.to_string(), object)).collect();
-            add(drift, &found, add_unaccepted);
+            add(drift, &unexplained, add_unaccepted);
         })
         .await
     }
@@ -238,15 +238,15 @@ impl EstateDriftLog {
         let changes = changes.filter(|change| change.before != change.after);
         changes
             .map(|change| {
-                let (mut found, new) = self.additions(change, Watched::is_listed);
-                for Addition { path, added, .. } in &mut found.additions {
+                let (mut object_additions, new) = self.additions(change, Watched::is_listed);
+                for Addition { path, added, .. } in &mut object_additions.additions {
                     if new.part(path).is_some() {
                         let explained =
                             self.explanations().explained_entries(&new, path, &change.provider);
                         added.retain(|digest| !explained.contains(digest));
                     }
                 }
-                found
+                object_additions
             })
             .collect()
     }
@@ -262,15 +262,15 @@ impl EstateDriftLog {
         Ok(())
     }
 
-    async fn list(&self, found: &[ObjectAdditions<'_>], how: Add) -> Result<(), RecordError> {
+    async fn list(&self, objects: &[ObjectAdditions<'_>], mode: Add) -> Result<(), RecordError> {
         // Even a write that changes nothing copies the whole list, which would be quadratic if many
         // objects have drifted.
         let stored = self.stored.lock().await;
-        if is_listed(&stored.1, found) {
+        if is_listed(&stored.1, objects) {
             return Ok(());
         }
         drop(stored);
-        self.write(|drift, _| add(drift, found, how)).await.map_err(|error| RecordError {
+        self.write(|drift, _| add(drift, objects, mode)).await.map_err(|error| RecordError {
             summary: "Outside changes could not be recorded".into(),
             detail: format!(
                 "The estate's record, which keeps outside changes from being accepted by an apply, could not be written: {error}. Run a drift check, and then plan and apply again."
@@ -280,8 +280,8 @@ impl EstateDriftLog {
 }
 
 /// Whether the list has all of these values, as accepted or not.
-fn is_listed(drift: &UnacceptedDrift, found: &[ObjectAdditions<'_>]) -> bool {
-    found.iter().all(|ObjectAdditions { address, additions, .. }| {
+fn is_listed(drift: &UnacceptedDrift, objects: &[ObjectAdditions<'_>]) -> bool {
+    objects.iter().all(|ObjectAdditions { address, additions, .. }| {
         let object = drift.objects.get(&address.to_string());
         additions.iter().flat_map(|addition| &addition.added).all(|digest| {
             object
@@ -294,10 +294,10 @@ fn is_listed(drift: &UnacceptedDrift, found: &[ObjectAdditions<'_>]) -> bool {
 
 type Add = fn(&mut ObjectDrift, &Snapshot<'_>, &Addition);
 
-fn add(drift: &mut UnacceptedDrift, found: &[ObjectAdditions<'_>], how: Add) {
-    for ObjectAdditions { address, old, additions } in found {
+fn add(drift: &mut UnacceptedDrift, objects: &[ObjectAdditions<'_>], mode: Add) {
+    for ObjectAdditions { address, old, additions } in objects {
         for addition in additions {
-            how(drift.objects.entry(address.to_string()).or_default(), old, addition);
+            mode(drift.objects.entry(address.to_string()).or_default(), old, addition);
         }
     }
 }
@@ -315,8 +315,8 @@ impl DriftLog for EstateDriftLog {
     }
 
     async fn changed_outside(&self, changes: &[ObjectChange]) -> Result<(), RecordError> {
-        let found = self.unexplained(changes.iter());
-        self.list(&found, add_unaccepted).await
+        let objects = self.unexplained(changes.iter());
+        self.list(&objects, add_unaccepted).await
     }
 
     /// All resource types that add a rule, a route or a policy are known, so one that no record
@@ -326,34 +326,36 @@ impl DriftLog for EstateDriftLog {
         changes: &[ObjectChange],
         records: &State,
     ) -> Result<(), RecordError> {
-        let own = OwnExplanations::of_records(&self.plan, &[&self.plan.prior, records], &|_| true);
-        let found: Vec<_> = changes
+        let own_explanations =
+            OwnExplanations::of_records(&self.plan, &[&self.plan.prior, records], &|_| true);
+        let objects: Vec<_> = changes
             .iter()
             .map(|change| {
-                let (mut found, new) = self.additions(change, Watched::is_unset);
-                found.additions.retain(|addition| new.part(&addition.path).is_some());
-                for Addition { path, added, replaced } in &mut found.additions {
-                    let explained = own.explained_entries(&new, path, &change.provider);
+                let (mut object_additions, new) = self.additions(change, Watched::is_unset);
+                object_additions.additions.retain(|addition| new.part(&addition.path).is_some());
+                for Addition { path, added, replaced } in &mut object_additions.additions {
+                    let explained =
+                        own_explanations.explained_entries(&new, path, &change.provider);
                     added.retain(|digest| !explained.contains(digest));
                     // The apply may have deleted them.
                     replaced.clear();
                 }
-                found
+                object_additions
             })
             .collect();
-        self.list(&found, add_unaccepted).await
+        self.list(&objects, add_unaccepted).await
     }
 
     async fn left_unrecorded(&self, changes: &[ObjectChange]) -> Result<(), RecordError> {
-        let found: Vec<_> = changes
+        let objects: Vec<_> = changes
             .iter()
             .map(|change| {
-                let (mut found, new) = self.additions(change, Watched::is_unset);
+                let (mut object_additions, new) = self.additions(change, Watched::is_unset);
                 // Records explain the others.
-                found.additions.retain(|addition| new.part(&addition.path).is_none());
-                found
+                object_additions.additions.retain(|addition| new.part(&addition.path).is_none());
+                object_additions
             })
             .collect();
-        self.list(&found, add_accepted).await
+        self.list(&objects, add_accepted).await
     }
 }

@@ -26,7 +26,7 @@ impl OwnExplanations {
     /// security group rule that was edited outside is reported only for its own resource, and not
     /// for its group as well.
     pub(super) fn of_plan(plan: &Plan) -> OwnExplanations {
-        let mut own = OwnExplanations::of_records(plan, &[&plan.prior], &|_| true);
+        let mut explanations = OwnExplanations::of_records(plan, &[&plan.prior], &|_| true);
         let imported = plan
             .changes
             .resources
@@ -34,9 +34,9 @@ impl OwnExplanations {
             .filter(|change| plan.imports.contains_key(&change.address));
         let real = plan.drift.iter().map(|change| (change, &change.after));
         for (change, value) in real.chain(imported.map(|change| (change, &change.before))) {
-            own.add(&change.address.resource.ty, &change.provider, &value.unmark_deep());
+            explanations.add(&change.address.resource.ty, &change.provider, &value.unmark_deep());
         }
-        own
+        explanations
     }
 
     /// The wanted instances of these states.
@@ -45,7 +45,8 @@ impl OwnExplanations {
         states: &[&State],
         is_wanted: &dyn Fn(&ResourceInstance) -> bool,
     ) -> OwnExplanations {
-        let mut own = OwnExplanations { ambiguous: ambiguous(plan), ..OwnExplanations::default() };
+        let mut explanations =
+            OwnExplanations { ambiguous: ambiguous(plan), ..OwnExplanations::default() };
         for (address, instance) in states.iter().flat_map(|state| &state.instances) {
             let resource = &address.resource;
             if resource.mode != ResourceMode::Managed
@@ -56,11 +57,11 @@ impl OwnExplanations {
             }
             for object in instance.current.iter().chain(instance.deposed.values()) {
                 if let Ok(record) = values::json::decode(object.attributes.as_bytes()) {
-                    own.add(&resource.ty, &object.provider, &record);
+                    explanations.add(&resource.ty, &object.provider, &record);
                 }
             }
         }
-        own
+        explanations
     }
 
     fn add(&mut self, ty: &str, provider: &ProviderConfigAddress, record: &Value) {
@@ -90,14 +91,15 @@ impl OwnExplanations {
         path: &Path,
         provider: &ProviderConfigAddress,
     ) -> BTreeSet<String> {
-        let Some((part, known)) = object.part(path).zip(self.of_object(object, provider)) else {
+        let Some((part, explanations)) = object.part(path).zip(self.of_object(object, provider))
+        else {
             return BTreeSet::new();
         };
         let identifiers = identifiers(&object.value);
         let entries = part.entries(&object.value);
         let explained = entries
             .into_iter()
-            .filter(|entry| known.has_any(&identifiers, &part.explaining_keys(entry)));
+            .filter(|entry| explanations.has_any(&identifiers, &part.explaining_keys(entry)));
         explained.map(|entry| entry.digest).collect()
     }
 }

@@ -67,20 +67,20 @@ impl<'a> Snapshot<'a> {
 
     /// The values of each argument in a set of blocks, except null.
     fn arguments_in(&self, set: &Path) -> BTreeMap<Path, Vec<Value>> {
-        let mut found = BTreeMap::<_, Vec<_>>::new();
+        let mut by_path = BTreeMap::<_, Vec<_>>::new();
         let mut open =
             Vec::from_iter(set.get(&self.configurable).map(|value| (set.clone(), value)));
         while let Some((path, value)) = open.pop() {
             if let Some(elements) = value.as_slice() {
-                found.entry(path.clone()).or_default();
+                by_path.entry(path.clone()).or_default();
                 open.extend(elements.iter().map(|element| (path.clone(), element.clone())));
             } else if matches!(value.kind(), Kind::Object(_)) {
                 value.for_each_child(|step, child| open.push((path.child(step), child.clone())));
             } else if !value.is_null() {
-                found.entry(path).or_default().push(value);
+                by_path.entry(path).or_default().push(value);
             }
         }
-        found
+        by_path
     }
 
     /// Set if separate resources fill the attribute that this path leads to or into.
@@ -154,13 +154,13 @@ impl<'a> Snapshot<'a> {
             computed_fields(self.ty).is_some_and(|fields| *fields.result == **attribute);
         let is_first = |path: &Path| path.get(&before).is_some_and(|value| value.is_null());
         let changed = changed.filter(|path| is_manifest || !is_first(path));
-        let whole = changed.map(|mut path| {
+        let whole_paths = changed.map(|mut path| {
             // An element is recognised by its content, wherever it is in its list.
             path.0.pop_if(|step| matches!(step, PathStep::Index(_)));
             Path(top.0.iter().cloned().chain(path.0).collect())
         });
         let mut paths = BTreeSet::new();
-        for path in whole {
+        for path in whole_paths {
             // If a set has as many blocks as before, they were probably edited.
             let sizes = old.size_of_set(&path).zip(self.size_of_set(&path));
             if lists_service_values(self.ty) && sizes.is_some_and(|(old, new)| old == new) {

@@ -50,8 +50,8 @@ pub async fn suspects(
     let unaccepted = by_instance(unaccepted, &plan.prior, &plan.moves);
     let drift: BTreeMap<_, _> =
         plan.drift.iter().map(|change| (&change.address, &change.before)).collect();
-    let own = LazyCell::new(|| OwnExplanations::of_plan(plan));
-    let mut found = Vec::new();
+    let own_explanations = LazyCell::new(|| OwnExplanations::of_plan(plan));
+    let mut suspects = Vec::new();
     for change in &plan.changes.resources {
         let address = &change.address;
         let resource = &change.address.resource;
@@ -83,13 +83,14 @@ pub async fn suspects(
         for mut suspect in
             instance.real.arguments().iter().flat_map(|attribute| instance.suspects(attribute))
         {
-            if let Some(own) = own.of_object(&instance.real, &change.provider) {
-                own.answer(&mut suspect.question);
+            if let Some(explanations) = own_explanations.of_object(&instance.real, &change.provider)
+            {
+                explanations.answer(&mut suspect.question);
             }
-            found.extend(suspect.question.is_open().then_some(suspect));
+            suspects.extend(suspect.question.is_open().then_some(suspect));
         }
     }
-    Ok(found)
+    Ok(suspects)
 }
 
 struct Instance<'a> {

@@ -38,7 +38,7 @@ pub(super) fn by_instance(
             .collect::<BTreeMap<_, _>>()
     });
     let targets: BTreeMap<_, _> = moves.iter().map(|(now, was)| (was, now)).collect();
-    let mut found = BTreeMap::<_, ObjectDrift>::new();
+    let mut by_instance = BTreeMap::<_, ObjectDrift>::new();
     for (address, ObjectDrift { id, values }) in drift.objects {
         let Ok(was) = address.parse::<ResourceInstance>() else { continue };
         let mut address = targets.get(&was).map_or(was.clone(), |now| (*now).clone());
@@ -49,23 +49,23 @@ pub(super) fn by_instance(
             address = moved;
         }
         let id = id_at(&address).or(id);
-        let object = found.entry(address).or_default();
+        let object = by_instance.entry(address).or_default();
         object.id = id;
         for value in values {
             let Ok(path) = value.path.to_path() else { continue };
-            let Some(own) = value_at(object, &path) else { continue };
-            own.unaccepted.extend(value.unaccepted);
-            own.accepted.extend(value.accepted);
-            own.before = own.before.take().or(value.before);
+            let Some(current_value) = value_at(object, &path) else { continue };
+            current_value.unaccepted.extend(value.unaccepted);
+            current_value.accepted.extend(value.accepted);
+            current_value.before = current_value.before.take().or(value.before);
         }
     }
-    add_released(&mut found, &drift.released, state);
-    found
+    add_released(&mut by_instance, &drift.released, state);
+    by_instance
 }
 
 /// Finds the objects of the digests that an earlier release has stored.
 fn add_released(
-    found: &mut BTreeMap<ResourceInstance, ObjectDrift>,
+    by_instance: &mut BTreeMap<ResourceInstance, ObjectDrift>,
     digests: &BTreeSet<String>,
     state: &State,
 ) {
@@ -77,7 +77,7 @@ fn add_released(
             let Some(record) = record(state, address) else { continue };
             let entries = part.entries(&record).into_iter().map(|entry| entry.digest);
             for digest in entries.filter(|digest| digests.contains(digest)) {
-                let object = found.entry(address.clone()).or_default();
+                let object = by_instance.entry(address.clone()).or_default();
                 object.id = id_of(&record);
                 if let Some(value) = value_at(object, &Path::attribute(part.attribute.as_str())) {
                     value.unaccepted.insert(digest);
@@ -190,21 +190,21 @@ pub(super) fn object_as_accepted<'a>(
     object: &ObjectDrift,
     attributes: impl Iterator<Item = &'a str>,
 ) -> Value {
-    attributes.fold(recorded.marked.clone(), |whole, attribute| {
+    attributes.fold(recorded.marked.clone(), |object_value, attribute| {
         let accepted = as_accepted(recorded, attribute, &values_of(Some(object), attribute));
         match accepted
             .filter(|accepted| Some(accepted) != recorded.value.attribute(attribute).as_ref())
         {
-            Some(accepted) => with_attribute(&whole, attribute, &accepted),
-            None => whole,
+            Some(accepted) => with_attribute(&object_value, attribute, &accepted),
+            None => object_value,
         }
     })
 }
 
-fn replaced(whole: &Value, steps: &[PathStep], part: &Value) -> Value {
+fn replaced(container: &Value, steps: &[PathStep], part: &Value) -> Value {
     let Some((step, rest)) = steps.split_first() else { return part.clone() };
-    whole.map_children(&mut |own, child| {
-        if own == *step { replaced(child, rest, part) } else { child.clone() }
+    container.map_children(&mut |child_step, child| {
+        if child_step == *step { replaced(child, rest, part) } else { child.clone() }
     })
 }
 

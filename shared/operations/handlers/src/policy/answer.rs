@@ -158,7 +158,7 @@ mod tests {
         assert_eq!(opa(&value("[\"no\\u001b[1m tags\"]")), Ok(vec![("no [1m tags".into(), None)]));
         let object = value(r#"[{"msg": "too large", "address": "aws_instance.a"}]"#);
         assert_eq!(opa(&object), Ok(vec![("too large".into(), Some("aws_instance.a".into()))]));
-        assert_eq!(opa(&value("true")).map(|found| found.len()), Ok(1));
+        assert_eq!(opa(&value("true")).map(|objections| objections.len()), Ok(1));
     }
 
     #[test]

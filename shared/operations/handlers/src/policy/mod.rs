@@ -64,7 +64,7 @@ impl PolicyGate {
                 vec![Verdict::new(Stage::Policy, Outcome::Pass, message)]
             }
             Ok(objections) => {
-                let more = objections.len().saturating_sub(MAX_REPORTED_OBJECTIONS);
+                let omitted = objections.len().saturating_sub(MAX_REPORTED_OBJECTIONS);
                 let mut verdicts: Vec<Verdict> = objections
                     .into_iter()
                     .take(MAX_REPORTED_OBJECTIONS)
@@ -76,8 +76,8 @@ impl PolicyGate {
                         }
                     })
                     .collect();
-                if more > 0 {
-                    verdicts.push(self.objects(format!("{more} more violations of {name}")));
+                if omitted > 0 {
+                    verdicts.push(self.objects(format!("{omitted} more violations of {name}")));
                 }
                 verdicts
             }
@@ -106,8 +106,10 @@ impl PolicyGate {
     ) -> Result<Vec<Objection>, PolicyError> {
         let mut input = Vec::new();
         shown_plan::write_json(plan, false, &mut input).map_err(ProgramError::Input)?;
-        let inherited =
-            self.environment.iter().filter(|(name, _)| INHERITED.iter().any(|known| name == known));
+        let inherited = self
+            .environment
+            .iter()
+            .filter(|(name, _)| INHERITED.iter().any(|inherited| name == inherited));
         let mut words = self.table.words().into_iter();
         let program = Program {
             program: words.next().unwrap_or_default(),

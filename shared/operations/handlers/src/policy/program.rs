@@ -112,7 +112,7 @@ impl Program<'_> {
                 None => Ok(Vec::new()),
             }
         };
-        let whole = async {
+        let run_to_end = async {
             let ((), output, error_output) = tokio::try_join!(feed, output, error_output)?;
             let status = child.wait().await.map_err(ProgramError::Read)?;
             if self.parent == Parent::Cli {
@@ -121,8 +121,8 @@ impl Program<'_> {
             let ended = status.code().map_or(Ended::Signal, Ended::Code);
             Ok(ProgramOutput { ended, output, error_output })
         };
-        let whole = tokio::time::timeout(self.time, whole).await;
-        whole.map_err(|_| ProgramError::Late(self.time.as_secs()))?
+        let result = tokio::time::timeout(self.time, run_to_end).await;
+        result.map_err(|_| ProgramError::Late(self.time.as_secs()))?
     }
 }
 

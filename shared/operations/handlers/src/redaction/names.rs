@@ -46,7 +46,7 @@ impl Names {
 }
 
 /// Whether a word is the name of an object, going by all that these know.
-pub(super) fn is_public(word: &str, known: [&Names; 2]) -> bool {
-    known.iter().any(|names| names.all.contains(word))
-        && !known.iter().any(|names| names.secret.contains(word))
+pub(super) fn is_public(word: &str, name_sets: [&Names; 2]) -> bool {
+    name_sets.iter().any(|names| names.all.contains(word))
+        && !name_sets.iter().any(|names| names.secret.contains(word))
 }

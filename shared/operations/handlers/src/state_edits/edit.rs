@@ -72,10 +72,10 @@ impl Editor<'_> {
         let mut warnings = None;
         for attempt in 1.. {
             let reading = self.estate.read().await?;
-            let (told, edits) = decide(&reading)?;
+            let (report, edits) = decide(&reading)?;
             if edits.is_empty() {
                 let warnings = warnings.unwrap_or_default();
-                return Ok((Edited { told, warnings, errors: Vec::new() }, None));
+                return Ok((Edited { told: report, warnings, errors: Vec::new() }, None));
             }
             if warnings.is_none() {
                 warnings = Some(contract::assert(self.contract).await?);
@@ -85,7 +85,7 @@ impl Editor<'_> {
             match self.attempt(run.clone(), &reading, &edits, again).await? {
                 Attempt::Done(errors) => {
                     let warnings = warnings.unwrap_or_default();
-                    return Ok((Edited { told, warnings, errors }, Some(run)));
+                    return Ok((Edited { told: report, warnings, errors }, Some(run)));
                 }
                 Attempt::Moved(_) if attempt < EDIT_ATTEMPTS => {}
                 Attempt::Moved(verdicts) => return Err(EditRefusal::Contended(verdicts).into()),

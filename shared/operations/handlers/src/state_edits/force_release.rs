@@ -24,25 +24,29 @@ pub struct UnderWay {
 /// If there is none, or more than one.
 pub async fn find(editor: &Editor<'_>, name: &str) -> Result<UnderWay, RunError> {
     let header = editor.estate.read_header().await?;
-    let mut all = Vec::new();
+    let mut under_way = Vec::new();
     for plan in header.map(|header| header.under_way).unwrap_or_default() {
         if let Some(body) = editor.estate.transaction(&plan).await? {
-            all.push(UnderWay { plan, run: body.run, principal: body.principal });
+            under_way.push(UnderWay { plan, run: body.run, principal: body.principal });
         }
     }
-    let plans =
-        |found: &[UnderWay]| found.iter().map(|transaction| transaction.plan.to_string()).collect();
-    let others = plans(&all);
+    let plans = |transactions: &[UnderWay]| {
+        transactions.iter().map(|transaction| transaction.plan.to_string()).collect()
+    };
+    let others = plans(&under_way);
     // An empty name probably comes from an unset shell variable, so it matches nothing.
-    all.retain(|transaction| {
+    under_way.retain(|transaction| {
         !name.is_empty()
             && (transaction.plan.as_str().starts_with(name)
                 || transaction.run.as_str().starts_with(name))
     });
-    match all.len() {
+    match under_way.len() {
         0 => Err(NoSuchTransaction::None { name: name.to_owned(), others }.into()),
-        1 => Ok(all.remove(0)),
-        _ => Err(NoSuchTransaction::Several { name: name.to_owned(), found: plans(&all) }.into()),
+        1 => Ok(under_way.remove(0)),
+        _ => {
+            Err(NoSuchTransaction::Several { name: name.to_owned(), found: plans(&under_way) }
+                .into())
+        }
     }
 }
 

@@ -17,7 +17,7 @@ pub async fn list(estate: &Estate) -> Result<Vec<RunHistory>, RunError> {
 /// # Errors
 /// If the records cannot be read.
 pub async fn find(estate: &Estate, name: &str) -> Result<Vec<RunHistory>, RunError> {
-    let named = |run: &RunHistory| {
+    let is_named = |run: &RunHistory| {
         let plan = run
             .transaction
             .as_ref()
@@ -25,9 +25,9 @@ pub async fn find(estate: &Estate, name: &str) -> Result<Vec<RunHistory>, RunErr
             .or_else(|| run.attempts.first().map(|attempt| &attempt.plan));
         run.run.as_str().starts_with(name) || plan.is_some_and(|p| p.as_str().starts_with(name))
     };
-    let mut found: Vec<RunHistory> = estate.history().await?.into_iter().filter(named).collect();
-    if let Some(exact) = found.iter().position(|run| run.run.as_str() == name) {
-        found = vec![found.swap_remove(exact)];
+    let mut runs: Vec<RunHistory> = estate.history().await?.into_iter().filter(is_named).collect();
+    if let Some(exact) = runs.iter().position(|run| run.run.as_str() == name) {
+        runs = vec![runs.swap_remove(exact)];
     }
-    Ok(found)
+    Ok(runs)
 }

@@ -65,15 +65,15 @@ fn keys(server: &ClusterServer) -> Vec<String> {
 async fn a_result_that_is_too_large_is_kept_in_parts_and_can_be_destroyed() {
     let server = Arc::new(ClusterServer::start());
     let folder = tempfile::tempdir().unwrap();
-    let one = LARGE.replace("GENERATION", "one");
+    let first_generation = LARGE.replace("GENERATION", "one");
 
-    assert_done(&apply(&estate(&server, folder.path(), &one).await, "first").await);
+    assert_done(&apply(&estate(&server, folder.path(), &first_generation).await, "first").await);
     assert!(parts(&server) > 0, "it was not too large");
-    let again = plan(&estate(&server, folder.path(), &one).await).await;
+    let again = plan(&estate(&server, folder.path(), &first_generation).await).await;
     assert!(again.plan().changes.is_empty(), "something was lost");
     // Apply logs go to the artifact store, so listing the records does not fetch them.
     assert!(keys(&server).iter().all(|key| !key.contains("/j/")), "{:?}", keys(&server));
-    let estate_now = estate(&server, folder.path(), &one).await.estate;
+    let estate_now = estate(&server, folder.path(), &first_generation).await.estate;
     let history = estate_now.history().await.unwrap();
     assert_eq!(history.iter().map(|run| run.attempts.len()).collect::<Vec<_>>(), [1]);
 

@@ -232,8 +232,8 @@ async fn requests_are_as_few_as_is_promised() {
     assert!(planned.plan().changes.is_empty());
     let cost = Costs::from_server(&server);
     assert_eq!(cost.lists, PAGES, "{cost:?}");
-    let of_instances = Costs::of_instances(&cost.reads);
-    assert_eq!(of_instances.len(), CHANGED, "{cost:?}");
+    let instance_reads = Costs::of_instances(&cost.reads);
+    assert_eq!(instance_reads.len(), CHANGED, "{cost:?}");
     // The output that changed is a record too.
     assert_eq!(cost.reads.len(), UNCHANGED.len() + CHANGED + 1, "{cost:?}");
     assert!(cost.writes.is_empty(), "{cost:?}");

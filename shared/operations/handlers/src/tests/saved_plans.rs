@@ -156,9 +156,9 @@ async fn a_plan_expires() {
 #[tokio::test]
 async fn of_two_plans_of_one_instance_the_later_is_stale() {
     let fixture = fixture(CONFIGURATION);
-    let one = fixture.saved().await;
+    let first = fixture.saved().await;
     let two = fixture.saved().await;
-    fixture.apply_saved(&one, "one").await.unwrap();
+    fixture.apply_saved(&first, "one").await.unwrap();
     let refused = fixture.apply_saved(&two, "two").await.unwrap();
     assert!(refused.applied.is_none());
     assert!(rejecting(&refused.verdicts).contains(&Stage::Records));

@@ -95,8 +95,12 @@ impl Settling<'_> {
     /// Whether a new object may be what a create left after its first request. The provider sets
     /// many arguments by later requests, so only a label, or an argument that no update can change,
     /// rules the object out.
-    pub(crate) async fn may_be_begun(&self, found: &Object, create: &PlannedObject) -> bool {
-        let value = found.value.unmark_deep();
+    pub(crate) async fn may_be_begun(
+        &self,
+        candidate_object: &Object,
+        create: &PlannedObject,
+    ) -> bool {
+        let value = candidate_object.value.unmark_deep();
         if let (Some(prefix), Some(name)) =
             (text(&create.config, "name_prefix"), text(&value, "name"))
             && !name.starts_with(&prefix)
@@ -105,11 +109,11 @@ impl Settling<'_> {
         }
         let mut differing = Vec::new();
         for (name, configured) in create.config.as_map().into_iter().flatten() {
-            if let (Some(own), Some(planned)) =
+            if let (Some(remote_value), Some(planned)) =
                 (value.attribute(name), create.planned.attribute(name))
                 && !is_blank(configured)
                 && !planned.is_null()
-                && contradicts(&own, &planned)
+                && contradicts(&remote_value, &planned)
             {
                 if LABELS.contains(&&**name) {
                     return false;
@@ -120,8 +124,10 @@ impl Settling<'_> {
         if differing.is_empty() {
             return true;
         }
-        let found = Object { value, ..found.clone() };
-        let Ok(update) = self.plan_update(&found, &create.config).await else { return false };
+        let remote_object = Object { value, ..candidate_object.clone() };
+        let Ok(update) = self.plan_update(&remote_object, &create.config).await else {
+            return false;
+        };
         !update
             .requires_replace
             .iter()
@@ -148,18 +154,19 @@ impl Settling<'_> {
             let object = Object::from_value(mark_by_schema(self.schema, &object));
             Some(MatchedObject { object, id: id.map(|id| in_region(id, region.as_ref())) })
         });
-        let candidate = |found: MatchedObject| self.candidate(&found, claim, &Objection::HasNoKey);
+        let candidate =
+            |matched: MatchedObject| self.candidate(&matched, claim, &Objection::HasNoKey);
         unrecorded.take(MAX_SHOWN_CANDIDATES).map(candidate).collect()
     }
 
     pub(in crate::applying) fn candidate(
         &self,
-        found: &MatchedObject,
+        matched: &MatchedObject,
         claim: &Claim,
         objection: &Objection,
     ) -> Candidate {
-        let object = ObjectId::from_value(self.configured, &found.object.value);
-        objection.against(found.shown_id(claim)).identified(object)
+        let object = ObjectId::from_value(self.configured, &matched.object.value);
+        objection.against(matched.shown_id(claim)).identified(object)
     }
 
     /// Another instance that may record this object.
@@ -174,12 +181,12 @@ impl Settling<'_> {
 fn missing_arguments(object: &Value, create: &PlannedObject) -> Option<usize> {
     let mut missing = 0;
     for (name, _) in create.config.as_map()?.iter().filter(|(_, value)| !is_blank(value)) {
-        let found = object.attribute(name)?;
+        let attribute = object.attribute(name)?;
         let planned = create.planned.attribute(name)?;
-        if !planned.is_null() && contradicts(&found, &planned) {
+        if !planned.is_null() && contradicts(&attribute, &planned) {
             return None;
         }
-        missing += usize::from(is_blank(&found));
+        missing += usize::from(is_blank(&attribute));
     }
     Some(missing)
 }

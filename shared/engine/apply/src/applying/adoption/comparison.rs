@@ -17,24 +17,33 @@ const FIRST_LABELS: [(&str, &str); 2] = [("tags_all", "tags"), ("metadata.labels
 
 /// Whether `found` has a value that `planned` does not. Sensitivity marks must have been removed
 /// from both.
-pub(crate) fn contradicts(found: &Value, planned: &Value) -> bool {
-    if !found.is_known() || !planned.is_known() || is_blank(found) || found == planned {
+pub(crate) fn contradicts(actual_value: &Value, planned: &Value) -> bool {
+    if !actual_value.is_known()
+        || !planned.is_known()
+        || is_blank(actual_value)
+        || actual_value == planned
+    {
         return false;
     }
-    match (found.kind(), planned.kind()) {
-        (Kind::Object(found), Kind::Object(planned))
-        | (Kind::Map(_, found), Kind::Map(_, planned)) => found
-            .iter()
-            .any(|(name, found)| planned.get(name).is_none_or(|own| contradicts(found, own))),
-        (Kind::List(_, found), Kind::List(_, planned))
-        | (Kind::Tuple(found), Kind::Tuple(planned)) => {
-            found.len() > planned.len()
-                || found.iter().zip(planned.iter()).any(|(found, own)| contradicts(found, own))
+    match (actual_value.kind(), planned.kind()) {
+        (Kind::Object(actual), Kind::Object(planned))
+        | (Kind::Map(_, actual), Kind::Map(_, planned)) => {
+            actual.iter().any(|(name, actual_item)| {
+                planned.get(name).is_none_or(|planned_item| contradicts(actual_item, planned_item))
+            })
         }
-        (Kind::Set(_, found), Kind::Set(_, planned)) => {
-            found.iter().any(|found| planned.iter().all(|own| contradicts(found, own)))
+        (Kind::List(_, actual), Kind::List(_, planned))
+        | (Kind::Tuple(actual), Kind::Tuple(planned)) => {
+            actual.len() > planned.len()
+                || actual
+                    .iter()
+                    .zip(planned.iter())
+                    .any(|(actual_item, planned_item)| contradicts(actual_item, planned_item))
         }
-        (Kind::String(found), Kind::String(planned)) => !is_same_document(found, planned),
+        (Kind::Set(_, actual), Kind::Set(_, planned)) => actual.iter().any(|actual_item| {
+            planned.iter().all(|planned_item| contradicts(actual_item, planned_item))
+        }),
+        (Kind::String(actual), Kind::String(planned)) => !is_same_document(actual, planned),
         _ => true,
     }
 }
@@ -42,7 +51,11 @@ pub(crate) fn contradicts(found: &Value, planned: &Value) -> bool {
 /// The planned values whose absence makes a found object suspect, although it contradicts nothing:
 /// configured content that cannot be read, such as a public key, and the tags or labels that are
 /// sent with the create itself.
-pub(super) fn unconfirmed(reread: &Reread, found: &Value, create: &PlannedObject) -> Vec<Arc<str>> {
+pub(super) fn unconfirmed(
+    reread: &Reread,
+    actual: &Value,
+    create: &PlannedObject,
+) -> Vec<Arc<str>> {
     let mut names = Vec::new();
     for (name, _) in &reread.unread {
         if let Some(configured) = create.config.attribute(name)
@@ -52,7 +65,7 @@ pub(super) fn unconfirmed(reread: &Reread, found: &Value, create: &PlannedObject
         }
     }
     for (path, name) in FIRST_LABELS {
-        if has_labels(&create.planned, path) && !has_labels(found, path) {
+        if has_labels(&create.planned, path) && !has_labels(actual, path) {
             names.push(name.into());
         }
     }
@@ -65,11 +78,11 @@ fn has_labels(object: &Value, path: &str) -> bool {
 }
 
 /// The code of a Lambda function cannot be read back, but its checksum can.
-pub(super) fn other_code(config: &Value, found: &Value) -> Option<Arc<str>> {
+pub(super) fn other_code(config: &Value, actual: &Value) -> Option<Arc<str>> {
     let text = |object: &Value, name| Some(object.attribute(name)?.unmark().as_str()?.to_owned());
     let planned = text(config, "source_code_hash")?;
-    let found = text(found, "code_sha256")?;
-    (planned != found).then(|| "source_code_hash".into())
+    let actual_checksum = text(actual, "code_sha256")?;
+    (planned != actual_checksum).then(|| "source_code_hash".into())
 }
 
 fn is_same_document(first: &str, second: &str) -> bool {
@@ -83,29 +96,29 @@ impl Settling<'_> {
     /// such as the form of a policy, does not count.
     pub(super) fn contradictions(
         &self,
-        found: &Value,
+        actual: &Value,
         create: &PlannedObject,
         updated: &Value,
     ) -> Vec<Arc<str>> {
-        let differs = |name: &str, found: &Value| {
+        let differs = |name: &str, actual_attribute: &Value| {
             let config = create.config.attribute(name)?;
             let planned = create.planned.attribute(name)?;
-            let found = self.without_initial(name, found);
+            let actual_value = self.without_initial(name, actual_attribute);
             let updated = updated.attribute(name)?;
             let is_computed = self.schema.block.attributes.get(name).is_some_and(|a| a.computed);
             Some(if is_blank(&config) && self.starts_empty(name) {
-                !is_blank(&found)
+                !is_blank(&actual_value)
             } else if config.is_null() && is_computed {
                 // The provider chose the value, as it does for default tags. In a takeover, the
                 // provider may be configured differently.
                 !is_blank(&planned)
-                    && (contradicts(&found, &planned) || contradicts(&updated, &planned))
+                    && (contradicts(&actual_value, &planned) || contradicts(&updated, &planned))
             } else {
-                contradicts(&found, &planned)
-                    && (!updated.is_known() || contradicts(&found, &updated))
+                contradicts(&actual_value, &planned)
+                    && (!updated.is_known() || contradicts(&actual_value, &updated))
             })
         };
-        let differing = found
+        let differing = actual
             .as_map()
             .into_iter()
             .flatten()
@@ -142,7 +155,7 @@ mod tests {
             object: engine_model::object::Object::from_value(planned.clone()),
             unread: unread.into(),
         };
-        let names = |found: &Value| unconfirmed(&reread, found, &create).join(" ");
+        let names = |actual: &Value| unconfirmed(&reread, actual, &create).join(" ");
         assert_eq!(names(&planned), "key");
         assert_eq!(names(&object(unset.clone(), tags(&[]))), "key tags");
     }
@@ -166,15 +179,18 @@ mod tests {
     #[test]
     fn a_function_with_another_checksum_has_other_code() {
         let config = Value::object([("source_code_hash", Value::string("ours"))]);
-        let found = |checksum| Value::object([("code_sha256", Value::string(checksum))]);
-        assert_eq!(other_code(&config, &found("ours")), None);
-        assert_eq!(other_code(&config, &found("theirs")).as_deref(), Some("source_code_hash"));
+        let with_checksum = |checksum| Value::object([("code_sha256", Value::string(checksum))]);
+        assert_eq!(other_code(&config, &with_checksum("ours")), None);
+        assert_eq!(
+            other_code(&config, &with_checksum("theirs")).as_deref(),
+            Some("source_code_hash")
+        );
     }
 
     #[test]
     fn only_what_the_object_has_and_the_plan_does_not_is_a_contradiction() {
         let text = Value::string;
-        for (found, planned, expected) in [
+        for (actual, planned, expected) in [
             (tags(&[]), tags(&[("a", "1")]), false),
             (tags(&[("a", "1")]), tags(&[("a", "1"), ("b", "2")]), false),
             (tags(&[("a", "2")]), tags(&[("a", "1")]), true),
@@ -189,7 +205,7 @@ mod tests {
             (text(r#"{"a": 1, "b": 2}"#), text(r#"{"b":2,"a":1}"#), false),
             (text(r#"{"a": 1}"#), text(r#"{"a": 2}"#), true),
         ] {
-            assert_eq!(contradicts(&found, &planned), expected, "{found:?} {planned:?}");
+            assert_eq!(contradicts(&actual, &planned), expected, "{actual:?} {planned:?}");
         }
     }
 }

@@ -60,9 +60,9 @@ impl Settling<'_> {
         if !answer.violations(self.provider, self.schema, self.address, &hidden, &hidden).is_empty()
             || hidden.is_null()
         {
-            let what = format!("planned an invalid update for {}", self.address);
+            let problem = format!("planned an invalid update for {}", self.address);
             let failure =
-                CallFailure::invalid("Provider produced invalid plan", self.provider, &what);
+                CallFailure::invalid("Provider produced invalid plan", self.provider, &problem);
             return Err(Objection::Unchecked(self.diagnostics(failure)));
         }
         let response = answer.response;
@@ -140,12 +140,12 @@ impl Settling<'_> {
             !state.is_null() && state.is_wholly_known() && is_as_planned
         };
         let Some(state) = result.new_state.as_ref().filter(|state| is_valid(state)) else {
-            let what = format!("did not return the planned object for {}", self.address);
+            let problem = format!("did not return the planned object for {}", self.address);
             let summary = "Provider returned invalid result object after apply";
-            let failure = CallFailure::invalid(summary, self.provider, &what);
+            let failure = CallFailure::invalid(summary, self.provider, &problem);
             return Err(Unfinished::Failed(self.diagnostics(failure)));
         };
-        let identity = result.identity.as_ref().filter(|given| !given.is_null());
+        let identity = result.identity.as_ref().filter(|identity| !identity.is_null());
         let value = write_only::conceal(&plan.config, state, self.schema);
         Ok(Object {
             private: result.private.clone(),

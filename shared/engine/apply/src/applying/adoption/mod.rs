@@ -150,8 +150,8 @@ impl Settling<'_> {
     /// Looks for the object of a create whose request cannot arrive any more, and decides what to
     /// do with it. The caller has checked that the provider does not look in another place.
     pub(super) async fn settle_create(&self, create: &UnansweredCreate<'_>) -> Decision {
-        let found = match self.look_up(create.claim).await {
-            Lookup::Found(found) => found,
+        let matched = match self.look_up(create.claim).await {
+            Lookup::Found(matched) => matched,
             Lookup::Absent => return create.not_found(),
             Lookup::NoKey => {
                 return Decision::Doubt(self.list_candidates(create).await, Vec::new());
@@ -161,12 +161,12 @@ impl Settling<'_> {
             }
             Lookup::Failed(errors) => return Decision::NotNow(errors),
         };
-        if let Some(address) = self.recorded_elsewhere(&found.object.value) {
+        if let Some(address) = self.recorded_elsewhere(&matched.object.value) {
             // Omit the ID, so that `plumb adopt` is not suggested.
             return Decision::Doubt(vec![Objection::RecordedAt(address).against(None)], Vec::new());
         }
-        let id = found.shown_id(create.claim);
-        match self.judge(create, &found, id).await {
+        let id = matched.shown_id(create.claim);
+        match self.judge(create, &matched, id).await {
             Ok(decision) => decision,
             // The create would have overwritten the existing setting. The setting differs, so the
             // request never arrived.
@@ -181,7 +181,7 @@ impl Settling<'_> {
                 Decision::NotNow(errors)
             }
             Err(objection) => {
-                let candidates = vec![self.candidate(&found, create.claim, &objection)];
+                let candidates = vec![self.candidate(&matched, create.claim, &objection)];
                 match objection {
                     Objection::Unchecked(errors) => Decision::Doubt(candidates, errors),
                     _ => Decision::Doubt(candidates, Vec::new()),
@@ -195,10 +195,10 @@ impl Settling<'_> {
     async fn judge(
         &self,
         create: &UnansweredCreate<'_>,
-        found: &MatchedObject,
+        matched: &MatchedObject,
         id: Option<String>,
     ) -> Result<Decision, Objection> {
-        let time = CreationTime::from_object(self.schema, &found.object.value);
+        let time = CreationTime::from_object(self.schema, &matched.object.value);
         if !create.is_proven() && !time.fits(create.started(), create.estimate.duration) {
             return Err(Objection::CreatedAtAnotherTime(time));
         }
@@ -206,17 +206,17 @@ impl Settling<'_> {
         if !planned.missing_write_only.is_empty() {
             return Err(Objection::NeedsWriteOnly(planned.missing_write_only.clone()));
         }
-        let reread = self.read_as_planned(&found.object, planned, Seeding::Everything).await;
+        let reread = self.read_as_planned(&matched.object, planned, Seeding::Everything).await;
         let reread = reread.map_err(Objection::Unchecked)?;
         let config = self.adoption_config(&planned.config);
         let update = self.plan_update(&reread.object, &config).await?;
         let mut differing = self.contradictions(&reread.object.value, planned, &update.planned);
         differing.extend(write_only::contradictions(
             &planned.config,
-            &found.object.value,
+            &matched.object.value,
             self.schema,
         ));
-        differing.extend(other_code(&planned.config, &found.object.value));
+        differing.extend(other_code(&planned.config, &matched.object.value));
         if !create.is_proven() && !differing.is_empty() {
             return Err(Objection::Contradicts(differing));
         }
@@ -235,7 +235,7 @@ impl Settling<'_> {
             return Err(Objection::TooLate);
         }
         if !create.is_proven() && time == CreationTime::NotReported {
-            let unconfirmed = unconfirmed(&reread, &found.object.value, planned);
+            let unconfirmed = unconfirmed(&reread, &matched.object.value, planned);
             if !unconfirmed.is_empty() {
                 return Err(Objection::Unconfirmed(unconfirmed));
             }

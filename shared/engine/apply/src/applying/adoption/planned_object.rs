@@ -89,9 +89,10 @@ mod tests {
         };
         let unset = || Value::null(Type::Bool);
         let config = object([Some("planted-7f"), None, None], unset());
-        let found = object([None, Some("planted-7f"), Some("db://planted-7f@host")], unset());
-        assert_eq!(conceal(&config, &found, &schema), object([None; 3], Value::from(true)));
-        assert!(contradictions(&config, &found, &schema).is_empty());
+        let remote_object =
+            object([None, Some("planted-7f"), Some("db://planted-7f@host")], unset());
+        assert_eq!(conceal(&config, &remote_object, &schema), object([None; 3], Value::from(true)));
+        assert!(contradictions(&config, &remote_object, &schema).is_empty());
         let foreign = object([None, Some("theirs"), None], unset());
         assert_eq!(contradictions(&config, &foreign, &schema), ["value_wo".into()]);
 

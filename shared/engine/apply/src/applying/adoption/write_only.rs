@@ -52,12 +52,16 @@ fn plain_twin(path: &Path) -> Option<Path> {
 }
 
 /// The write-only arguments for which the provider read back another value.
-pub(super) fn contradictions(config: &Value, found: &Value, schema: &TypedSchema) -> Vec<Arc<str>> {
-    let found = found.unmark_deep();
+pub(super) fn contradictions(
+    config: &Value,
+    marked_actual: &Value,
+    schema: &TypedSchema,
+) -> Vec<Arc<str>> {
+    let actual = marked_actual.unmark_deep();
     configured(config, schema)
         .into_iter()
         .filter(|(path, value)| {
-            let read_back = plain_twin(path).and_then(|twin| twin.get(&found));
+            let read_back = plain_twin(path).and_then(|twin| twin.get(&actual));
             read_back.is_some_and(|read_back| !is_blank(&read_back) && read_back != *value)
         })
         .filter_map(|(path, _)| top_level_name(&path))

@@ -122,8 +122,8 @@ fn add_values(edges: &mut ConfigurationEdges<'_>, node: &ModuleNode) {
     for (name, output) in module.outputs.iter().filter(|(_, output)| output.ephemeral) {
         let id = edges.graph.add(Vertex::Output(path.clone(), name.clone()));
         edges.refer(id, node, &output.expression);
-        let whole = edges.graph.add(Vertex::WholeModule(path.clone()));
-        edges.graph.connect(whole, id);
+        let whole_module = edges.graph.add(Vertex::WholeModule(path.clone()));
+        edges.graph.connect(whole_module, id);
     }
     for (name, _) in module.variables.iter().filter(|(_, variable)| variable.ephemeral) {
         let validated = edges.graph.add(Vertex::Validation(path.clone(), name.clone()));

@@ -100,11 +100,11 @@ impl CallGroups {
             in_cycle.into_iter().map(|index| index.unwrap_or_else(&mut own_group)).collect();
         let mut groups: Vec<Group> = std::iter::repeat_with(Group::default).take(count).collect();
         for id in tied.ids() {
-            let own = group_of[id.index()];
+            let own_index = group_of[id.index()];
             for other in tied.dependencies(id).map(|on| group_of[on.index()]) {
-                if other != own {
-                    groups[own].prerequisites.push(other);
-                    groups[other].dependents.push(own);
+                if other != own_index {
+                    groups[own_index].prerequisites.push(other);
+                    groups[other].dependents.push(own_index);
                 }
             }
         }
@@ -126,9 +126,9 @@ impl CallGroups {
         let mut chain_to = vec![Cost::default(); graph.len()];
         let mut chains = vec![Cost::default(); count];
         for id in timeline.order.iter().copied() {
-            let own = self.index_of(id);
+            let own_index = self.index_of(id);
             let cost = costs.for_vertex(id);
-            let earlier = graph.dependencies(id).filter(|on| self.index_of(*on) == own);
+            let earlier = graph.dependencies(id).filter(|on| self.index_of(*on) == own_index);
             let before = earlier
                 .map(|on| chain_to[on.index()])
                 .max_by_key(|chain| chain.duration)
@@ -138,11 +138,13 @@ impl CallGroups {
                 work: before.work.saturating_add(cost.work),
                 ..cost
             };
-            chains[own] =
-                std::cmp::max_by_key(chains[own], chain_to[id.index()], |chain| chain.duration);
-            ends[own] = ends[own].max(timeline.ends[id.index()]);
-            calls[own] += usize::from(has_effects(graph.vertex(id)));
-            let group = &mut self.groups[own];
+            chains[own_index] =
+                std::cmp::max_by_key(chains[own_index], chain_to[id.index()], |chain| {
+                    chain.duration
+                });
+            ends[own_index] = ends[own_index].max(timeline.ends[id.index()]);
+            calls[own_index] += usize::from(has_effects(graph.vertex(id)));
+            let group = &mut self.groups[own_index];
             group.work = group.work.saturating_add(cost.work);
             group.is_limited |= cost.is_limited;
             let is_slower = |other| costs.for_vertex(other).duration < cost.duration;
@@ -159,9 +161,9 @@ impl CallGroups {
             follows_a_call[self.group_of[index]] |= follows;
         }
         for (id, bond) in ties.bonds {
-            let own = self.index_of(id);
-            let group = &mut self.groups[own];
-            let is_tied = calls[own] > 1 || matches!(bond, Bond::WrittenFile(_));
+            let own_index = self.index_of(id);
+            let group = &mut self.groups[own_index];
+            let is_tied = calls[own_index] > 1 || matches!(bond, Bond::WrittenFile(_));
             if group.estimate.is_some() || !is_tied {
                 continue;
             }
@@ -169,12 +171,12 @@ impl CallGroups {
                 .prerequisites
                 .iter()
                 .filter(|other| follows_a_call[**other])
-                .map(|other| ends[*other].max(ends[own]))
+                .map(|other| ends[*other].max(ends[own_index]))
                 .max();
             group.estimate = Some(GroupEstimate {
                 bond,
-                chain: chains[own].duration,
-                chain_work: chains[own].work,
+                chain: chains[own_index].duration,
+                chain_work: chains[own_index].work,
                 work: group.work,
                 is_limited: group.is_limited,
                 parallelism: costs.parallelism,

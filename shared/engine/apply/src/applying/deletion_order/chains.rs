@@ -72,9 +72,9 @@ impl<'a> Chains<'a> {
                 Link::Dependency(_) => Vec::new(),
             };
             for link in next {
-                let known = links.len();
+                let count_before = links.len();
                 let on = links.add(link);
-                pending.extend((links.len() > known).then_some(on));
+                pending.extend((links.len() > count_before).then_some(on));
                 links.connect(id, on);
             }
         }
@@ -128,7 +128,10 @@ impl<'a> Chains<'a> {
                 waiters.entry((part.change.address.config(), on)).or_default().push(part.id);
             }
         }
-        waiters.into_iter().filter_map(|((_, on), all)| Some((joins.before(all)?, on))).collect()
+        waiters
+            .into_iter()
+            .filter_map(|((_, on), waiting_ids)| Some((joins.before(waiting_ids)?, on)))
+            .collect()
     }
 
     /// The part that a link stands for, if it does this work.

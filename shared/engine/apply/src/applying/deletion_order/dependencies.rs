@@ -24,10 +24,10 @@ impl<'a> Dependencies<'a> {
     pub(super) fn recorded(plan: &'a Plan) -> Self {
         let planned: HashMap<_, _> =
             of_current(plan).map(|change| (&change.address, change)).collect();
-        let mut found = Dependencies::default();
+        let mut dependencies = Dependencies::default();
         for (address, instance) in &plan.prior.instances {
             for (key, object) in &instance.deposed {
-                found.add(address, Some(key), &object.dependencies);
+                dependencies.add(address, Some(key), &object.dependencies);
             }
             let Some(list) = instance.current.as_ref().map(|object| &object.dependencies) else {
                 continue;
@@ -37,47 +37,47 @@ impl<'a> Dependencies<'a> {
                 Some(change) if change.action == Action::Delete && change.dependencies != *list => {
                     let kept: HashSet<_> = change.dependencies.iter().collect();
                     let list = list.iter().filter(|on| kept.contains(on)).cloned().collect();
-                    found.add(address, None, &list);
+                    dependencies.add(address, None, &list);
                 }
-                Some(change) if !touches_object(change) => found.pass_on(address, list),
-                _ => found.add(address, None, list),
+                Some(change) if !touches_object(change) => dependencies.pass_on(address, list),
+                _ => dependencies.add(address, None, list),
             }
         }
         // If a resource has lost its records, as in a failed replacement, its block fills the gap.
         for (address, list) in of_blocks(plan) {
-            found.resources.entry(address.config()).or_insert_with(|| [list.clone()].into());
+            dependencies.resources.entry(address.config()).or_insert_with(|| [list.clone()].into());
         }
-        found
+        dependencies
     }
 
     /// The dependencies of the instances that are still configured.
     pub(super) fn configured(plan: &'a Plan) -> Self {
-        let mut found = Dependencies::default();
+        let mut dependencies = Dependencies::default();
         if plan.mode == PlanMode::Destroy {
             // Chains lead through data sources too, and a destroy plan has only their records.
-            found = Dependencies::recorded(plan);
+            dependencies = Dependencies::recorded(plan);
             of_current(plan)
-                .for_each(|change| found.add(&change.address, None, &change.dependencies));
+                .for_each(|change| dependencies.add(&change.address, None, &change.dependencies));
         } else {
-            of_blocks(plan).for_each(|(address, list)| found.add(address, None, list));
+            of_blocks(plan).for_each(|(address, list)| dependencies.add(address, None, list));
         }
-        found
+        dependencies
     }
 
     /// The dependencies that an object's own record names by their present addresses, if the plan
     /// changes or deletes that object.
     pub(super) fn certain(plan: &'a Plan) -> Self {
-        let mut found = Dependencies::default();
+        let mut dependencies = Dependencies::default();
         for change in of_current(plan).filter(|change| touches_object(change)) {
             let address = &change.address;
             if let Some(instance) = plan.recorded(address) && let Some(object) = &instance.current
                 // An object may have moved into the resource that it depended on.
                 && !object.dependencies.contains(&address.config())
             {
-                found.objects.insert((address, None), object.dependencies.clone());
+                dependencies.objects.insert((address, None), object.dependencies.clone());
             }
         }
-        found
+        dependencies
     }
 
     /// The same direct dependencies, without any indirect ones.

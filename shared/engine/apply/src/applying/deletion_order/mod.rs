@@ -61,20 +61,20 @@ pub(super) fn order(graph: &mut Graph<Vertex>, plan: &Plan, parts: &[Part<'_>]) 
     };
     // These are in order of priority. The records come first, because the configuration may have
     // reversed a dependency.
-    let mut wanted = protect_within_providers(joins, parts, &recorded.only_direct());
-    wanted.extend(protect_within_providers(joins, parts, &recorded));
+    let mut optional_waits = protect_within_providers(joins, parts, &recorded.only_direct());
+    optional_waits.extend(protect_within_providers(joins, parts, &recorded));
     let chains = Chains::new(parts, &recorded);
-    wanted.extend(chains.after_dependencies(joins, FOLLOWING));
-    wanted.extend(deposed);
-    wanted.extend(chains.after_dependents(joins, PROTECTING));
-    wanted.extend(chains.after_dependencies(joins, PREFERRED));
+    optional_waits.extend(chains.after_dependencies(joins, FOLLOWING));
+    optional_waits.extend(deposed);
+    optional_waits.extend(chains.after_dependents(joins, PROTECTING));
+    optional_waits.extend(chains.after_dependencies(joins, PREFERRED));
     let chains = Chains::new(parts, &Dependencies::configured(plan));
-    wanted.extend(chains.after_dependents(joins, PROTECTING));
-    wanted.extend(chains.after_dependencies(joins, FOLLOWING));
-    wanted.extend(chains.after_dependencies(joins, PREFERRED));
+    optional_waits.extend(chains.after_dependents(joins, PROTECTING));
+    optional_waits.extend(chains.after_dependencies(joins, FOLLOWING));
+    optional_waits.extend(chains.after_dependencies(joins, PREFERRED));
 
     required.into_iter().for_each(|(from, on)| graph.connect(from, on));
-    graph.connect_joins_where_acyclic(&wanted, |vertex| matches!(vertex, Vertex::Join(_)));
+    graph.connect_joins_where_acyclic(&optional_waits, |vertex| matches!(vertex, Vertex::Join(_)));
 }
 
 /// The protecting waits between the parts of each provider. Those between providers rank lower,

@@ -39,7 +39,7 @@ impl MatchedObject {
 }
 
 fn is_part_of(secret: &Value, id: &str) -> bool {
-    let mut found = secret.as_str().is_some_and(|text| !text.is_empty() && id.contains(text));
-    secret.for_each_child(|_, child| found |= is_part_of(child, id));
-    found
+    let mut is_found = secret.as_str().is_some_and(|text| !text.is_empty() && id.contains(text));
+    secret.for_each_child(|_, child| is_found |= is_part_of(child, id));
+    is_found
 }

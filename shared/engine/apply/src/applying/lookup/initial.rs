@@ -30,8 +30,8 @@ impl Settling<'_> {
         let is_cleared = self.rule().is_some_and(|rule| rule.cleared.as_deref() == Some(name));
         match value.kind() {
             values::Kind::Set(element, rules) if is_cleared => {
-                let own = rules.iter().filter(|rule| !is_default_rule(rule));
-                Value::set(element.clone(), own.cloned().collect())
+                let added_rules = rules.iter().filter(|rule| !is_default_rule(rule));
+                Value::set(element.clone(), added_rules.cloned().collect())
             }
             _ => value.clone(),
         }
@@ -40,9 +40,9 @@ impl Settling<'_> {
     /// The attribute that still has an element which the remote system adds and the create then
     /// removes. It is returned only if the configuration does not set it, so that no plan would
     /// show it.
-    pub(crate) fn leftover(&self, config: &Value, found: &Value) -> Option<&'static str> {
+    pub(crate) fn leftover(&self, config: &Value, actual: &Value) -> Option<&'static str> {
         let name = self.rule()?.cleared.as_deref()?;
-        let value = found.attribute(name)?;
+        let value = actual.attribute(name)?;
         (config.attribute(name)?.is_null() && self.without_initial(name, &value) != value)
             .then_some(name)
     }

@@ -39,9 +39,10 @@ impl Locator {
             schema.identity().filter(|i| i.attributes.values().any(|a| a.required_for_import))?;
         let mut attributes = serde_json::Map::new();
         for (name, attribute) in &identity.attributes {
-            let own = schema.block.attributes.get(name);
-            let is_usable =
-                own.is_some_and(|own| own.implied_type() == attribute.ty && !own.sensitive);
+            let schema_attribute = schema.block.attributes.get(name);
+            let is_usable = schema_attribute.is_some_and(|in_schema| {
+                in_schema.implied_type() == attribute.ty && !in_schema.sensitive
+            });
             let configured = if is_usable { config.attribute(name) } else { None };
             let configured = configured.filter(|value| {
                 value.is_wholly_known() && !value.is_null() && !value.deep_marks().is_sensitive()

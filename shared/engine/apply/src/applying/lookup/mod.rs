@@ -200,8 +200,8 @@ impl Settling<'_> {
         let (name, fact) = listed.get_key_value(name)?;
         let region = if fact.flag.is_some() { new.region() } else { None };
         let key = (self.configured.clone(), name.as_str(), region.clone());
-        if let Some(known) = new.facts.known().get(&key) {
-            return Some(known.clone());
+        if let Some(cached) = new.facts.known().get(&key) {
+            return Some(cached.clone());
         }
         let arguments = (fact.flag.as_deref().map(|flag| (flag, Value::from(true))).into_iter())
             .chain(region.map(|region| (aws::REGION, Value::string(region))));
@@ -307,7 +307,7 @@ impl Settling<'_> {
         };
         let arguments = arguments.iter().map(|(name, text)| (&**name, Value::string(text)));
         match self.read_data(&self.address.resource.ty, arguments.collect()).await {
-            Ok(found) => text(&found, id).map(Some).ok_or_else(unsupported),
+            Ok(result) => text(&result, id).map(Some).ok_or_else(unsupported),
             Err(CallFailure::Refused(reported)) if reported.iter().any(is_not_found) => Ok(None),
             Err(failure) => Err(failure),
         }
@@ -343,13 +343,13 @@ impl Settling<'_> {
         if self.rule().is_some_and(|rule| rule.skips_import) && identity.is_none() {
             let (id, region) =
                 id.split_once('@').map_or((id, None), |(id, region)| (id, Some(region)));
-            let known = [("id", id)]
+            let known_attributes = [("id", id)]
                 .into_iter()
                 .chain(region.map(|region| (aws::REGION, region)))
                 .map(|(name, text)| (name, Value::string(text)));
             return Ok(Some(Object::from_value(with_attributes(
                 &self.schema.block.empty_value(),
-                known,
+                known_attributes,
             ))));
         }
         let request = ImportResourceRequest {

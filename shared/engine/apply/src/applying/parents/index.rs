@@ -106,9 +106,11 @@ impl Index {
         }
         if self.dependencies.contains(&address.config()) {
             for module in [None, Some(address.module.clone())] {
-                let known = self.by_value.entry((address.config(), module)).or_default();
+                let parents_by_value = self.by_value.entry((address.config(), module)).or_default();
                 for value in attributes.keys().filter_map(|name| string(name)) {
-                    let holder = known.entry(value.into()).or_insert_with(|| Some(address.clone()));
+                    let holder = parents_by_value
+                        .entry(value.into())
+                        .or_insert_with(|| Some(address.clone()));
                     holder.take_if(|holder| holder != address);
                 }
             }
@@ -128,27 +130,28 @@ impl Index {
             .filter_map(|scope| self.by_value.get(&scope))
             .collect();
         let implicit = IMPLICIT.iter().find(|(ty, ..)| *ty == &*child.address.resource.ty);
-        let own = child.address.config();
+        let own_resource = child.address.config();
         let is_parent = |address: &&ResourceInstance| {
             self.objects.get(*address).is_some_and(|(provider, dependencies)| {
                 provider.ty == child.provider.ty
                     && **address != child.address
-                    && !dependencies.contains(&own)
+                    && !dependencies.contains(&own_resource)
             })
         };
         let mut parents = BTreeSet::new();
         for string in &child.strings {
-            let mut named: Vec<_> = dependencies
+            let mut named_parents: Vec<_> = dependencies
                 .iter()
-                .filter_map(|known| known.get(string)?.as_ref())
+                .filter_map(|by_value| by_value.get(string)?.as_ref())
                 .filter(is_parent)
                 .collect();
-            if named.is_empty() {
+            if named_parents.is_empty() {
                 let holders = self.by_identifier.get(string).into_iter().flat_map(BTreeMap::values);
-                named.extend(holders.flatten().filter(is_parent));
+                named_parents.extend(holders.flatten().filter(is_parent));
             }
-            named.extend(implicit.and_then(|(ty, ..)| self.implicit.get(&(*ty, string.clone()))));
-            parents.extend(named.into_iter().cloned());
+            named_parents
+                .extend(implicit.and_then(|(ty, ..)| self.implicit.get(&(*ty, string.clone()))));
+            parents.extend(named_parents.into_iter().cloned());
         }
         parents
     }

@@ -222,8 +222,8 @@ impl Parents {
     /// must see the same values as without a pause.
     pub(super) async fn pause(&self, walk: &ApplyWalk) {
         self.read_ended(walk).await;
-        if let Some(own) = self.log_changes(walk).await {
-            warn(walk, self.log.left_unrecorded(&own).await);
+        if let Some(own_changes) = self.log_changes(walk).await {
+            warn(walk, self.log.left_unrecorded(&own_changes).await);
         }
     }
 
@@ -231,7 +231,7 @@ impl Parents {
     /// the new values.
     pub(super) async fn commit(&self, walk: &ApplyWalk) -> Vec<(ResourceInstance, Value)> {
         self.read_again(walk).await;
-        let Some(mut own) = self.log_changes(walk).await else { return Vec::new() };
+        let Some(mut own_changes) = self.log_changes(walk).await else { return Vec::new() };
         let after = std::mem::take(&mut self.state().after);
         let writes: Vec<_> = after.iter().map(|(at, value)| self.record(walk, at, value)).collect();
         let parallelism = walk.context.environment.parallelism.max(1);
@@ -245,8 +245,8 @@ impl Parents {
                 Written::Failed => drop(unrecorded.insert(address)),
             }
         }
-        own.retain(|change| unrecorded.contains(&change.address));
-        warn(walk, self.log.left_unrecorded(&own).await);
+        own_changes.retain(|change| unrecorded.contains(&change.address));
+        warn(walk, self.log.left_unrecorded(&own_changes).await);
         values
     }
 
@@ -282,7 +282,7 @@ impl Parents {
             let state = self.state();
             state.before.keys().chain(state.after.keys()).cloned().collect()
         };
-        let mut own = Vec::new();
+        let mut own_changes = Vec::new();
         let mut outside = Vec::new();
         for address in addresses {
             let Some(recorded) = self.recorded_or_planned(walk, &address) else { continue };
@@ -292,16 +292,17 @@ impl Parents {
             let result = walk.records.is_touched(&address).then_some(value);
             let Some(after) = state.after.get(&address).or(result) else { continue };
             match before.as_ref().or(state.created.contains(&address).then_some(value)) {
-                Some(before) => own.push(recorded.change(&address, before, after)),
+                Some(before) => own_changes.push(recorded.change(&address, before, after)),
                 None => outside.push(recorded.change(&address, value, after)),
             }
         }
-        own.retain(|change| change.before != change.after);
+        own_changes.retain(|change| change.before != change.after);
         let mut logged = self.log.changed_outside(&outside).await;
-        if logged.is_ok() && !own.is_empty() {
-            logged = self.log.changed_during_calls(&own, &self.records.known_instances()).await;
+        if logged.is_ok() && !own_changes.is_empty() {
+            logged =
+                self.log.changed_during_calls(&own_changes, &self.records.known_instances()).await;
         }
-        warn(walk, logged).then_some(own)
+        warn(walk, logged).then_some(own_changes)
     }
 
     fn value_before(&self, address: &ResourceInstance) -> Option<Value> {
@@ -405,8 +406,9 @@ impl Parents {
 
 /// Whether separate resources are known to fill the attribute, even if its parent sets it too.
 fn is_filled_by_children(ty: &str, path: &Path) -> bool {
-    let mut own = parts(ty).iter().filter(|part| part.parents.iter().any(|parent| parent == ty));
-    own.any(|part| path.starts_with(&Path::attribute(part.attribute.as_str())))
+    let mut own_parts =
+        parts(ty).iter().filter(|part| part.parents.iter().any(|parent| parent == ty));
+    own_parts.any(|part| path.starts_with(&Path::attribute(part.attribute.as_str())))
 }
 
 /// The result of recording a parent.

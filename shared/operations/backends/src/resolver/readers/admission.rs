@@ -82,12 +82,12 @@ impl Owners {
     /// unprotected estate claims the state. If nothing else has the state, a listing confirms one.
     pub(super) async fn believable(
         &self,
-        found: Vec<RecordedEstate>,
+        matches: Vec<RecordedEstate>,
         wanted: &Wanted<'_>,
     ) -> Result<Vec<RecordedEstate>, Failure> {
-        let Some(access) = &self.access else { return Ok(found) };
+        let Some(access) = &self.access else { return Ok(matches) };
         let (claimed, trusted): (Vec<RecordedEstate>, Vec<RecordedEstate>) =
-            found.into_iter().partition(|records| {
+            matches.into_iter().partition(|records| {
                 access.boundary(&records.entry.name) == Boundary::Untrusted
                     && !self.holds_file(records, wanted)
             });
@@ -135,12 +135,12 @@ impl Owners {
     }
 
     /// Whether the state is a file in the estate's directory, which the commit defines.
-    fn holds_file(&self, found: &RecordedEstate, Wanted { backend, .. }: &Wanted<'_>) -> bool {
+    fn holds_file(&self, matched: &RecordedEstate, Wanted { backend, .. }: &Wanted<'_>) -> bool {
         if backend.kind != BackendSettings::LOCAL {
             return false;
         }
         let path = backend.string("path");
-        path.zip(found.entry.directory.as_deref()).is_some_and(|(path, directory)| {
+        path.zip(matched.entry.directory.as_deref()).is_some_and(|(path, directory)| {
             normalize(&self.known.working_directory.join(path)).parent() == Some(directory)
         })
     }

@@ -45,16 +45,16 @@ impl Account {
             if looks_up_endpoint { &[] } else { &["access_key", "sas_token"] };
         access.guard_endpoint(settings, "metadata_host", credentials)?;
         let cloud = Cloud::resolve(settings, access).await?;
-        let given = given_authorization(settings, access, &cloud).await?;
-        let (endpoint, authorization) = match given {
-            Some(given) if !looks_up_endpoint => {
-                (format!("https://{name}.blob.{}", cloud.storage), given)
+        let configured_authorization = given_authorization(settings, access, &cloud).await?;
+        let (endpoint, authorization) = match configured_authorization {
+            Some(configured) if !looks_up_endpoint => {
+                (format!("https://{name}.blob.{}", cloud.storage), configured)
             }
-            given => {
+            from_settings => {
                 let resource = Resource::find(settings, access, &cloud, &name).await?;
                 let failed = |problem| settings.no_credentials(problem);
-                let authorization = match given {
-                    Some(given) => given,
+                let authorization = match from_settings {
+                    Some(configured) => configured,
                     None => resource.key().await.map_err(failed)?,
                 };
                 (resource.endpoint().await.map_err(failed)?, authorization)

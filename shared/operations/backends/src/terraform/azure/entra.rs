@@ -57,8 +57,8 @@ fn agreed(
         .map(|path| access.read_setting(&file, path))
         .transpose()
         .map_err(|problem| settings.no_credentials(problem))?;
-    let given = settings.text(name)?.map(|text| text.trim().to_owned());
-    let mut values = [given, in_file, injected].into_iter().flatten();
+    let configured = settings.text(name)?.map(|text| text.trim().to_owned());
+    let mut values = [configured, in_file, injected].into_iter().flatten();
     let first = values.next();
     if values.all(|other| Some(other) == first) {
         Ok(first)
@@ -192,7 +192,7 @@ async fn from_pipeline(
         }
         None => ("GET", "value"),
     };
-    defaults.retain(|(name, _)| url.query_pairs().all(|(given, _)| given != *name));
+    defaults.retain(|(name, _)| url.query_pairs().all(|(parameter, _)| parameter != *name));
     url.query_pairs_mut().extend_pairs(defaults);
     let request = rest::bearer(Request::builder().method(method).uri(url.as_str()), token);
     let request =

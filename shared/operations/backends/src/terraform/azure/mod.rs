@@ -204,8 +204,8 @@ impl Container {
         let place = self.place(&blob);
         match self.find(Method::GET, &blob).await {
             // Terraform creates an empty blob to take its first lock.
-            Ok(found) => {
-                let file = found.map(Response::into_body).filter(|body| !body.is_empty());
+            Ok(response) => {
+                let file = response.map(Response::into_body).filter(|body| !body.is_empty());
                 Ok(BackendState { place, file })
             }
             Err(problem) => Err(BackendError::Refused { place, problem }),

@@ -39,8 +39,8 @@ pub(super) fn sign(
         ("content-length", Some("0")) | (_, None) => String::new(),
         (_, Some(value)) => value.to_owned(),
     }));
-    let own = headers.iter().filter(|(name, _)| name.starts_with("x-ms-"));
-    lines.extend(own.map(|(name, value)| format!("{name}:{value}")));
+    let azure_headers = headers.iter().filter(|(name, _)| name.starts_with("x-ms-"));
+    lines.extend(azure_headers.map(|(name, value)| format!("{name}:{value}")));
     lines.push(format!("/{account}{}", request.uri().path()));
     let query = url::form_urlencoded::parse(request.uri().query().unwrap_or_default().as_bytes());
     let query: BTreeMap<_, _> = query.collect();

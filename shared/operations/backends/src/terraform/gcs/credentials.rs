@@ -29,11 +29,11 @@ pub(super) async fn access_token(
 ) -> Result<Secret, BackendError> {
     let target = settings.text("impersonate_service_account")?;
     let delegates = settings.list("impersonate_service_account_delegates")?;
-    let given = settings.text("access_token")?;
+    let configured_token = settings.text("access_token")?;
     let credentials = settings.text("credentials")?;
     let token = async {
         let scope = if target.is_some() { PLATFORM_SCOPE } else { STORAGE_SCOPE };
-        let own = match given {
+        let own_token = match configured_token {
             Some(token) => Secret::new(token),
             None => {
                 let file = find_file(access, credentials)?;
@@ -43,14 +43,14 @@ pub(super) async fn access_token(
                 of_file(access, &file, scope).await?
             }
         };
-        let Some(target) = target else { return Ok(own) };
+        let Some(target) = target else { return Ok(own_token) };
         let resource = |account: &str| format!("projects/-/serviceAccounts/{account}");
         let url = format!(
             "https://iamcredentials.googleapis.com/v1/{}:generateAccessToken",
             resource(target)
         );
         let delegates: Vec<String> = delegates.into_iter().map(resource).collect();
-        impersonate(access, &own, &url, &json!(delegates), STORAGE_SCOPE).await
+        impersonate(access, &own_token, &url, &json!(delegates), STORAGE_SCOPE).await
     };
     token.await.map_err(|problem: String| settings.no_credentials(problem))
 }
@@ -108,15 +108,15 @@ async fn of_file(access: &Access, file: &Json, scope: &str) -> Result<Secret, St
         "external_account" => match optional(file, IMPERSONATION) {
             None => federation::exchange(access, file, scope).await,
             Some(url) => {
-                let own = federation::exchange(access, file, PLATFORM_SCOPE).await?;
-                impersonate(access, &own, url, &Json::Null, scope).await
+                let federated_token = federation::exchange(access, file, PLATFORM_SCOPE).await?;
+                impersonate(access, &federated_token, url, &Json::Null, scope).await
             }
         },
         "impersonated_service_account" => {
             let url = field(file, IMPERSONATION)?;
-            let own =
+            let source_token =
                 Box::pin(of_file(access, &file["source_credentials"], PLATFORM_SCOPE)).await?;
-            impersonate(access, &own, url, &file["delegates"], scope).await
+            impersonate(access, &source_token, url, &file["delegates"], scope).await
         }
         other => Err(format!("credentials of the type {:?} are not supported", rest::line(other))),
     }
@@ -124,14 +124,15 @@ async fn of_file(access: &Access, file: &Json, scope: &str) -> Result<Secret, St
 
 async fn impersonate(
     access: &Access,
-    own: &Secret,
+    source_token: &Secret,
     url: &str,
     delegates: &Json,
     scope: &str,
 ) -> Result<Secret, String> {
     let delegates = delegates.as_array().cloned().unwrap_or_default();
     let body = json!({ "scope": [scope], "delegates": delegates }).to_string();
-    let request = rest::bearer(Request::post(url), own).header(CONTENT_TYPE, "application/json");
+    let request =
+        rest::bearer(Request::post(url), source_token).header(CONTENT_TYPE, "application/json");
     let granted = access.fetch(request, body.into()).await;
     let failed = |problem| format!("the service account cannot be impersonated: {problem}");
     rest::token(&granted.map_err(failed)?, "accessToken")

@@ -105,8 +105,10 @@ impl BackendReader {
 
 /// The host's name, in one spelling.
 pub(super) fn host(settings: &BackendSettings) -> String {
-    let given = settings.string("hostname").unwrap_or(HOST);
-    given.parse::<HostName>().map_or_else(|_| given.to_owned(), |host| host.as_str().to_owned())
+    let hostname = settings.string("hostname").unwrap_or(HOST);
+    hostname
+        .parse::<HostName>()
+        .map_or_else(|_| hostname.to_owned(), |host| host.as_str().to_owned())
 }
 
 /// An organization's API, with a token.
@@ -190,13 +192,13 @@ impl Organization {
                 problem: problem.to_owned(),
             });
         }
-        let found = self.describe(&name).await.and_then(|workspace| {
+        let description = self.describe(&name).await.and_then(|workspace| {
             let id = workspace["id"].as_str().ok_or("the response is not a workspace")?;
             let mode = workspace["attributes"]["execution-mode"].as_str();
             Ok((escape(id), matches!(mode, Some("remote" | "agent"))))
         });
-        let (id, runs_remotely) =
-            found.map_err(|problem| BackendError::Refused { place: self.place(&name), problem })?;
+        let (id, runs_remotely) = description
+            .map_err(|problem| BackendError::Refused { place: self.place(&name), problem })?;
         Ok(Workspace { organization: self, name, id, runs_remotely })
     }
 
@@ -224,20 +226,27 @@ impl Organization {
         format!("{}/{}/{workspace}", self.host, self.name)
     }
 
-    async fn list(&self, what: &str, filters: &[(String, String)]) -> Result<Vec<Json>, String> {
-        let mut all = Vec::new();
+    async fn list(
+        &self,
+        collection: &str,
+        filters: &[(String, String)],
+    ) -> Result<Vec<Json>, String> {
+        let mut items = Vec::new();
         let mut page = 1;
         loop {
             let number = page.to_string();
             let mut query = vec![("page[size]", "100"), ("page[number]", &*number)];
             query.extend(filters.iter().map(|(name, value)| (&**name, &**value)));
-            let path =
-                format!("organizations/{}/{what}?{}", escape(&self.name), rest::query(&query));
+            let path = format!(
+                "organizations/{}/{collection}?{}",
+                escape(&self.name),
+                rest::query(&query)
+            );
             let listed = rest::json(&rest::success(self.get(&path).await?)?);
-            all.extend(listed["data"].as_array().into_iter().flatten().cloned());
+            items.extend(listed["data"].as_array().into_iter().flatten().cloned());
             match listed["meta"]["pagination"]["next-page"].as_u64() {
                 Some(next) if next > page => page = next,
-                _ => return Ok(all),
+                _ => return Ok(items),
             }
         }
     }

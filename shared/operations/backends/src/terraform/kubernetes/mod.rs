@@ -180,10 +180,10 @@ async fn workspaces(secret: &StateSecret, suffix: &str) -> Result<BTreeSet<Strin
         place: format!("the namespace {}", secret.namespace),
         problem: error.to_string(),
     })?;
-    let own = listed
+    let with_suffix = listed
         .into_iter()
         .filter(|labels| labels.get("tfstateSecretSuffix").is_some_and(|label| label == suffix));
-    Ok(own.filter_map(|mut labels| labels.remove("tfstateWorkspace")).collect())
+    Ok(with_suffix.filter_map(|mut labels| labels.remove("tfstateWorkspace")).collect())
 }
 
 async fn read(secret: &StateSecret) -> Result<BackendState, BackendError> {
@@ -193,16 +193,16 @@ async fn read(secret: &StateSecret) -> Result<BackendState, BackendError> {
         |problem: &str| BackendError::Refused { place: place.clone(), problem: problem.to_owned() };
     let mut packed = Vec::new();
     for part in 0..MAX_PARTS {
-        let of_part = match part {
+        let part_name = match part {
             0 => name.clone(),
             part => format!("{name}-part-{part}"),
         };
-        let Some(mut values) = cluster.secret(namespace, &of_part).await? else { break };
+        let Some(mut values) = cluster.secret(namespace, &part_name).await? else { break };
         match values.remove(VALUE) {
             Some(value) => packed.extend_from_slice(&value),
             // The Secret exists, but no state has been written to it yet.
             None if part == 0 => break,
-            None => return Err(refused(&format!("{of_part} has no value {VALUE:?}"))),
+            None => return Err(refused(&format!("{part_name} has no value {VALUE:?}"))),
         }
     }
     if packed.is_empty() {
@@ -233,9 +233,9 @@ impl BackendReader {
         let is_absolute = |path: &str| expanded(path, Path::new(""), environment).is_absolute();
         let listed = backend.list("config_paths").unwrap_or_default();
         let mut in_block = listed.into_iter().chain(backend.string("config_path"));
-        let [one, many] = ["KUBE_CONFIG_PATH", "KUBE_CONFIG_PATHS"]
+        let [single, many] = ["KUBE_CONFIG_PATH", "KUBE_CONFIG_PATHS"]
             .map(|name| environment.variable(name).unwrap_or_default());
-        let mut in_environment = many.split(':').chain([&*one]).filter(|path| !path.is_empty());
+        let mut in_environment = many.split(':').chain([&*single]).filter(|path| !path.is_empty());
         let are_own = in_block
             .all(|path| path.starts_with("~/.kube/") && !path.contains("..") && is_absolute(path));
         !(are_own && in_environment.all(is_absolute))
@@ -257,11 +257,11 @@ fn access(
     if inside {
         return Ok(within);
     }
-    let one = settings
+    let single_path = settings
         .text("config_path")?
         .map(str::to_owned)
         .or_else(|| environment.variable("KUBE_CONFIG_PATH"));
-    let paths = match one {
+    let paths = match single_path {
         Some(path) => vec![path],
         None => match settings.list("config_paths")?.as_slice() {
             [] => {
@@ -290,11 +290,11 @@ fn access(
 /// Resolves a path against the working directory, or against the home directory if it starts with
 /// `~`.
 fn expanded(path: &str, directory: &Path, environment: &dyn StoreEnvironment) -> PathBuf {
-    let of_home = match path {
+    let below_home = match path {
         "~" => Some(""),
         path => path.strip_prefix("~/"),
     };
-    match of_home.zip(environment.variable("HOME")) {
+    match below_home.zip(environment.variable("HOME")) {
         Some((rest, home)) => Path::new(&home).join(rest),
         None => directory.join(path),
     }

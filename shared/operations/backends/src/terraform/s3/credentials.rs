@@ -179,11 +179,11 @@ async fn assume(sts: &Client, role: &BackendSettings) -> Result<Credentials, Bac
         )),
         _ => refused(failure.to_string()).transient_if(failure.transient.is_some()),
     })?;
-    let given =
+    let credentials =
         answer.credentials.ok_or_else(|| refused("STS returned no credentials".to_owned()))?;
-    let key = given.access_key_id;
-    let secret = given.secret_access_key;
-    let token = given.session_token;
-    let expires = SystemTime::try_from(given.expiration).ok();
+    let key = credentials.access_key_id;
+    let secret = credentials.secret_access_key;
+    let token = credentials.session_token;
+    let expires = SystemTime::try_from(credentials.expiration).ok();
     Ok(Credentials::new(key, secret, Some(token), expires, "AssumeRole"))
 }

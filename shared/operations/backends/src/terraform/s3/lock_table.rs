@@ -57,8 +57,10 @@ impl LockTable {
     /// The description of the lock's holder, if there is a lock.
     pub(super) async fn holder(&self) -> Result<Option<String>, String> {
         let get = json!({ "Key": { "LockID": { "S": self.path } }, "ConsistentRead": true });
-        let found = self.send("GetItem", get).await?;
-        Ok(found.get("Item").map(|item| item["Info"]["S"].as_str().unwrap_or_default().to_owned()))
+        let response = self.send("GetItem", get).await?;
+        Ok(response
+            .get("Item")
+            .map(|item| item["Info"]["S"].as_str().unwrap_or_default().to_owned()))
     }
 
     /// Releases the lock if its holder matches `info`.
@@ -85,8 +87,8 @@ impl LockTable {
     /// Whether the table has a digest that does not match `state`.
     pub(super) async fn contradicts(&self, state: &[u8]) -> Result<bool, String> {
         let key = json!({ "LockID": { "S": format!("{}-md5", self.path) } });
-        let found = self.send("GetItem", json!({ "Key": key, "ConsistentRead": true })).await?;
-        let digest = found["Item"]["Digest"]["S"].as_str().unwrap_or_default();
+        let response = self.send("GetItem", json!({ "Key": key, "ConsistentRead": true })).await?;
+        let digest = response["Item"]["Digest"]["S"].as_str().unwrap_or_default();
         Ok(!digest.is_empty() && !digest.eq_ignore_ascii_case(&hex::encode(Md5::digest(state))))
     }
 

@@ -219,11 +219,11 @@ impl S3Backend {
         credentials::check_account(settings, &sdk).await?;
         // As in Terraform, a custom endpoint takes precedence over the variants of AWS's own. The
         // SDK would refuse the combination.
-        let of_bucket = match s3.endpoint {
+        let bucket_sdk = match s3.endpoint {
             Some(_) => sdk.to_builder().use_fips(false).use_dual_stack(false).build(),
             None => sdk.clone(),
         };
-        Ok(S3Backend { connection: S3Connection::new(s3, &of_bucket)?, objects, sdk })
+        Ok(S3Backend { connection: S3Connection::new(s3, &bucket_sdk)?, objects, sdk })
     }
 
     pub(crate) async fn read(&self, workspace: &str) -> Result<BackendState, BackendError> {

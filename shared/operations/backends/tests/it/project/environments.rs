@@ -90,7 +90,7 @@ fn a_table_without_a_directory_changes_one_environment() {
 
 #[test]
 fn entries_that_are_ambiguous_or_define_nothing_are_refused() {
-    for (more, says) in [
+    for (extra_text, says) in [
         ("[estates.app-dev]\ndirectory = 'other'", "the same records"),
         ("[estates.'{env}-dev']\ndirectory = 'other'\nenvironments = ['app']", "the same records"),
         ("[estates.app-gone]\nprepare = 'x'", "`directory` is missing"),
@@ -114,7 +114,7 @@ fn entries_that_are_ambiguous_or_define_nothing_are_refused() {
             "would conflict",
         ),
     ] {
-        let error = parse(&format!("{APP}{more}")).unwrap_err().to_string();
-        assert!(error.contains(says), "{more}: {error}");
+        let error = parse(&format!("{APP}{extra_text}")).unwrap_err().to_string();
+        assert!(error.contains(says), "{extra_text}: {error}");
     }
 }

@@ -9,11 +9,11 @@ fn table(text: &str) -> PolicyTable {
 
 #[test]
 fn a_policy_is_a_command_or_a_bundle() {
-    let both = "command = [\"a\"]\nopa = { program = \"opa\", bundle = \"b\" }\n";
+    let command_and_opa = "command = [\"a\"]\nopa = { program = \"opa\", bundle = \"b\" }\n";
     for (text, says) in [
         ("", "either command"),
         ("command = []", "either command"),
-        (both, "either command"),
+        (command_and_opa, "either command"),
         ("command = [\"a\"]\ntime_out = \"10m\"", "at most 300s"),
     ] {
         let wrong = table(text).check().unwrap_err();

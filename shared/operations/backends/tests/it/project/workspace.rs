@@ -26,10 +26,10 @@ fn no_two_workspaces_are_one_estate() {
     for name in [".a", "a..b"] {
         assert!(matches!(estate("service", name, &project), Err(WorkspaceError::Dots(_))));
     }
-    let all = [("a", "b"), ("a.", "b"), ("a..b", "c"), ("a", "b.c"), ("a..b.", "c")];
+    let pairs = [("a", "b"), ("a.", "b"), ("a..b", "c"), ("a", "b.c"), ("a..b.", "c")];
     let names: std::collections::BTreeSet<String> =
-        all.iter().map(|(of, name)| estate(of, name, &project).unwrap()).collect();
-    assert_eq!(names.len(), all.len());
+        pairs.iter().map(|(of, name)| estate(of, name, &project).unwrap()).collect();
+    assert_eq!(names.len(), pairs.len());
 }
 
 #[test]

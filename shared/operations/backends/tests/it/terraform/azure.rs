@@ -8,9 +8,9 @@ const LOGIN: &str = "POST https://login.microsoftonline.com/tenant/oauth2/v2.0/t
 const APPLICATION: [(&str, &str); 3] =
     [("ARM_TENANT_ID", "tenant"), ("ARM_CLIENT_ID", "client"), ("ARM_USE_AZUREAD", "true")];
 
-fn backend(more: Json) -> BackendSettings {
+fn backend(overrides: Json) -> BackendSettings {
     let usual = json!({ "storage_account_name": "acme", "container_name": "states", "key": "net" });
-    settings("azurerm", usual, more)
+    settings("azurerm", usual, overrides)
 }
 
 fn scene() -> Scene {
@@ -24,11 +24,11 @@ fn scene() -> Scene {
 async fn a_key_comes_before_a_sas_token_and_that_before_entra() {
     let scene = scene();
     let backend = backend(json!({}));
-    let given =
+    let credentials =
         [("ARM_ACCESS_KEY", "a2V5"), ("ARM_SAS_TOKEN", "?sig=s"), ("ARM_CLIENT_SECRET", "canary")];
     for (skipped, authorization) in ["SharedKey acme:", "", "Bearer entra"].into_iter().enumerate()
     {
-        let variables = [&given[skipped..], &APPLICATION[..]].concat();
+        let variables = [&credentials[skipped..], &APPLICATION[..]].concat();
         assert_eq!(scene.read(&backend, &variables).await, Ok(true));
         assert!(scene.header(BLOB, "authorization").starts_with(authorization));
         assert_eq!(scene.request(BLOB).uri().query(), authorization.is_empty().then_some("sig=s"));
@@ -48,7 +48,7 @@ async fn an_oidc_token_comes_from_a_file_aks_or_a_pipeline() {
     ];
     let pipelines =
         [("SYSTEM_OIDCREQUESTURI", "https://ado.test/"), ("SYSTEM_ACCESSTOKEN", "canary")];
-    for (more, variables, assertion) in [
+    for (overrides, variables, assertion) in [
         (json!({ "use_oidc": true, "oidc_token_file_path": "oidc" }), &github[..], "in-file"),
         (
             json!({ "use_aks_workload_identity": true }),
@@ -62,7 +62,7 @@ async fn an_oidc_token_comes_from_a_file_aks_or_a_pipeline() {
             "pipelines",
         ),
     ] {
-        scene.read(&backend(more), &[variables, &APPLICATION[..]].concat()).await.unwrap();
+        scene.read(&backend(overrides), &[variables, &APPLICATION[..]].concat()).await.unwrap();
         assert_eq!(scene.form(LOGIN)["client_assertion"], assertion);
     }
 }

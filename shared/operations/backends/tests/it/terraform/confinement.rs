@@ -25,15 +25,15 @@ fn run() -> Scene {
     scene
 }
 
-fn gcs(more: Json) -> BackendSettings {
-    settings("gcs", json!({ "bucket": "b" }), more)
+fn gcs(overrides: Json) -> BackendSettings {
+    settings("gcs", json!({ "bucket": "b" }), overrides)
 }
 
-fn azure(more: Json) -> BackendSettings {
+fn azure(overrides: Json) -> BackendSettings {
     settings(
         "azurerm",
         json!({ "storage_account_name": "a", "container_name": "c", "key": "k" }),
-        more,
+        overrides,
     )
 }
 
@@ -54,8 +54,8 @@ async fn a_commit_names_only_its_own_files() {
     let outside = machine.write("key", format!("{}=", "A".repeat(43)));
     let backend = azure(json!({ "oidc_token_file_path": outside }));
     assert_nothing_sent(&scene, &backend, &APPLICATION, "outside the repository").await;
-    let named = [&APPLICATION[..], &[("ARM_OIDC_TOKEN_FILE_PATH", &*outside)]].concat();
-    assert_eq!(scene.read(&backend, &named).await, Ok(true));
+    let with_token_file = [&APPLICATION[..], &[("ARM_OIDC_TOKEN_FILE_PATH", &*outside)]].concat();
+    assert_eq!(scene.read(&backend, &with_token_file).await, Ok(true));
 
     let key = |path: &str| gcs(json!({ "access_token": "t", "encryption_key": path }));
     assert_nothing_sent(&scene, &key(&outside), &[], "32 bytes").await;
@@ -69,8 +69,11 @@ async fn a_commit_names_only_its_own_files() {
         let backend = gcs(json!({ "credentials": credentials }));
         assert_nothing_sent(&scene, &backend, &[], "cannot come from a commit").await;
     }
-    let given = federated.to_string();
-    assert_eq!(scene.read(&gcs(json!({})), &[("GOOGLE_CREDENTIALS", &given)]).await, Ok(true));
+    let credentials_json = federated.to_string();
+    assert_eq!(
+        scene.read(&gcs(json!({})), &[("GOOGLE_CREDENTIALS", &credentials_json)]).await,
+        Ok(true)
+    );
 }
 
 #[tokio::test]
@@ -78,19 +81,19 @@ async fn a_host_that_a_commit_names_gets_only_that_commits_credentials() {
     let mut scene = run();
     let custom = gcs(json!({ "storage_custom_endpoint": ENDPOINT }));
     let token = ("GOOGLE_OAUTH_ACCESS_TOKEN", "canary");
-    let own = gcs(json!({ "storage_custom_endpoint": ENDPOINT, "access_token": "own" }));
+    let with_own_token = gcs(json!({ "storage_custom_endpoint": ENDPOINT, "access_token": "own" }));
     for (backend, variable) in [
         (&custom, token),
         (&custom, ("GOOGLE_APPLICATION_CREDENTIALS", "file")),
-        (&own, ("GOOGLE_ENCRYPTION_KEY", "canary")),
+        (&with_own_token, ("GOOGLE_ENCRYPTION_KEY", "canary")),
         (&azure(json!({ "metadata_host": "other.test" })), ("ARM_CLIENT_SECRET", "canary")),
         (&azure(json!({ "oidc_request_url": ENDPOINT })), ("ARM_OIDC_REQUEST_TOKEN", "canary")),
     ] {
         let variables = [&APPLICATION[..], &[variable]].concat();
         assert_nothing_sent(&scene, backend, &variables, "comes from the commit").await;
     }
-    assert_eq!(scene.read(&own, &[token]).await, Ok(true));
-    let opened = scene.reader(&[]).open(&own, "default", holder()).await;
+    assert_eq!(scene.read(&with_own_token, &[token]).await, Ok(true));
+    let opened = scene.reader(&[]).open(&with_own_token, "default", holder()).await;
     assert!(opened.is_err_and(|error| error.to_string().contains("would receive the state")));
 
     let deployed = [("storage_custom_endpoint", ENDPOINT), ("token", "canary")];
@@ -123,7 +126,8 @@ async fn a_remote_state_gets_the_http_password_only_on_the_deployments_server() 
 
 #[tokio::test]
 async fn a_commit_cannot_weaken_the_connection_of_an_http_backend() {
-    let http = |more| settings("http", json!({ "address": "https://states.test/own" }), more);
+    let http =
+        |overrides| settings("http", json!({ "address": "https://states.test/own" }), overrides);
     let mut scene = run();
     let unverified = http(json!({ "skip_cert_verification": true }));
     assert_nothing_sent(&scene, &unverified, &[], "comes from the commit").await;

@@ -6,8 +6,8 @@ const OBJECT: &str =
     "GET https://storage.googleapis.com/storage/v1/b/states/o/net%2Fdefault.tfstate?alt=media";
 const TOKEN: (&str, &str) = ("GOOGLE_OAUTH_ACCESS_TOKEN", "canary");
 
-fn backend(more: Json) -> BackendSettings {
-    settings("gcs", json!({ "bucket": "states", "prefix": "net" }), more)
+fn backend(overrides: Json) -> BackendSettings {
+    settings("gcs", json!({ "bucket": "states", "prefix": "net" }), overrides)
 }
 
 fn scene() -> Scene {
@@ -108,7 +108,7 @@ async fn a_customer_key_is_sent_with_its_digest() {
 async fn unsupported_settings_and_credentials_are_refused_by_name() {
     let scene = scene();
     let executable = federated(json!({ "executable": { "command": "canary" } })).to_string();
-    for (more, says) in [
+    for (overrides, says) in [
         (json!({}), "metadata server"),
         (json!({ "universe_domain": "example.test" }), "universe_domain"),
         (json!({ "credentials": "canary" }), "neither JSON nor"),
@@ -117,7 +117,7 @@ async fn unsupported_settings_and_credentials_are_refused_by_name() {
         (json!({ "encryption_key": "canary" }), "32 bytes"),
         (json!({ "encryption_key": "a", "kms_encryption_key": "b" }), "kms_encryption_key"),
     ] {
-        scene.assert_refused(&backend(more), &[], says).await;
+        scene.assert_refused(&backend(overrides), &[], says).await;
         assert!(scene.internet.requests.lock().unwrap().is_empty());
     }
 }

@@ -22,8 +22,8 @@ const VERSION: &str = "/api/v2/workspaces/ws-1/current-state-version";
 const DOWNLOAD: &str = "https://archive.test/1";
 const TOKEN: (&str, &str) = ("TF_TOKEN_app_terraform_io", "canary");
 
-fn backend(kind: &str, more: Json) -> BackendSettings {
-    settings(kind, json!({ "organization": "acme", "workspaces": { "name": "net" } }), more)
+fn backend(kind: &str, overrides: Json) -> BackendSettings {
+    settings(kind, json!({ "organization": "acme", "workspaces": { "name": "net" } }), overrides)
 }
 
 fn workspace(may_read: bool) -> Json {
@@ -252,7 +252,7 @@ async fn tfe_outputs_of_a_migrated_workspace_come_from_its_records() {
     let read = read.value.unwrap();
     let zones = Value::list(Type::String, vec![Value::string("a")]);
     assert_eq!(read.attribute("id"), Some(Value::string("acme-net")));
-    let all = Value::object([("zones", zones.clone()), ("password", Value::string("p"))]);
-    assert_eq!(read.attribute("values"), Some(all));
+    let all_values = Value::object([("zones", zones.clone()), ("password", Value::string("p"))]);
+    assert_eq!(read.attribute("values"), Some(all_values));
     assert_eq!(read.attribute("nonsensitive_values"), Some(Value::object([("zones", zones)])));
 }

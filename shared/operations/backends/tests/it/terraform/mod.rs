@@ -160,10 +160,10 @@ impl Scene {
 }
 
 /// The settings in `usual`, overridden by those in `more`.
-fn settings(kind: &str, usual: Json, more: Json) -> BackendSettings {
-    let [usual, more] = [usual, more].map(|config| {
+fn settings(kind: &str, usual: Json, extra_settings: Json) -> BackendSettings {
+    let [usual, overrides] = [usual, extra_settings].map(|config| {
         let note = json!({ "backend": { "type": kind, "config": config } });
         BackendSettings::of_note(note.to_string().as_bytes()).unwrap().unwrap()
     });
-    usual.overridden_by(more)
+    usual.overridden_by(overrides)
 }

@@ -181,8 +181,8 @@ async fn a_plan_of_a_release_still_says_which_attributes_are_configured() {
     let mut saved = deployment.plan(PlanOptions::default()).await;
     let released = format!(r#"{{"{KNOWN}.a":["disk"]}}"#).into_bytes();
     saved.bundle.files.insert(".terraform/plumbline-configured.json".into(), released.into());
-    let found = suspects(&deployment.fixture.context, &saved).await.unwrap();
-    assert_eq!(Vec::from_iter(found.iter().map(|suspect| &suspect.change.attribute)), ["spec"]);
+    let suspected = suspects(&deployment.fixture.context, &saved).await.unwrap();
+    assert_eq!(Vec::from_iter(suspected.iter().map(|suspect| &suspect.change.attribute)), ["spec"]);
 }
 
 #[test]

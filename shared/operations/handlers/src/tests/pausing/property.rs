@@ -97,7 +97,7 @@ async fn result(fixture: &Fixture) -> String {
             let (name, value) = generated.split_once('=').unwrap();
             let values = seen.entry(name).or_default();
             values.extend((!values.contains(&value)).then_some(value));
-            format!("{name}#{}{rest}", values.iter().position(|known| *known == value).unwrap())
+            format!("{name}#{}{rest}", values.iter().position(|earlier| *earlier == value).unwrap())
         })
         .collect()
 }

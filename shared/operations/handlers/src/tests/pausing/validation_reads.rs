@@ -64,14 +64,14 @@ async fn verdicts_and_reads_are_the_same_with_and_without_early_reads() {
         let plan = fixture.plan(&things(&parents, || usize::from(dice.below(3) == 0))).await;
         // Someone deletes objects, which also changes the `children` of their parents.
         fixture.world().things.retain(|_, _| dice.below(8) > 0);
-        let without = validated(&fixture, &plan).await;
+        let baseline = validated(&fixture, &plan).await;
         let refreshes = [RefreshConcurrency::Fixed, RefreshConcurrency::Adaptive][dice.below(2)];
         let limits = CallLimits { refreshes, ..CallLimits::default() };
         fixture.context.environment.providers =
             limited(Arc::new(fixture.cloud.providers()), limits);
         fixture.context.environment.parallelism = 2 + dice.below(20);
-        assert_eq!(validated(&fixture, &plan).await, without, "seed {seed}");
-        results.push(without.0);
+        assert_eq!(validated(&fixture, &plan).await, baseline, "seed {seed}");
+        results.push(baseline.0);
     }
     assert!(results.contains(&true) && results.contains(&false));
 }
