@@ -24,7 +24,7 @@ struct Acknowledge {
 }
 
 impl Acknowledge {
-    fn of_form(request: &ApiRequest) -> Acknowledge {
+    fn from_form(request: &ApiRequest) -> Acknowledge {
         let mut fields: BTreeMap<String, String> = request.fields().collect();
         let mut field = |name: &str| fields.remove(name).unwrap_or_default();
         let days = field("days").trim().parse().unwrap_or_default();
@@ -42,7 +42,7 @@ impl Api<'_> {
         let estate = named(estate)?;
         let principal = self.permitted(request, Action::Acknowledge, &estate)?;
         let body =
-            if request.is_form() { Acknowledge::of_form(request) } else { request.parsed()? };
+            if request.is_form() { Acknowledge::from_form(request) } else { request.parsed()? };
         let reason = body.reason.trim();
         if !(1..=MAX_REASON_LENGTH).contains(&reason.chars().count())
             || reason.contains(char::is_control)

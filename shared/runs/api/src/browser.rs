@@ -95,11 +95,12 @@ impl ApiRequest {
 
     fn accepts(&self, kind: &str) -> bool {
         let accepted = self.header("accept").unwrap_or_default();
-        accepted.split(',').any(|accepted| essence(accepted).eq_ignore_ascii_case(kind))
+        accepted.split(',').any(|accepted| bare_media_type(accepted).eq_ignore_ascii_case(kind))
     }
 
     fn content(&self) -> Content {
-        let kind = essence(self.header("content-type").unwrap_or_default()).to_ascii_lowercase();
+        let kind =
+            bare_media_type(self.header("content-type").unwrap_or_default()).to_ascii_lowercase();
         match kind.as_str() {
             "application/json" => Content::Json,
             "application/x-www-form-urlencoded" => Content::Form,
@@ -137,6 +138,6 @@ impl ApiRequest {
 }
 
 /// A media type without its parameters.
-fn essence(kind: &str) -> &str {
+fn bare_media_type(kind: &str) -> &str {
     kind.split(';').next().unwrap_or_default().trim()
 }

@@ -33,11 +33,11 @@ pub(crate) struct DecideOnPlan {
 
 impl DecideOnPlan {
     fn from_request(request: &ApiRequest) -> Result<DecideOnPlan, ApiError> {
-        if request.is_form() { DecideOnPlan::of_form(request.fields()) } else { request.parsed() }
+        if request.is_form() { DecideOnPlan::from_form(request.fields()) } else { request.parsed() }
     }
 
     /// Parses the page's form, and refuses unknown or repeated fields.
-    fn of_form(fields: impl Iterator<Item = (String, String)>) -> Result<DecideOnPlan, ApiError> {
+    fn from_form(fields: impl Iterator<Item = (String, String)>) -> Result<DecideOnPlan, ApiError> {
         let mut estate = None;
         let mut plan_digest = None;
         let mut overrides = None;

@@ -16,10 +16,10 @@ impl Api<'_> {
         request: &ApiRequest,
         estate: &str,
     ) -> Result<ApiResponse, ApiError> {
-        let found = self.outputs(request, &named(estate)?).await?;
+        let stored = self.outputs(request, &named(estate)?).await?;
         let (run, updated) =
-            found.as_ref().map(|inventory| (inventory.run.to_string(), inventory.updated)).unzip();
-        let outputs = found.map(|inventory| inventory.outputs).unwrap_or_default();
+            stored.as_ref().map(|inventory| (inventory.run.to_string(), inventory.updated)).unzip();
+        let outputs = stored.map(|inventory| inventory.outputs).unwrap_or_default();
         let body = EstateOutputs { estate: estate.to_owned(), run, updated, outputs };
         Ok(ApiResponse::json(200, &body))
     }
@@ -29,11 +29,11 @@ impl Api<'_> {
         request: &ApiRequest,
         estate: &str,
     ) -> Result<ApiResponse, ApiError> {
-        let found = self.resources(request, &named(estate)?).await?;
+        let stored = self.resources(request, &named(estate)?).await?;
         let (run, updated) =
-            found.as_ref().map(|inventory| (inventory.run.to_string(), inventory.updated)).unzip();
+            stored.as_ref().map(|inventory| (inventory.run.to_string(), inventory.updated)).unzip();
         let (total, resources) =
-            found.map(|inventory| (inventory.total, inventory.resources)).unwrap_or_default();
+            stored.map(|inventory| (inventory.total, inventory.resources)).unwrap_or_default();
         let body = EstateResources { estate: estate.to_owned(), run, updated, total, resources };
         Ok(ApiResponse::json(200, &body))
     }
@@ -73,8 +73,8 @@ impl Api<'_> {
         request: &ApiRequest,
         estate: &EstateReference,
     ) -> Result<Option<Inventory>, ApiError> {
-        let found = self.inventory(request, Action::Outputs, estate).await?;
-        Ok(found.map(|mut inventory| {
+        let stored = self.inventory(request, Action::Outputs, estate).await?;
+        Ok(stored.map(|mut inventory| {
             inventory.resources = Vec::new();
             inventory.total = 0;
             inventory
@@ -87,8 +87,8 @@ impl Api<'_> {
         request: &ApiRequest,
         estate: &EstateReference,
     ) -> Result<Option<Inventory>, ApiError> {
-        let found = self.inventory(request, Action::Resources, estate).await?;
-        Ok(found.map(|mut inventory| {
+        let stored = self.inventory(request, Action::Resources, estate).await?;
+        Ok(stored.map(|mut inventory| {
             inventory.outputs.clear();
             inventory
         }))

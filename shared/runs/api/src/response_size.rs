@@ -17,7 +17,7 @@ pub(super) fn fits(body: &str) -> bool {
 }
 
 /// The bytes of a character in a JSON string within a body.
-fn twice_escaped(character: char) -> usize {
+fn twice_escaped_length(character: char) -> usize {
     match character {
         '"' | '\\' => 4,
         '\n' | '\r' | '\t' => 3,
@@ -30,7 +30,7 @@ fn twice_escaped(character: char) -> usize {
 fn fitting_length(characters: impl Iterator<Item = char>, mut room: usize) -> usize {
     characters
         .map_while(|character| {
-            room = room.checked_sub(twice_escaped(character))?;
+            room = room.checked_sub(twice_escaped_length(character))?;
             Some(character.len_utf8())
         })
         .sum()

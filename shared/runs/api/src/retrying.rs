@@ -3,7 +3,7 @@
 
 use super::error::ApiError;
 use super::run_request::estate_of_body;
-use super::starting::begun;
+use super::starting::started_response;
 use super::{Api, ApiRequest, ApiResponse};
 use engine_model::environment::identifiers::{Principal, RunId};
 use run_model::author::{Author, Retried};
@@ -54,7 +54,7 @@ impl Api<'_> {
             NextRetry::Id(run) => run,
             NextRetry::Started(existing_retry) => {
                 self.execute(&existing_retry).await?;
-                return Ok(begun(request, "../../", &existing_retry));
+                return Ok(started_response(request, "../../", &existing_retry));
             }
         };
         // A repair of drift leaves out later commits on purpose.
@@ -84,7 +84,7 @@ impl Api<'_> {
             origin.authors = earlier.authors;
         }
         let started = self.begin(origin, principal, &actions).await?;
-        Ok(begun(request, "../../", &started))
+        Ok(started_response(request, "../../", &started))
     }
 
     /// Checks that the caller could submit what a run was asked to do. The state must be verified.

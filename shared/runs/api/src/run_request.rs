@@ -50,11 +50,11 @@ pub(super) struct RunRequest {
 
 impl RunRequest {
     pub(super) fn from_request(request: &ApiRequest) -> Result<RunRequest, ApiError> {
-        if request.is_form() { RunRequest::of_form(request.fields()) } else { request.parsed() }
+        if request.is_form() { RunRequest::from_form(request.fields()) } else { request.parsed() }
     }
 
     /// An empty field counts as absent, because a browser sends every field of a form.
-    fn of_form(fields: impl Iterator<Item = (String, String)>) -> Result<RunRequest, ApiError> {
+    fn from_form(fields: impl Iterator<Item = (String, String)>) -> Result<RunRequest, ApiError> {
         let wrong = |problem: String| Err(ApiError::Body(problem));
         let mut body = RunRequest::default();
         let mut unresolved = Unresolved::default();

@@ -70,7 +70,7 @@ impl Api<'_> {
         origin.options = options;
         origin.wants_applied_commit = body.at_applied_commit;
         let state = self.begin(origin, principal, &actions).await?;
-        Ok(begun(request, "", &state))
+        Ok(started_response(request, "", &state))
     }
 
     /// Checks an estate's branch for drift, outside of any scan.
@@ -93,7 +93,7 @@ impl Api<'_> {
         let source = self.branch(&estate)?;
         let origin = self.new_origin(run, estate, Mode::Drift, source, principal);
         let state = self.begin(origin, principal, &[Action::Drift]).await?;
-        Ok(begun(request, "../../", &state))
+        Ok(started_response(request, "../../", &state))
     }
 
     /// Checks the permissions that options need, and returns them.
@@ -338,7 +338,11 @@ impl Api<'_> {
 
 /// A program gets the run's ID, and a browser goes to its page. `to_root` leads from the request's
 /// path to the API's root, which may be behind a proxy.
-pub(super) fn begun(request: &ApiRequest, to_root: &str, state: &StoredRun) -> ApiResponse {
+pub(super) fn started_response(
+    request: &ApiRequest,
+    to_root: &str,
+    state: &StoredRun,
+) -> ApiResponse {
     let run = state.id.as_str();
     let estate = in_query(state.estate.0.as_str());
     if request.is_form() {

@@ -212,8 +212,8 @@ impl DriftReader<'_> {
         Ok(cache.entries)
     }
 
-    /// Returns `known` plus the results of the estate's drift checks that it lacks, reading as many
-    /// as the request budget allows.
+    /// Returns `cached_findings` plus the results of the estate's drift checks that it lacks,
+    /// reading as many as the request budget allows.
     async fn complete(
         &self,
         estate: &EstateReference,

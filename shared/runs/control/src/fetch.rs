@@ -225,10 +225,10 @@ async fn make_bundle(
     diagnostics.extend(
         requested_variables::screen_requested(step, &source.configuration.root.module).await?,
     );
-    dependencies::note_fetched(step, &bundle, &source).await?;
-    dependencies::note_affected_by_destroy(step).await?;
-    Box::pin(missing_estate::note_earlier_stages(step, &bundle)).await?;
-    Box::pin(renames::note(step, &bundle)).await?;
+    dependencies::record_fetched(step, &bundle, &source).await?;
+    dependencies::record_affected_by_destroy(step).await?;
+    Box::pin(missing_estate::record_earlier_stages(step, &bundle)).await?;
+    Box::pin(renames::record_predecessor(step, &bundle)).await?;
     Box::pin(usage::after_fetch(step, &bundle, used, &links)).await?;
     if !diagnostics.has_errors() {
         let configuration = &source.configuration;

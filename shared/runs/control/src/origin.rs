@@ -16,8 +16,9 @@ use run_step::step::Step;
 use run_store::promotion;
 use vcs::repository::{RefKind, Repositories, Repository};
 
-/// Records `found` as the commit that the run's branch or tag resolves to, unless an earlier
-/// attempt has recorded one. Returns the recorded commit, so that all attempts use the same.
+/// Records `resolved_commit` as the commit that the run's branch or tag resolves to, unless an
+/// earlier attempt has recorded one. Returns the recorded commit, so that all attempts use the
+/// same.
 pub(crate) async fn pin(step: &mut Step<'_>, resolved_commit: Commit) -> Result<Commit, StepError> {
     step.change_origin(|origin| {
         origin.commit.get_or_insert_with(|| resolved_commit.clone());

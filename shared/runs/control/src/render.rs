@@ -305,7 +305,7 @@ async fn rendering(
 
 /// Adds paragraphs to the run's text output and to its report. Callers use it to explain why the
 /// run has to wait for an approval.
-async fn note_paragraphs(step: &mut Step<'_>, paragraphs: Vec<String>) -> Result<(), StepError> {
+async fn record_paragraphs(step: &mut Step<'_>, paragraphs: Vec<String>) -> Result<(), StepError> {
     let text = paragraphs.join("\n") + "\n";
     let messages = paragraphs.into_iter().map(|text| Message { error: false, text });
     let part = StepReport { messages: messages.collect(), ..StepReport::new() };

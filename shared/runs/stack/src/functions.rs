@@ -15,7 +15,7 @@ pub const FUNCTIONS: &[Function] = &[
 ];
 
 /// The functions of every stack, and then a second set of the workers for protected estates.
-pub(crate) fn of_both_sets() -> impl Iterator<Item = Function> {
+pub(crate) fn all_functions() -> impl Iterator<Item = Function> {
     let workers = FUNCTIONS.iter().filter(|function| function.is_worker());
     FUNCTIONS
         .iter()

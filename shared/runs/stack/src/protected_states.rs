@@ -18,7 +18,7 @@ pub fn generate(definition: &str) -> Result<String, String> {
     let parsed: Value =
         serde_json::from_str(&format!("{written}{END}")).map_err(|error| error.to_string())?;
     let states = parsed["States"].as_object().ok_or("the definition has no states")?;
-    let copied = leading_to_workers(states);
+    let copied = states_leading_to_workers(states);
     let mut generated = written.to_owned();
     for name in &copied {
         let mut state = states[*name].clone();
@@ -39,7 +39,7 @@ pub fn generate(definition: &str) -> Result<String, String> {
 }
 
 /// The states from which a worker can be reached without another selection.
-fn leading_to_workers(states: &Map<String, Value>) -> BTreeSet<&str> {
+fn states_leading_to_workers(states: &Map<String, Value>) -> BTreeSet<&str> {
     let mut leading_states = BTreeSet::new();
     let mut open = workers();
     let texts: Vec<_> = states.iter().map(|(name, state)| (name, state.to_string())).collect();

@@ -12,10 +12,14 @@ struct Retrier {
 }
 
 const fn retry(errors: &'static [&'static str], interval_seconds: u32, attempts: u32) -> Retrier {
-    let backoff_rate = 2.0;
-    let max_delay_seconds = None;
-    let has_jitter = false;
-    Retrier { errors, interval_seconds, attempts, backoff_rate, max_delay_seconds, has_jitter }
+    Retrier {
+        errors,
+        interval_seconds,
+        attempts,
+        backoff_rate: 2.0,
+        max_delay_seconds: None,
+        has_jitter: false,
+    }
 }
 
 /// These retries are the only queue for Lambda's quota, and last about 27 hours. Each is billed
@@ -168,10 +172,12 @@ impl Retrier {
             format!(r#""MaxAttempts": {}"#, self.attempts),
             format!(r#""BackoffRate": {:?}"#, self.backoff_rate),
         ];
-        fields.extend(
-            self.max_delay_seconds.map(|seconds| format!(r#""MaxDelaySeconds": {seconds}"#)),
-        );
-        fields.extend(self.has_jitter.then(|| r#""JitterStrategy": "FULL""#.to_owned()));
+        if let Some(seconds) = self.max_delay_seconds {
+            fields.push(format!(r#""MaxDelaySeconds": {seconds}"#));
+        }
+        if self.has_jitter {
+            fields.push(r#""JitterStrategy": "FULL""#.to_owned());
+        }
         format!("{{{}}}", fields.join(", "))
     }
 }

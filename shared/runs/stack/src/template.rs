@@ -16,7 +16,7 @@
 //! condition, and `#insert BLOCK` stands for a block. `#if` does not nest. The conditions and the
 //! placeholders of a function are in `functions.rs`.
 
-use crate::functions::{Function, of_both_sets};
+use crate::functions::{Function, all_functions};
 use crate::protected_entries::{constraints, resources};
 use run_model::protection::{KEYS_DENIED_TO_STANDARD, KEYS_OPEN_TO_PROTECTED};
 use run_store::keys::{Row, TABLE};
@@ -142,8 +142,10 @@ impl Generator {
 
 fn select(condition: &str) -> Result<Vec<Function>, String> {
     let mut selected = Vec::new();
-    for function in of_both_sets() {
-        selected.extend(function.meets(condition)?.then_some(function));
+    for function in all_functions() {
+        if function.meets(condition)? {
+            selected.push(function);
+        }
     }
     Ok(selected)
 }

@@ -73,7 +73,9 @@ impl RunStates {
     /// Ends those runs of a delivery that have not been stored, as not affected.
     pub async fn settle_announced_runs(&self, id: &RunId) -> Result<(), RunStateError> {
         let settle = |stored: &mut Option<AnnouncedRuns>| {
-            stored.iter_mut().for_each(|announced| announced.is_settled = true);
+            if let Some(announced) = stored {
+                announced.is_settled = true;
+            }
         };
         self.change_document(&keys::announced_runs(id)?, settle).await.map(drop)
     }

@@ -127,7 +127,9 @@ impl RunStates {
         state.progress.notes.retain(is_note);
         state.progress.parts.retain(is_note);
         state.progress.held_up = state.progress.held_up.filter(is_note);
-        state.progress.logs.iter_mut().for_each(|log| log.parts.retain(is_note));
+        for log in &mut state.progress.logs {
+            log.parts.retain(is_note);
+        }
         let estate = &state.estate;
         let run = &state.id;
         let (origin, rendering) =

@@ -263,7 +263,8 @@ fn encoded(state: &StoredRun) -> bytes::Bytes {
 
 fn decoded(key: &Key, body: &[u8]) -> Result<StoredRun, RunStateError> {
     let unreadable = |problem: String| RunStateError::Unreadable { key: key.to_string(), problem };
-    let state: RunState = serde_json::from_slice(body).map_err(|e| unreadable(e.to_string()))?;
+    let state: RunState =
+        serde_json::from_slice(body).map_err(|error| unreadable(error.to_string()))?;
     state.check_format().map_err(unreadable)?;
     Ok(state.into())
 }

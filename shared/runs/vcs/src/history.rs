@@ -1,7 +1,7 @@
 //! Finds the commits between two others from the host's listing of history, which needs no diff.
 
 use crate::commits::{HistoryCommit, MAX_COMMITS, RangeCommit};
-use crate::repository::{Repository, found};
+use crate::repository::{Repository, unless_absent};
 use run_model::host_error::HostError;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -39,7 +39,8 @@ pub(crate) async fn list(
             [None, None] => usize::from(pages[1] < pages[0]),
         };
         pages[side] += 1;
-        let page = found(repository.history(tips[side], pages[side]).await)?.unwrap_or_default();
+        let page =
+            unless_absent(repository.history(tips[side], pages[side]).await)?.unwrap_or_default();
         if page.is_empty() {
             return Ok(Listing::Unavailable);
         }

@@ -2,7 +2,7 @@
 
 use crate::commits::RangeCommit;
 use crate::history::{self, Listing};
-use crate::repository::{Additions, Comparison, Repository, found};
+use crate::repository::{Additions, Comparison, Repository, unless_absent};
 use modules::bundle::{TreeEntry, TreeMode};
 use run_model::host_error::HostError;
 use run_model::host_error::HostErrorKind::{Absent, Forbidden, Permanent, Transient};
@@ -111,7 +111,9 @@ impl CommitRange {
     ) -> Result<CommitRange, HostError> {
         match error.kind {
             Forbidden => return Err(error),
-            Absent if found(repository.describe(base).await)?.is_none() => return Err(error),
+            Absent if unless_absent(repository.describe(base).await)?.is_none() => {
+                return Err(error);
+            }
             // The host lags, unless the histories show that the commits have no common ancestor.
             Absent => error.kind = Transient,
             Transient | Permanent => {}

@@ -176,7 +176,7 @@ pub async fn resolve(
         pull_request: None,
     };
     let head = repository.commit_at(RefKind::Branch, branch).await;
-    let head = found(head)?.ok_or_else(|| RepositoryError::NoBranch(branch.clone()))?;
+    let head = unless_absent(head)?.ok_or_else(|| RepositoryError::NoBranch(branch.clone()))?;
     let sha = match name {
         RevisionName::Ref(name) if name == branch => return Ok(commit(head)),
         RevisionName::Ref(name) if mode == Mode::Plan => {
@@ -185,7 +185,9 @@ pub async fn resolve(
         RevisionName::Ref(name) => branch_or_tag(repository, name).await?,
         RevisionName::Hash(sha) => sha.clone(),
     };
-    if sha == head || found(repository.compare(&head, &sha).await)? == Some(Comparison::Contained) {
+    if sha == head
+        || unless_absent(repository.compare(&head, &sha).await)? == Some(Comparison::Contained)
+    {
         Ok(commit(sha))
     } else {
         Err(RepositoryError::OffBranch { name: name.clone(), branch: branch.clone() })
@@ -194,7 +196,7 @@ pub async fn resolve(
 
 async fn branch_or_tag(repository: &dyn Repository, name: &str) -> Result<String, RepositoryError> {
     for kind in [RefKind::Branch, RefKind::Tag] {
-        if let Some(sha) = found(repository.commit_at(kind, name).await)? {
+        if let Some(sha) = unless_absent(repository.commit_at(kind, name).await)? {
             return Ok(sha);
         }
     }
@@ -224,7 +226,9 @@ pub async fn read_file(
     sha: &str,
     path: &str,
 ) -> Result<Option<Bytes>, HostError> {
-    if let Some(content) = found(repository.file(sha, path, MAX_FILE_BYTES).await)?.flatten() {
+    if let Some(content) =
+        unless_absent(repository.file(sha, path, MAX_FILE_BYTES).await)?.flatten()
+    {
         return Ok(Some(content));
     }
     let unreadable = |reason: &str| HostError {
@@ -250,7 +254,7 @@ pub async fn read_file(
     }
 }
 
-pub(crate) fn found<T>(answer: Result<T, HostError>) -> Result<Option<T>, HostError> {
+pub(crate) fn unless_absent<T>(answer: Result<T, HostError>) -> Result<Option<T>, HostError> {
     match answer {
         Err(error) if error.kind == HostErrorKind::Absent => Ok(None),
         answer => answer.map(Some),

@@ -38,7 +38,9 @@ impl SubmoduleSource {
         for part in path.split('/') {
             match part {
                 "" | "." => {}
-                ".." => drop(parts.pop()?),
+                ".." => {
+                    parts.pop()?;
+                }
                 part => parts.push(part),
             }
         }
@@ -55,13 +57,13 @@ impl SubmoduleSource {
             SubmoduleSource::Hosted(hosted_name) => {
                 comparable(name).eq_ignore_ascii_case(hosted_name)
             }
-            SubmoduleSource::Folder(wanted) => {
+            SubmoduleSource::Folder(wanted_folder) => {
                 let api = deployment
                     .repositories
                     .get(*name)
                     .and_then(|repository| repository.api.as_deref());
                 let folder = api.and_then(|api| api.strip_prefix(SCHEME));
-                folder.is_some_and(|folder| without_suffix(folder) == without_suffix(wanted))
+                folder.is_some_and(|folder| without_suffix(folder) == without_suffix(wanted_folder))
             }
         };
         allowed.iter().find(is_this).map(String::as_str)

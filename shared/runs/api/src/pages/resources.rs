@@ -105,9 +105,8 @@ impl Api<'_> {
             // An apply from the CLI may have used files that were not committed.
             let noun = if on_deployment { "Commit" } else { "Checkout of" };
             let label = format!("{noun} {sha:.SHORT_HASH$}");
-            let repository = repository.clone();
-            let branch = String::new();
-            let commit = Commit { repository, sha, branch, pull_request };
+            let commit =
+                Commit { repository: repository.clone(), sha, branch: String::new(), pull_request };
             match commit_links(&self.deployment, &commit, Label::Long) {
                 host_links if host_links.is_empty() => links.push(Link::text(&label)),
                 host_links => links.extend(host_links),

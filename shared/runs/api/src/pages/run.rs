@@ -70,7 +70,7 @@ impl Api<'_> {
         shorten_messages(&mut report);
         if !request.is_from_browser() {
             let page = |options| run_file_page(&report, headline(&state.request), options);
-            return Ok(fitting(|options| {
+            return Ok(render_within_limit(|options| {
                 ApiResponse::page(200, page(options).into_bytes(), Sends::Nothing)
             }));
         }
@@ -90,7 +90,7 @@ impl Api<'_> {
             Sends::Nothing
         };
         let links = self.run_links(request, state);
-        Ok(fitting(|options| {
+        Ok(render_within_limit(|options| {
             site.options = options;
             let decision = decision.as_ref();
             ApiResponse::served(
@@ -137,7 +137,7 @@ impl Api<'_> {
 }
 
 /// Renders a page, and again with fewer attributes while it is too large.
-fn fitting(mut render: impl FnMut(PageOptions) -> ApiResponse) -> ApiResponse {
+fn render_within_limit(mut render: impl FnMut(PageOptions) -> ApiResponse) -> ApiResponse {
     let page = [PAGE_ROOM, PAGE_ROOM / 4]
         .into_iter()
         .map(|room| render(PageOptions { room }))

@@ -1,6 +1,6 @@
 //! Brings an estate's ledger up to its branch, and lets it decide whether a run plans.
 
-use super::changes::known;
+use super::changes::unless_permanent_failure;
 use crate::examining::Examiner;
 use crate::origin;
 use run_model::author::Author;
@@ -117,7 +117,9 @@ async fn decide(
             .or(run.previous_commit())
             .filter(|position| log.since(position).is_none())
         {
-            log = examiner.extend(&log, position, |moved| matters(&read, estate, moved)).await?;
+            log = examiner
+                .extend(&log, position, |moved| affects_estate(&read, estate, moved))
+                .await?;
         }
         let follow = Event::BranchMoved { estate, log: &log };
         let mut followed = read.clone();
@@ -129,8 +131,8 @@ async fn decide(
             && let Some(oldest) = followed.history().next()
             && place.later.contains(oldest)
         {
-            let moves =
-                examiner.moves(&log, &commit.sha, oldest, |moved| matters(&read, estate, moved));
+            let moves = examiner
+                .moves(&log, &commit.sha, oldest, |moved| affects_estate(&read, estate, moved));
             earlier = moves.await?.unwrap_or_default();
             place.later.extend(earlier.iter().map(|moved| moved.after.clone()));
         }
@@ -153,7 +155,7 @@ async fn decide(
     Err(RunStateError::Contended { run: run.id.clone() }.into())
 }
 
-fn matters(ledger: &Ledger, estate: Follower<'_>, step: &Move) -> bool {
+fn affects_estate(ledger: &Ledger, estate: Follower<'_>, step: &Move) -> bool {
     ledger.impact_of(estate, step) != Impact::Unaffected
 }
 
@@ -201,7 +203,7 @@ async fn contains(
     if commit == other {
         return Ok(Some(true));
     }
-    Ok(known(repository.compare(commit, other).await)?
+    Ok(unless_permanent_failure(repository.compare(commit, other).await)?
         .map(|comparison| comparison == Comparison::Contained))
 }
 

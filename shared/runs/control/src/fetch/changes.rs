@@ -63,7 +63,9 @@ impl<'a> History<'a> {
             cache::get_or_download(self.step, &name, &[base, head], compare).await
         };
         match encoded {
-            Err(StepError::Repository(RepositoryError::Host(error))) => known(Err(error)),
+            Err(StepError::Repository(RepositoryError::Host(error))) => {
+                unless_permanent_failure(Err(error))
+            }
             encoded => Ok(serde_json::from_slice(&encoded?).ok()),
         }
     }
@@ -150,7 +152,9 @@ fn cache_name(step: &Step<'_>, commit: &Commit, subject: &str) -> String {
 
 /// Turns a permanent error of the git host into `None`, meaning "unknown". A transient error stays
 /// an error, so that the step is retried.
-pub(super) fn known<T>(response: Result<T, HostError>) -> Result<Option<T>, StepError> {
+pub(super) fn unless_permanent_failure<T>(
+    response: Result<T, HostError>,
+) -> Result<Option<T>, StepError> {
     match response {
         Err(error) if error.is_retryable() => Err(RepositoryError::from(error).into()),
         response => Ok(response.ok()),

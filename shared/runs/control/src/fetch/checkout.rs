@@ -99,7 +99,7 @@ impl WholeCommit {
     /// The files that define the estates, which every partial checkout has.
     pub(super) async fn definitions(&self, step: &Step<'_>) -> Result<BundleFiles, StepError> {
         let definitions = self.files.only(&definition_files::paths(&self.files, &self.project));
-        filled(step, definitions, &self.origins).await
+        download_stubs(step, definitions, &self.origins).await
     }
 
     async fn select(&self, step: &Step<'_>) -> Result<BundleFiles, StepError> {
@@ -112,8 +112,8 @@ impl WholeCommit {
         let root = step.environment.scratch.join("bundle");
         on_disk.replace(&root)?;
         let estate = find_estate(root, &step.run.estate.0)?;
-        let selected = selection::of_estate(&self.files, &definitions, &estate, paths);
-        filled(step, self.files.only(&selected), &self.origins).await
+        let selected = selection::select_files(&self.files, &definitions, &estate, paths);
+        download_stubs(step, self.files.only(&selected), &self.origins).await
     }
 }
 
@@ -153,7 +153,7 @@ async fn project_text(
             .get(project_settings::FILE)
             .map(|file| (project_settings::FILE.to_owned(), file.clone())),
     );
-    let project = filled(step, project, origins).await?;
+    let project = download_stubs(step, project, origins).await?;
     let content =
         project.get(project_settings::FILE).map(|file| file.content.clone()).unwrap_or_default();
     Ok(language::encoding::decode(&content).map(|text| String::from(&*text)).unwrap_or_default())
@@ -161,7 +161,7 @@ async fn project_text(
 
 /// Downloads the content of the files that `files` has only as stubs, because their commit was too
 /// large to cache whole.
-async fn filled(
+async fn download_stubs(
     step: &Step<'_>,
     mut files: BundleFiles,
     origins: &[Origin],
@@ -192,18 +192,19 @@ fn describe(files: &BundleFiles) -> Option<String> {
         (kind != FileKind::Directory, path.matches('/').count(), format!("{path:?}"))
     };
     let omitted: BTreeSet<_> = files.markers().map(order).collect();
+    if omitted.is_empty() {
+        return None;
+    }
     let mut names: Vec<_> = omitted.iter().take(NAMED).map(|(.., path)| path.clone()).collect();
     if omitted.len() > NAMED {
         names.push(format!("and {} more", omitted.len() - NAMED));
     }
-    (!omitted.is_empty()).then(|| {
-        format!(
-            "This is a partial checkout, without {}. A provider or program that opens one of these \
-             fails with \"too many links\" or \"too many levels of symbolic links\". To include \
-             it, add it to the estate's `paths` in deployment.toml.",
-            names.join(", ")
-        )
-    })
+    Some(format!(
+        "This is a partial checkout, without {}. A provider or program that opens one of these \
+         fails with \"too many links\" or \"too many levels of symbolic links\". To include \
+         it, add it to the estate's `paths` in deployment.toml.",
+        names.join(", ")
+    ))
 }
 
 impl Oversized {

@@ -14,7 +14,7 @@ use run_step::step::Step;
 /// Stores the dependencies between estates that the fetched commit declares with `depends_on`. A
 /// pull request's run does not change the stored dependencies. Its `depends_on` settings order only
 /// the previews of its commit.
-pub(super) async fn note_fetched(
+pub(super) async fn record_fetched(
     step: &mut Step<'_>,
     bundle: &OpenBundle,
     source: &Source,
@@ -25,7 +25,7 @@ pub(super) async fn note_fetched(
     let requested = step.state.request.requested;
     let mut progress = step.state.progress.clone();
     if step.origin()?.kind() != RunKind::Preview {
-        order::note_declared(&step.states, &deployment, &commit, tables, requested).await?;
+        order::record_declared(&step.states, &deployment, &commit, tables, requested).await?;
         progress.uses = if bundle.settings.is_prepared() {
             UsedOutputs::All
         } else {
@@ -47,7 +47,7 @@ pub(super) async fn note_fetched(
 
 /// Records the estates downstream of a run that destroys. They go into the run's trusted `Origin`,
 /// so that no provider can hide them from an approver.
-pub(super) async fn note_affected_by_destroy(step: &mut Step<'_>) -> Result<(), StepError> {
+pub(super) async fn record_affected_by_destroy(step: &mut Step<'_>) -> Result<(), StepError> {
     if !step.options().destroy {
         return Ok(());
     }

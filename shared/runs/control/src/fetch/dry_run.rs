@@ -129,7 +129,7 @@ impl<'a> Unpacked<'a> {
         let settings = step.run_settings(&bundle).await?;
         let estate = &settings.estate;
         if let Some(outline) = &self.outline {
-            let selected = selection::of_estate(outline, &self.files, &bundle, &estate.paths);
+            let selected = selection::select_files(outline, &self.files, &bundle, &estate.paths);
             outline.only(&selected).check_size(Bounds::default())?;
         }
         let (source, loaded, mut diagnostics) =
@@ -144,7 +144,7 @@ impl<'a> Unpacked<'a> {
         let mut pinned_module = None;
         if bundle.settings.terragrunt {
             let (unit, _) = pinned_sources::read_unit(step, &bundle, estate);
-            match Box::pin(self.pinned.of_unit(step, &unit)).await {
+            match Box::pin(self.pinned.pin_unit(step, &unit)).await {
                 Ok(Pin::None) => {}
                 Ok(Pin::Fetched(pinned)) => {
                     let files = pinned.module_files().map(|(path, file)| {

@@ -54,7 +54,9 @@ pub(super) fn check(
         let file = normalize(&root.join(&**name));
         let text = String::from_utf8_lossy(content);
         let module = file.parent().unwrap_or(&root);
-        named_paths::in_text(&text, module, &root).into_iter().for_each(|path| uses.add(path));
+        for path in named_paths::in_text(&text, module, &root) {
+            uses.add(path);
+        }
     }
     uses.refusals(gaps)
 }
@@ -85,7 +87,9 @@ pub(super) fn check_in(gaps: &[Gap], files: &BundleFiles, root: &Path) -> Diagno
         }
     }
     uses.parents = root.ancestors().map(Into::into).collect();
-    paths.into_iter().for_each(|path| uses.add(path));
+    for path in paths {
+        uses.add(path);
+    }
     uses.refusals(gaps)
 }
 

@@ -2,7 +2,7 @@
 //! cannot replace the plan of the head.
 
 use super::cache;
-use super::changes::known;
+use super::changes::unless_permanent_failure;
 use run_model::codes::SUPERSEDED;
 use run_model::kind::RunKind;
 use run_model::reference::Answer;
@@ -30,7 +30,10 @@ pub(super) async fn supersede(
         return Ok(None);
     }
     let request = async {
-        Ok(known(repository.pull_request_head(number).await)?.flatten().unwrap_or_default().into())
+        Ok(unless_permanent_failure(repository.pull_request_head(number).await)?
+            .flatten()
+            .unwrap_or_default()
+            .into())
     };
     // The runs that one delivery has started within a second share the response.
     let count = pushes.count();

@@ -8,7 +8,7 @@
 //! The run still names the pull request's head as its commit, because commit statuses, comments and
 //! reviews belong to the head.
 
-use super::changes::{History, known};
+use super::changes::{History, unless_permanent_failure};
 use super::{cache, download, three_way};
 use crate::examining::Examiner;
 use crate::notify::review_rules;
@@ -64,7 +64,7 @@ pub(super) async fn files_to_plan(
     }
     let [_, base] = &update;
     let range = History::new(step, repository, commit).await?.range(base, &commit.sha).await?;
-    let head = PreviewBasis::Head { behind: behind(range), reason: NotMerged::NotOffered };
+    let head = PreviewBasis::Head { behind: commits_behind(range), reason: NotMerged::NotOffered };
     step.change_origin(|origin| origin.preview_basis = Some(head.clone())).await?;
     let files = download::commit_files(step, repository, &commit.repository, &commit.sha).await?;
     Ok((files, commit.sha.clone()))
@@ -100,7 +100,7 @@ fn contains_base(range: &CommitRange) -> bool {
 }
 
 /// How many commits of its base a range's head lacks.
-fn behind(range: Option<CommitRange>) -> Option<usize> {
+fn commits_behind(range: Option<CommitRange>) -> Option<usize> {
     range?.removed.map(|commits| commits.len())
 }
 
@@ -108,14 +108,16 @@ fn behind(range: Option<CommitRange>) -> Option<usize> {
 /// request already contains the head of its target branch, so that both are the same.
 async fn choose(history: &History<'_>, number: u64) -> Result<Option<PreviewBasis>, StepError> {
     let Commit { sha: head, branch, .. } = history.commit;
-    let Some(base) = known(history.repository.commit_at(RefKind::Branch, branch).await)? else {
+    let Some(base) =
+        unless_permanent_failure(history.repository.commit_at(RefKind::Branch, branch).await)?
+    else {
         return Ok(Some(PreviewBasis::Head { behind: None, reason: NotMerged::NotOffered }));
     };
     let behind = match history.range(&base, head).await? {
         Some(range) if contains_base(&range) => {
             return Ok(None);
         }
-        range => behind(range),
+        range => commits_behind(range),
     };
     let merge = if review_would_cover_more(history, &base).await? {
         Err(NotMerged::UnappliedCommits)
@@ -184,7 +186,7 @@ async fn merge(
         if pause > 0 {
             history.step.environment.clock.sleep(Duration::from_secs(pause)).await;
         }
-        match known(history.repository.test_merge(number).await)? {
+        match unless_permanent_failure(history.repository.test_merge(number).await)? {
             Some(TestMerge::Commit { sha, parents }) => {
                 if let [into, head] = &parents[..]
                     && *head == history.commit.sha

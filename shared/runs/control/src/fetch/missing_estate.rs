@@ -28,7 +28,7 @@ pub(super) async fn leave_to_worker(step: &mut Step<'_>) -> Result<Answer, StepE
 
 /// Makes a first run due for each estate of an earlier stage that the commit lacks. Only that run
 /// can show that the estate is not enabled, and no push may have started one.
-pub(super) async fn note_earlier_stages(
+pub(super) async fn record_earlier_stages(
     step: &Step<'_>,
     bundle: &OpenBundle,
 ) -> Result<(), StepError> {

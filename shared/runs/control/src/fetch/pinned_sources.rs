@@ -91,14 +91,14 @@ impl<'a> PinnedSources<'a> {
         }
         let (unit, environment) = read_unit(step, bundle, settings);
         let mut diagnostics = Diagnostics::new();
-        match self.of_unit(step, &unit).await? {
+        match self.pin_unit(step, &unit).await? {
             Pin::None => {}
             Pin::Fetched(pinned) => pinned.add_to(files, &unit, &pinned.commit.files)?,
             Pin::Refused(refusals) => diagnostics = refusals,
         }
         // Terragrunt may copy the source of a dependency too, but only to learn its backend.
         for dependency in unit.all_dependencies(&environment) {
-            if let Pin::Fetched(pinned) = self.of_unit(step, &dependency).await? {
+            if let Pin::Fetched(pinned) = self.pin_unit(step, &dependency).await? {
                 let mut module = BundleFiles::default();
                 module.extend(
                     pinned.module_files().map(|(path, file)| (path.to_owned(), file.clone())),
@@ -109,7 +109,7 @@ impl<'a> PinnedSources<'a> {
         Ok(diagnostics)
     }
 
-    pub(super) async fn of_unit(&self, step: &Step<'_>, unit: &Unit) -> Result<Pin, StepError> {
+    pub(super) async fn pin_unit(&self, step: &Step<'_>, unit: &Unit) -> Result<Pin, StepError> {
         let Some(UnitSource::Git(source)) = unit.source() else { return Ok(Pin::None) };
         let needs_clone = source.repository == GitRepository::Own;
         if !needs_clone && !self.is_named_by(step, &source).await? {
@@ -228,7 +228,9 @@ impl OwnRepository<'_> {
             let may_be_tag = branch == revision && branch != commit.branch;
             let tag = may_be_tag.then_some((RefKind::Tag, tag));
             for (kind, name) in tag.into_iter().chain([(RefKind::Branch, branch)]) {
-                let Some(sha) = found(repository.commit_at(kind, name).await)? else { continue };
+                let Some(sha) = unless_unknown_ref(repository.commit_at(kind, name).await)? else {
+                    continue;
+                };
                 // Hosts prefer such a name to the commit, so they cannot be asked whether there is
                 // one.
                 if is_hex && revision.len() >= USUAL_HASH && !sha.starts_with(revision) {
@@ -257,12 +259,13 @@ impl OwnRepository<'_> {
     }
 
     async fn contains(&self, head: &str, hash: &str) -> Result<bool, HostError> {
-        Ok(found(self.repository.compare(head, hash).await)? == Some(Comparison::Contained))
+        Ok(unless_unknown_ref(self.repository.compare(head, hash).await)?
+            == Some(Comparison::Contained))
     }
 }
 
 /// `None` if the host does not know the name. A clone reports that as any other failure of git.
-fn found<T>(response: Result<T, HostError>) -> Result<Option<T>, HostError> {
+fn unless_unknown_ref<T>(response: Result<T, HostError>) -> Result<Option<T>, HostError> {
     match response {
         Err(HostError { kind: HostErrorKind::Absent | HostErrorKind::Permanent, .. }) => Ok(None),
         response => response.map(Some),

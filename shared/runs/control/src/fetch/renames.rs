@@ -16,7 +16,10 @@ use std::path::Path;
 
 /// Records the predecessor of an estate that has applied no commit yet, if it seems to have one.
 /// Only a plan shows whether the estate has records, so `render` places the hold.
-pub(super) async fn note(step: &Step<'_>, bundle: &OpenBundle) -> Result<(), StepError> {
+pub(super) async fn record_predecessor(
+    step: &Step<'_>,
+    bundle: &OpenBundle,
+) -> Result<(), StepError> {
     let Step { states, state: run, .. } = step;
     if !run.kind().plans_and_applies() {
         return Ok(());

@@ -57,7 +57,7 @@ impl Part {
 /// Chooses the files for an estate's partial checkout. It always has the files that define all
 /// estates, and this estate's `paths`. The paths that the configuration refers to are then added,
 /// smallest first, as far as the size limits allow.
-pub(super) fn of_estate<'f>(
+pub(super) fn select_files<'f>(
     files: &'f BundleFiles,
     definitions: &'f BundleFiles,
     estate: &OpenBundle,

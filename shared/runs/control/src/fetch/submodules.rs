@@ -72,7 +72,7 @@ pub(super) async fn download(
                 }
                 let repository = repositories.open(name).await?;
                 let files = download::commit_files(step, &*repository, name, &mount.commit).await;
-                let (files, _) = files.map_err(|error| of_submodule(error, &mount))?;
+                let (files, _) = files.map_err(|error| with_submodule_hint(error, &mount))?;
                 bytes += content_size(&files);
                 if bytes > MAX_CONTENT_BYTES {
                     return Err(
@@ -107,7 +107,7 @@ fn too_many(commit: &Commit) -> StepError {
     RepositoryError::from(HostError { host, problem, kind }).into()
 }
 
-fn of_submodule(mut error: StepError, mount: &Mount) -> StepError {
+fn with_submodule_hint(mut error: StepError, mount: &Mount) -> StepError {
     if let StepError::Repository(RepositoryError::Host(error)) = &mut error
         && !error.is_retryable()
     {

@@ -113,19 +113,20 @@ fn stage_warning(state: &Run) -> Option<String> {
 /// Names the estates that a plan to destroy may break.
 fn destroy_warning(state: &Run) -> Option<String> {
     let is_proposed = matches!(state.status(), Status::WaitingForApproval | Status::Told);
-    (is_proposed && state.request.options.destroy && !state.downstream().is_empty()).then(|| {
-        format!(
-            "Warning: these estates are downstream of this one: {}. This run does not destroy them, and they may still use what it destroys.",
-            downstream_names(state, str::to_owned)
-        )
-    })
+    if !is_proposed || !state.request.options.destroy || state.downstream().is_empty() {
+        return None;
+    }
+    Some(format!(
+        "Warning: these estates are downstream of this one: {}. This run does not destroy them, and they may still use what it destroys.",
+        downstream_names(state, str::to_owned)
+    ))
 }
 
 fn downstream_names(state: &Run, show: impl Fn(&str) -> String) -> String {
     let downstream = state.downstream();
     let names = downstream.iter().take(MAX_NAMED_ESTATES).map(|estate| show(estate.0.as_str()));
     let more = downstream.len().checked_sub(MAX_NAMED_ESTATES).filter(|more| *more > 0);
-    names.chain(more.map(|n| format!("and {n} more"))).collect::<Vec<_>>().join(", ")
+    names.chain(more.map(|count| format!("and {count} more"))).collect::<Vec<_>>().join(", ")
 }
 
 fn options(state: &Run) -> Option<String> {
@@ -133,12 +134,15 @@ fn options(state: &Run) -> Option<String> {
 }
 
 fn overtaking(state: &Run) -> Option<String> {
-    state.was_overtaken().then(|| {
+    if !state.was_overtaken() {
+        return None;
+    }
+    Some(
         "Nothing in this plan is left to apply. But another run changed the estate after the plan \
          was made, so the estate may not match this commit. If no new run of the branch has \
          started, submit the commit that you want, without -replace."
-            .to_owned()
-    })
+            .to_owned(),
+    )
 }
 
 fn replanning(state: &Run) -> Option<&'static str> {

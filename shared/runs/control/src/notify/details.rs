@@ -34,7 +34,9 @@ pub fn run_report(
         facts: facts(state, approval),
         ..RunReport::default()
     };
-    parts.into_iter().for_each(|part| report.tell(part));
+    for part in parts {
+        report.tell(part);
+    }
 
     report.path = path(state, approval, &report);
     report.next = next(state, approval, &report.path, api);
@@ -42,10 +44,10 @@ pub fn run_report(
 }
 
 fn time(seconds: i64) -> String {
-    Timestamp::from_second(seconds).map_or_else(
-        |_| seconds.to_string(),
-        |time| time.strftime("%Y-%m-%d %H:%M UTC").to_string(),
-    )
+    match Timestamp::from_second(seconds) {
+        Ok(time) => time.strftime("%Y-%m-%d %H:%M UTC").to_string(),
+        Err(_) => seconds.to_string(),
+    }
 }
 
 fn facts(state: &Run, approval: Option<&Approval>) -> Vec<Fact> {

@@ -142,7 +142,7 @@ impl StatusUpdate {
 
     /// The status of an estate that gets no run for a pull request. It reads like that of a run
     /// which has found the same.
-    pub(super) fn of_unaffected(estate: &EstateReference, link: Option<String>) -> StatusUpdate {
+    pub(super) fn for_unaffected(estate: &EstateReference, link: Option<String>) -> StatusUpdate {
         StatusUpdate {
             context: format!("plumbline/{}", estate.0),
             state: CommitState::Success,

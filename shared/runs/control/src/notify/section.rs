@@ -131,7 +131,7 @@ impl Section {
     }
 
     /// The section of a run that waits for other estates. `report` has its early plan.
-    pub(super) fn of_early_plan(report: &Report, state: &Run, digest: String) -> Option<Section> {
+    pub(super) fn for_early_plan(report: &Report, state: &Run, digest: String) -> Option<Section> {
         let section = Section::from_report(report, state)?;
         let plan = report.details.as_ref()?.plan.as_ref()?;
         Some(Section {
@@ -172,7 +172,9 @@ fn result(report: &Report, state: &Run, details: &RunReport) -> String {
         result.extend(plan.limits().map(|limit| format!("; {limit}")));
     } else if let Some(counts) = state.progress.changes {
         let counts = counts.line();
-        result.extend((!counts.is_empty()).then(|| format!(": {counts}")));
+        if !counts.is_empty() {
+            result.push_str(&format!(": {counts}"));
+        }
     }
     result
 }

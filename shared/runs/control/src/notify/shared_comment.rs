@@ -155,7 +155,9 @@ impl<'a> CommentInput<'a> {
         let exempt = self.sections.iter().filter(|section| section.exemption == Some(exemption));
         let more = exempt.clone().count().saturating_sub(MAX_NAMED_ESTATES);
         let mut names: Vec<String> = exempt.take(MAX_NAMED_ESTATES).map(linked_name).collect();
-        names.extend((more > 0).then(|| format!("and {more} more")));
+        if more > 0 {
+            names.push(format!("and {more} more"));
+        }
         let label = match exemption {
             Exemption::NotEnabled => "Not enabled yet (only in `deployment.toml`, without records)",
             Exemption::UnrelatedFailure => {
@@ -173,7 +175,9 @@ impl<'a> CommentInput<'a> {
                 "**This comment has no room for the details of {}",
                 estates(left_out)
             ));
-            text.extend((unlisted > 0).then(|| format!(", and the table leaves out {unlisted}")));
+            if unlisted > 0 {
+                text.push_str(&format!(", and the table leaves out {unlisted}"));
+            }
             text.push_str(
                 ".** Read those plans and their warnings on the pages of their runs. Neither a \
                  review nor `plumb approve` in a comment approves them.\n\n",

@@ -73,9 +73,13 @@ impl<'a> Coordinator<'a> {
         results.into_iter().collect()
     }
 
-    async fn check_branch(&self, branch: &Branch, all: Option<&Ledgers>) -> Result<(), StepError> {
+    async fn check_branch(
+        &self,
+        branch: &Branch,
+        all_ledgers: Option<&Ledgers>,
+    ) -> Result<(), StepError> {
         let estates = branch.estates(&self.deployment);
-        let ledgers = match all {
+        let ledgers = match all_ledgers {
             Some(all_ledgers) => estates
                 .iter()
                 .map(|estate| {
@@ -87,15 +91,15 @@ impl<'a> Coordinator<'a> {
         let Some(log) = self.update_log(branch).await? else { return Ok(()) };
         let ledgers = Box::pin(self.follow(branch, &log, ledgers)).await?;
         let kept = log.shortened();
-        let note = |log: &mut BranchLog| {
+        let update = |log: &mut BranchLog| {
             log.set_followers(estates.iter().map(|estate| estate.0.to_string()).collect());
             log.drop_until(kept.start());
         };
         let mut checked = log.clone();
-        note(&mut checked);
+        update(&mut checked);
         if checked != log {
             self.states
-                .change_log(branch, log.head(), |stored: &mut StoredLog| note(&mut stored.log))
+                .change_log(branch, log.head(), |stored: &mut StoredLog| update(&mut stored.log))
                 .await?;
         }
         self.start_due(branch, &log, ledgers).await

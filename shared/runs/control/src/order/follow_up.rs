@@ -363,7 +363,7 @@ impl Coordinator<'_> {
 
     /// If the ended run was superseded or its plan was stale, a newer run applies its changes
     /// instead. Returns that run's rollout, so that downstream runs can wait there. If no newer run
-    /// is found, returns `of_head`, the rollout of the branch's head.
+    /// is found, returns `head_rollout`, the rollout of the branch's head.
     async fn successor(
         &self,
         state: &Run,

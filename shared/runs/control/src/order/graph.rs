@@ -268,9 +268,9 @@ impl Graph {
 
     /// The direct dependencies of an estate.
     pub fn dependencies(&self, estate: &EstateReference) -> Dependencies {
-        let own = self.estates.get(estate).into_iter();
+        let entries = self.estates.get(estate).into_iter();
         let upstream =
-            own.flat_map(|entry| entry.all().map(|other| entry.dependency(other, other)));
+            entries.flat_map(|entry| entry.all().map(|other| entry.dependency(other, other)));
         let downstream = self
             .estates
             .iter()
@@ -323,7 +323,7 @@ fn reachable<'g>(from: &EstateReference, edges: &Edges<'g>) -> Vec<&'g EstateRef
 
 /// Stores the `depends_on` settings of a commit's `plumb.toml` in the dependency graph. Call it
 /// only for a commit that is on the estates' branch, never for a pull request.
-pub(crate) async fn note_declared(
+pub(crate) async fn record_declared(
     states: &RunStates,
     deployment: &Deployment,
     commit: &Commit,

@@ -26,7 +26,7 @@ mod starting;
 mod upstream;
 
 pub use catch_up::{ReconcileInvocation, ReconcileRequest};
-pub(crate) use graph::note_declared;
+pub(crate) use graph::record_declared;
 pub use graph::{Dependencies, Dependency, Graph};
 pub use rollout::enlist;
 pub use starting::{

@@ -169,7 +169,7 @@ impl Starter<'_> {
     where
         E: From<RunStateError> + From<ExecutionError>,
     {
-        let missed = self.note_push(request).await?;
+        let missed = self.record_push(request).await?;
         let mut estates = self.touched(request, None, MAX_ESTATES_READ).await;
         estates.retain(|estate| request.may_start(estate));
         let max_started =
@@ -205,7 +205,7 @@ impl Starter<'_> {
         let key = keys::runs_request(id).map_err(RunStateError::from)?;
         let request: Option<RunsRequest> = self.states.document(&key).await?;
         let mut request = request.ok_or(StepError::MissingReference { what: "webhook" })?;
-        let missed = self.note_push(&request).await?;
+        let missed = self.record_push(&request).await?;
         let mut moves = None;
         if request.mode == Mode::Deploy {
             match Box::pin(self.examine(repositories, &request)).await {
@@ -354,7 +354,7 @@ impl Starter<'_> {
 
     /// Notes a push in its branch's log. If an earlier webhook is missing, this returns the request
     /// to check the branch.
-    async fn note_push(
+    async fn record_push(
         &self,
         RunsRequest { commit, mode, before, login, authors, .. }: &RunsRequest,
     ) -> Result<Option<ReconcileRequest>, RunStateError> {

@@ -44,7 +44,7 @@ pub(super) async fn approves(
     let mut reasons = objections(plan);
     reasons.extend(exceptions(step, deployment, &revert, &findings).await?);
     if !reasons.is_empty() {
-        note(step, &refusal(&reasons)).await?;
+        record_message(step, &refusal(&reasons)).await?;
         return Ok(false);
     }
     step.states.count_revert(&estate, &revert, &findings).await?;
@@ -135,7 +135,7 @@ fn refusal(reasons: &[String]) -> String {
     text
 }
 
-async fn note(step: &mut Step<'_>, text: &str) -> Result<(), StepError> {
+async fn record_message(step: &mut Step<'_>, text: &str) -> Result<(), StepError> {
     let messages = vec![Message { error: false, text: text.to_owned() }];
     let part = StepReport { messages, ..StepReport::new() };
     step.store_note(text, serde_json::to_vec(&part).ok(), |_| {}).await

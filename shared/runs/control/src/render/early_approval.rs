@@ -1,7 +1,7 @@
 //! Carries an approval over from the plan that a run made while it waited for other estates (its
 //! early plan) to its final plan.
 
-use super::note_paragraphs;
+use super::record_paragraphs;
 use crate::review::{RenderedPlan, early};
 use run_model::deployment::{Action, Deployment};
 use run_model::person::Authorship;
@@ -47,7 +47,7 @@ pub(super) async fn approves(
     };
     if let Some(reason) = reason {
         let heading = format!("The early approval by {by} does not cover this plan: {reason}.");
-        note_paragraphs(step, [vec![heading], differences].concat()).await?;
+        record_paragraphs(step, [vec![heading], differences].concat()).await?;
         return Ok(false);
     }
     let text = format!("Approved by {by}, who approved an early plan with the same changes.\n");

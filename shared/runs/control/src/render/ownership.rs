@@ -390,9 +390,9 @@ async fn exchange(
     Ok(importers)
 }
 
-/// Whether the plans of `own` may mention the estate `other`: everyone who can read those plans
-/// must be allowed to read `other` too. That includes the readers of the repository of `own`, who
-/// see the plans in comments.
+/// Whether the plans of `own_estate` may mention the estate `other`: everyone who can read those
+/// plans must be allowed to read `other` too. That includes the readers of the repository of
+/// `own_estate`, who see the plans in comments.
 fn may_name(
     deployment: &Deployment,
     own_estate: &EstateReference,

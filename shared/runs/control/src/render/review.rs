@@ -116,7 +116,7 @@ pub(super) async fn approves(
             Ok(true)
         }
         ReviewOutcome::Refused(paragraphs) => {
-            super::note_paragraphs(step, paragraphs).await?;
+            super::record_paragraphs(step, paragraphs).await?;
             Ok(false)
         }
     }

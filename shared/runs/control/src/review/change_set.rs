@@ -129,8 +129,8 @@ impl<'a> PlanChanges<'a> {
             let values = Hasher::new()
                 .add(key)
                 .add([output.action as u8, u8::from(output.sensitive)])
-                .add(hash::of_value(&output.before))
-                .add(hash::of_value(&output.after))
+                .add(hash::for_value(&output.before))
+                .add(hash::for_value(&output.after))
                 .hex();
             (output_name(name), values)
         });

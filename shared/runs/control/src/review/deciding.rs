@@ -67,8 +67,12 @@ pub(crate) async fn decide(
             return Err(refusal(DECLINED));
         }
         let edit = states.last_edit(origin.estate.0.as_str(), commit).await?;
-        let changes = PlanChanges::from_plan(plan);
-        let changes = changes.ok_or_else(|| refusal("it is partial, or its apply would build an archive or read a file that it has not seen"))?;
+        let Some(changes) = PlanChanges::from_plan(plan) else {
+            return Err(refusal(
+                "it is partial, or its apply would build an archive or read a file that it has \
+                 not seen",
+            ));
+        };
         let store = ShownStore { states, estate: &origin.estate };
         let merges = contributions.merges.as_ref().ok_or_else(|| refusal(NOT_MERGED))?;
         let search = Search { deployment, contributions, merges, store, origin, commit, changes };
@@ -207,8 +211,8 @@ impl Search<'_> {
             .map_err(unreadable)
     }
 
-    /// Considers all unapplied work outside the pull request `own`, even later work: that may have
-    /// changed a script that the estate's `paths` setting does not list.
+    /// Considers all unapplied work outside the pull request `own_number`, even later work: that
+    /// may have changed a script that the estate's `paths` setting does not list.
     async fn earlier(&self, own_number: u64) -> Result<Earlier, Stop> {
         let is_other = |contribution: &&Contribution| contribution.number() != Some(own_number);
         let others: Vec<_> = self.contributions.list.iter().filter(is_other).collect();
@@ -284,7 +288,7 @@ impl Search<'_> {
                     .ok_or_else(|| refused("the comment did not show a plan of this estate"))?;
                 self.store.for_run(run).await?
             }
-            None => self.store.of_comment(&comment.body).await?,
+            None => self.store.for_comment(&comment.body).await?,
         };
         let shown = shown.ok_or_else(|| refused("the comment shows no digest, or was edited"))?;
         let head = Commit {

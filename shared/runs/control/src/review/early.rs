@@ -33,7 +33,7 @@ pub(crate) async fn differences_from(
     plan: RenderedPlan<'_>,
     digest: &str,
 ) -> Result<Vec<String>, RunStateError> {
-    let shown = ShownStore { states, estate: &origin.estate }.of_early_digest(digest).await?;
+    let shown = ShownStore { states, estate: &origin.estate }.for_early_digest(digest).await?;
     let Some(shown) = shown.filter(|shown| shown.run == origin.run) else {
         return Ok(vec!["The approved changes are no longer stored.".to_owned()]);
     };

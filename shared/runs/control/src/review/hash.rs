@@ -31,7 +31,7 @@ impl Hasher {
 }
 
 /// The hash of a value with its type, sensitive parts included.
-pub(super) fn of_value(value: &Value) -> Hash {
+pub(super) fn for_value(value: &Value) -> Hash {
     // This cannot fail: encoding fails only if the value does not match the given type, and
     // `Type::Dynamic` matches every value.
     Hasher::new().add(to_msgpack(value, &Type::Dynamic).unwrap_or_default()).finish()

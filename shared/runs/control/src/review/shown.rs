@@ -62,7 +62,7 @@ impl ShownStore<'_> {
         self.states.create_record(&key, encode(shown)).await.map(drop)
     }
 
-    pub(super) async fn of_early_digest(
+    pub(super) async fn for_early_digest(
         &self,
         digest: &str,
     ) -> Result<Option<Shown>, RunStateError> {
@@ -75,7 +75,7 @@ impl ShownStore<'_> {
         self.states.create_record(&self.comment_key(comment)?, encode(run)).await.map(drop)
     }
 
-    pub(super) async fn of_comment(&self, comment: &str) -> Result<Option<Shown>, RunStateError> {
+    pub(super) async fn for_comment(&self, comment: &str) -> Result<Option<Shown>, RunStateError> {
         match self.states.read_json::<RunId>(&self.comment_key(comment)?).await? {
             Some((run, _)) => self.for_run(&run).await,
             None => Ok(None),

@@ -37,7 +37,7 @@ impl Term {
         Term::new("?")
     }
 
-    pub(super) fn of_object(object: &ObjectIdentity) -> Term {
+    pub(super) fn from_object(object: &ObjectIdentity) -> Term {
         Term::new(object.as_str())
     }
 }
@@ -137,7 +137,7 @@ fn packed_terms(resources: &[Names]) -> String {
         for words in names.texts().map(Words::from_name) {
             terms.extend(words.each().chain([words.whole()]));
         }
-        terms.extend(names.object.as_ref().map(Term::of_object));
+        terms.extend(names.object.as_ref().map(Term::from_object));
         terms.extend(names.masked.then(Term::masked));
     }
     terms.into_iter().map(|term| term.0).collect()

@@ -34,8 +34,9 @@ impl<'a> OutsideChanges<'a> {
             .map(|change| (&change.address, change))
             .collect();
         let outside_changes = plan.drift.iter().filter_map(|drift| {
-            let own = planned.get(&drift.address).filter(|change| change.action != Action::NoOp);
-            let outside_change = match (drift.action, own) {
+            let planned_change =
+                planned.get(&drift.address).filter(|change| change.action != Action::NoOp);
+            let outside_change = match (drift.action, planned_change) {
                 (Action::Delete, _) => OutsideChange::Deleted,
                 (Action::Update, None) => OutsideChange::Changed(differences(drift)),
                 (Action::Update, Some(planned_change))
@@ -62,7 +63,7 @@ impl<'a> OutsideChanges<'a> {
             let outside_change = if event.run.as_deref() == Some(self.run.as_str()) {
                 self.found.get(address).cloned()
             } else {
-                found_earlier(&event, published)
+                earlier_outside_change(&event, published)
             };
             match (event.kind, outside_change) {
                 (RecordEventKind::Removed, Some(OutsideChange::Deleted)) => {
@@ -87,7 +88,7 @@ impl<'a> OutsideChanges<'a> {
     }
 }
 
-fn found_earlier(event: &RecordEvent, published: &[RecordEvent]) -> Option<OutsideChange> {
+fn earlier_outside_change(event: &RecordEvent, published: &[RecordEvent]) -> Option<OutsideChange> {
     let is_same = |earlier: &&RecordEvent| (&earlier.run, earlier.time) == (&event.run, event.time);
     let earlier_event = published.iter().filter(is_same).find(|earlier| earlier.kind.is_found())?;
     Some(match earlier_event.kind {

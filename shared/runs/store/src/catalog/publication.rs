@@ -93,7 +93,9 @@ impl Publication<'_> {
     fn resources(&self, mut earlier: BTreeMap<&str, &Resource>) -> (Vec<Resource>, Vec<Names>) {
         let values = self.marked_values();
         let mut redactor = self.redactor.clone();
-        values.iter().for_each(|(address, value)| redactor.of_object(&address.resource, value));
+        for (address, value) in &values {
+            redactor.of_object(&address.resource, value);
+        }
         let secrets = redactor.detector();
         let mut events = history::by_address(self.history);
         let outside = OutsideChanges::from_plan(self.run, self.plan);

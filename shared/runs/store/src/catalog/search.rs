@@ -85,7 +85,7 @@ impl RunStates {
         budget: &ReadBudget<'_>,
     ) -> Result<SearchResults, RunStateError> {
         let directory = Directory::read(self, estates, budget).await?;
-        let terms = objects.iter().copied().map(Term::of_object).collect();
+        let terms = objects.iter().copied().map(Term::from_object).collect();
         let is_wanted =
             |names: &Names| names.object.as_ref().is_some_and(|object| objects.contains(object));
         read(self, &directory, directory.estates_with(&terms, 1), &is_wanted).await

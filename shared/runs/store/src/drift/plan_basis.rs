@@ -82,7 +82,9 @@ impl DriftSincePlan {
     /// safe to show after that plan.
     pub fn warning(&self) -> String {
         let mut names: Vec<String> = self.0.iter().take(NAMED).cloned().collect();
-        names.extend((self.0.len() > NAMED).then(|| format!("and {} more", self.0.len() - NAMED)));
+        if self.0.len() > NAMED {
+            names.push(format!("and {} more", self.0.len() - NAMED));
+        }
         format!(
             "Drift since this plan was made: {}. Validation rejects the plan if it changes one of \
              these, or uses a value that has changed. Reject this run and plan again.",

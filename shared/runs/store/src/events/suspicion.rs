@@ -14,7 +14,9 @@ use run_model::reference::EstateReference;
 /// The instances that a run has to refresh because CloudTrail events have named them. If that list
 /// cannot be read, all instances are refreshed.
 pub async fn suspected_drift(states: &RunStates, estate: &EstateReference) -> SuspectedDrift {
-    marked(states.store(), estate).await.unwrap_or_else(|_| everything(states.clock().seconds()))
+    marked(states.store(), estate)
+        .await
+        .unwrap_or_else(|_| suspect_everything(states.clock().seconds()))
 }
 
 /// The instances that a plan has to refresh, if it starts at `now` outside a deployment, in a store
@@ -31,10 +33,10 @@ pub async fn suspected_drift_in(
     let result = match stores.existing_runs().await {
         Ok(store) => marked(&*store, estate).await,
         Err(StoresError::Store(StoreError::RootMissing { .. })) => Ok(SuspectedDrift::default()),
-        Err(_) => Ok(everything(now)),
+        Err(_) => Ok(suspect_everything(now)),
     };
     result.unwrap_or_else(|error| {
-        if is_denied(&error) { SuspectedDrift::default() } else { everything(now) }
+        if is_denied(&error) { SuspectedDrift::default() } else { suspect_everything(now) }
     })
 }
 
@@ -48,7 +50,7 @@ async fn marked(
     Ok(SuspectedDrift { all: marks.dropped, instances: instances.collect() })
 }
 
-fn everything(now: i64) -> SuspectedDrift {
+fn suspect_everything(now: i64) -> SuspectedDrift {
     SuspectedDrift { all: Some(now), ..SuspectedDrift::default() }
 }
 

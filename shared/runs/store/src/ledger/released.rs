@@ -74,10 +74,12 @@ impl RunStates {
         }
         if let Some(commit) = related.origins.values().find_map(|origin| origin.commit.as_ref()) {
             let key = keys::compared_estates(Branch::from_commit(commit).id().as_str())?;
-            let all: Option<BTreeMap<String, Compared>> = self.read_unless_damaged(&key).await?;
-            let own = all.and_then(|mut comparisons| comparisons.remove(estate.0.as_str()));
+            let comparisons: Option<BTreeMap<String, Compared>> =
+                self.read_unless_damaged(&key).await?;
+            let comparison =
+                comparisons.and_then(|mut comparisons| comparisons.remove(estate.0.as_str()));
             related.unaffected =
-                own.and_then(|comparison| Some((comparison.base?, comparison.until)));
+                comparison.and_then(|comparison| Some((comparison.base?, comparison.until)));
         }
         related.current_plans = self.current_plans_from_runs(estate, ledger).await?;
         Ok(ledger.upgrade(&related))
@@ -91,7 +93,9 @@ impl RunStates {
         let key = keys::branch_progress(branch.id().as_str())?;
         Ok(self.read_unless_damaged(&key).await?.map(|Progress { seen, pushes }| {
             let mut log = BranchLog::starting_at(&seen);
-            pushes.iter().for_each(|push| log.deliver(push));
+            for push in &pushes {
+                log.deliver(push);
+            }
             log
         }))
     }

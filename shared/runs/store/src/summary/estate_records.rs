@@ -65,7 +65,11 @@ impl RunStates {
         estate: &EstateReference,
         states: &[StoredRun],
     ) -> Result<EstateSummary, RunStateError> {
-        let add = |summary: &mut EstateSummary| states.iter().rev().for_each(|s| summary.add(s));
+        let add = |summary: &mut EstateSummary| {
+            for state in states.iter().rev() {
+                summary.add(state);
+            }
+        };
         Ok(self.update_summary(estate, add).await?.0.summary)
     }
 

@@ -259,7 +259,7 @@ impl RunStates {
         let names = entries.iter().filter_map(|entry| entry.key.as_str().strip_prefix(&prefix));
         let events: Vec<Event> = names.clone().filter_map(Event::parse).collect();
         let notes = names.filter_map(Note::parse).collect();
-        let estates = phase::of_estates(members.as_ref(), &events, id.is_preview);
+        let estates = phase::estate_standings(members.as_ref(), &events, id.is_preview);
         Ok(Tally { id: id.clone(), members, estates, events, notes })
     }
 

@@ -43,7 +43,7 @@ enum Weight {
 /// An estate's newest run and its phase.
 pub type Standing = (Option<RunId>, Phase);
 
-pub(super) fn of_estates(
+pub(super) fn estate_standings(
     members: Option<&Members>,
     events: &[Event],
     is_preview: bool,

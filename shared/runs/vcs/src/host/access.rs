@@ -32,7 +32,7 @@ pub enum AccessGap {
 
 /// The events that an installation of a GitHub App lacks. An app without pushes relies on the
 /// repository's own webhook.
-pub(super) fn of_app(events: &[String]) -> Vec<AccessGap> {
+pub(super) fn gaps_of_app(events: &[String]) -> Vec<AccessGap> {
     let has = |name: &str| events.iter().any(|event| event == name);
     let needed = [
         ("pull_request", "Pull request", "Pull requests", "plans of pull requests"),
@@ -71,7 +71,7 @@ struct Access {
 }
 
 /// The gaps of a GitLab token on a branch of `/projects/PATH`.
-pub(super) async fn of_gitlab_token(
+pub(super) async fn gaps_of_gitlab_token(
     api: &Api,
     project: &str,
     branch: &str,
@@ -91,7 +91,7 @@ pub(super) async fn of_gitlab_token(
 
 /// The gaps of a Gitea token in `/repos/OWNER/NAME`. Gitea checks the scope first, and then refuses
 /// this comment, which has no text and no pull request.
-pub(super) async fn of_gitea_token(
+pub(super) async fn gaps_of_gitea_token(
     api: &Api,
     repository: &str,
 ) -> Result<Vec<AccessGap>, HostError> {

@@ -65,7 +65,7 @@ pub(super) struct Api {
 impl Api {
     pub(super) async fn get<A: DeserializeOwned>(&self, path: &str) -> Result<A, HostError> {
         let answer = self.send(Method::GET, path, Bytes::new(), MAX_RESPONSE_BYTES).await?;
-        self.understood(path, &answer)
+        self.parse_response(path, &answer)
     }
 
     pub(super) async fn post<A: DeserializeOwned>(
@@ -75,10 +75,10 @@ impl Api {
     ) -> Result<A, HostError> {
         let answer =
             self.send(Method::POST, path, body.to_string().into(), MAX_RESPONSE_BYTES).await?;
-        self.understood(path, &answer)
+        self.parse_response(path, &answer)
     }
 
-    pub(super) fn understood<A: DeserializeOwned>(
+    pub(super) fn parse_response<A: DeserializeOwned>(
         &self,
         path: &str,
         answer: &[u8],
@@ -163,7 +163,7 @@ impl Api {
         }
         let request = request
             .body(body)
-            .map_err(|e| self.failed(format!("is not a valid API URL: {e}"), Permanent))?;
+            .map_err(|error| self.failed(format!("is not a valid API URL: {error}"), Permanent))?;
         self.https.send(request, limit).await.map_err(|error| {
             let kind = if error.may_pass() { Transient } else { Permanent };
             self.failed(format!("did not respond: {error}"), kind)

@@ -192,7 +192,7 @@ impl Repository for GitHub {
         let path = format!("{}/git/blobs/{}", self.repository, percent_encoded(id));
         // Base64 and its line breaks add less than half.
         let body = self.api.get_bytes(&path, limit.saturating_add(limit / 2)).await?;
-        let blob: GitHubBlob = self.api.understood(&path, &body)?;
+        let blob: GitHubBlob = self.api.parse_response(&path, &body)?;
         blob.decode().map_err(|error| {
             let problem = format!("returned an unexpected response for {path}: {error}");
             self.api.failed(problem, HostErrorKind::Permanent)

@@ -2,7 +2,7 @@
 //! 7 MB.
 
 use super::api::{Api, MAX_RESPONSE_BYTES};
-use crate::repository::found;
+use crate::repository::unless_absent;
 use modules::bundle::{GitHubTree, OUTLINE_BOUNDS, TreeEntry, TreeMode};
 use run_model::host_error::HostError;
 use values::quote::percent_encoded;
@@ -54,6 +54,6 @@ async fn get(
     query: &str,
 ) -> Result<Option<GitHubTree>, HostError> {
     let path = format!("{repository}/git/trees/{}{query}", percent_encoded(id));
-    let body = found(api.get_bytes(&path, 4 * MAX_RESPONSE_BYTES).await)?;
-    body.map(|body| api.understood(&path, &body)).transpose()
+    let body = unless_absent(api.get_bytes(&path, 4 * MAX_RESPONSE_BYTES).await)?;
+    body.map(|body| api.parse_response(&path, &body)).transpose()
 }

@@ -191,7 +191,7 @@ impl Repository for GitLab {
             }
             let next = next_page_token(response.headers());
             let body = self.api.successful(&Method::GET, &path, response)?;
-            tree.extend(self.api.understood::<Vec<TreeEntry>>(&path, &body)?);
+            tree.extend(self.api.parse_response::<Vec<TreeEntry>>(&path, &body)?);
             let Some(token) = next else { return Ok(Some(tree)) };
             path = format!("{first}&page_token={}", percent_encoded(&token));
         }
@@ -247,7 +247,7 @@ impl RepositoryHost for GitLab {
     }
 
     async fn access_gaps(&self, branch: &str) -> Result<Vec<AccessGap>, HostError> {
-        access::of_gitlab_token(&self.api, &self.project, branch).await
+        access::gaps_of_gitlab_token(&self.api, &self.project, branch).await
     }
 
     async fn find_comment(

@@ -206,7 +206,7 @@ impl RepositoryHosts {
     pub async fn app_gaps(&self, repository: &str) -> Result<Vec<AccessGap>, RepositoryError> {
         let Some(app) = self.app(&self.https, repository) else { return Ok(Vec::new()) };
         let app = app.own_client().await?;
-        Ok(access::of_app(&app.installation().await.map_err(RepositoryError::App)?.events))
+        Ok(access::gaps_of_app(&app.installation().await.map_err(RepositoryError::App)?.events))
     }
 
     /// The GitHub App of a repository that has no token.

@@ -42,7 +42,7 @@ impl Api {
         let response = self.exchange(&Method::GET, &path, Bytes::new(), MAX_RESPONSE_BYTES).await?;
         let total = response.headers().get("x-total-count");
         let total = total.and_then(|total| total.to_str().ok()?.parse().ok());
-        let items = self.understood(&path, &self.successful(&Method::GET, &path, response)?)?;
+        let items = self.parse_response(&path, &self.successful(&Method::GET, &path, response)?)?;
         Ok(Page { items, total })
     }
 

@@ -42,7 +42,7 @@ impl Command {
         let mut unknown = None;
         for line in text.lines().map(str::trim_end) {
             match (fence, code_fence(line)) {
-                (None, None) => match Command::of_line(line) {
+                (None, None) => match Command::from_line(line) {
                     Some(command @ Command::Unknown(_)) => unknown = unknown.or(Some(command)),
                     Some(command) => return Some(command),
                     None => {}
@@ -55,7 +55,7 @@ impl Command {
         unknown
     }
 
-    fn of_line(line: &str) -> Option<Command> {
+    fn from_line(line: &str) -> Option<Command> {
         let mut words = line.split(' ');
         words.next().filter(|word| word.eq_ignore_ascii_case("plumb"))?;
         let verb = words.next().map(str::to_ascii_lowercase);

@@ -155,8 +155,8 @@ impl<'a> GitHubWebhook<'a> {
                            to application/json";
             return Err(WebhookError::Malformed(problem.into()));
         }
-        let about: About =
-            serde_json::from_slice(delivery.body).map_err(|e| WebhookError::malformed(&e))?;
+        let about: About = serde_json::from_slice(delivery.body)
+            .map_err(|error| WebhookError::malformed(&error))?;
         let repository = about.repository.ok_or(WebhookError::Unknown)?;
         let repository = repository_name(&repository.html_url, "github.com", &repository.full_name);
         Ok(GitHubWebhook { delivery, event: event.clone(), repository })
@@ -207,8 +207,8 @@ impl<'a> GitHubWebhook<'a> {
     }
 
     fn push(&self) -> Result<Event, WebhookError> {
-        let push: Push =
-            serde_json::from_slice(self.delivery.body).map_err(|e| WebhookError::malformed(&e))?;
+        let push: Push = serde_json::from_slice(self.delivery.body)
+            .map_err(|error| WebhookError::malformed(&error))?;
         let Some(branch) = branch(&push.reference) else {
             return Ok(Event::Nothing("the push is not to a branch"));
         };
@@ -238,8 +238,8 @@ impl<'a> GitHubWebhook<'a> {
     }
 
     fn pull_request(&self) -> Result<Event, WebhookError> {
-        let event: PullRequestEvent =
-            serde_json::from_slice(self.delivery.body).map_err(|e| WebhookError::malformed(&e))?;
+        let event: PullRequestEvent = serde_json::from_slice(self.delivery.body)
+            .map_err(|error| WebhookError::malformed(&error))?;
         // A new target branch may have different estates.
         let retargeted = event.changes.is_some_and(|changes| changes.base.is_some());
         if !retargeted
@@ -269,8 +269,8 @@ impl<'a> GitHubWebhook<'a> {
     }
 
     fn merge_group(&self) -> Result<Event, WebhookError> {
-        let event: MergeGroupEvent =
-            serde_json::from_slice(self.delivery.body).map_err(|e| WebhookError::malformed(&e))?;
+        let event: MergeGroupEvent = serde_json::from_slice(self.delivery.body)
+            .map_err(|error| WebhookError::malformed(&error))?;
         let MergeGroup { head_sha, base_ref, head_commit } = event.merge_group;
         let branch = match branch(&base_ref) {
             Some(branch) if event.action == "checks_requested" => branch,
@@ -290,8 +290,8 @@ impl<'a> GitHubWebhook<'a> {
     }
 
     fn comment(&self) -> Result<Event, WebhookError> {
-        let event: CommentEvent =
-            serde_json::from_slice(self.delivery.body).map_err(|e| WebhookError::malformed(&e))?;
+        let event: CommentEvent = serde_json::from_slice(self.delivery.body)
+            .map_err(|error| WebhookError::malformed(&error))?;
         if event.action != "created" || event.issue.pull_request.is_none() {
             return Ok(Event::Nothing("not a new comment on a pull request"));
         }

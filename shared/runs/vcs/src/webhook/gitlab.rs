@@ -133,8 +133,8 @@ impl<'a> GitLabWebhook<'a> {
         let event = delivery.headers.get("x-gitlab-event").ok_or_else(|| {
             WebhookError::Malformed("the X-Gitlab-Event header is missing".into())
         })?;
-        let about: About =
-            serde_json::from_slice(delivery.body).map_err(|e| WebhookError::malformed(&e))?;
+        let about: About = serde_json::from_slice(delivery.body)
+            .map_err(|error| WebhookError::malformed(&error))?;
         let project = about.project.ok_or(WebhookError::Unknown)?;
         let repository =
             repository_name(&project.web_url, "gitlab.com", &project.path_with_namespace);
@@ -177,8 +177,8 @@ impl<'a> GitLabWebhook<'a> {
     }
 
     fn push(&self) -> Result<Event, WebhookError> {
-        let push: Push =
-            serde_json::from_slice(self.delivery.body).map_err(|e| WebhookError::malformed(&e))?;
+        let push: Push = serde_json::from_slice(self.delivery.body)
+            .map_err(|error| WebhookError::malformed(&error))?;
         let Some(branch) = branch(&push.reference) else {
             return Ok(Event::Nothing("the push is not to a branch"));
         };
@@ -202,8 +202,8 @@ impl<'a> GitLabWebhook<'a> {
     }
 
     fn merge_request(&self) -> Result<Event, WebhookError> {
-        let event: MergeRequestEvent =
-            serde_json::from_slice(self.delivery.body).map_err(|e| WebhookError::malformed(&e))?;
+        let event: MergeRequestEvent = serde_json::from_slice(self.delivery.body)
+            .map_err(|error| WebhookError::malformed(&error))?;
         let request = event.object_attributes;
         // A new target branch may have different estates.
         let retargeted = event.changes.is_some_and(|changes| changes.target_branch.is_some());
@@ -235,8 +235,8 @@ impl<'a> GitLabWebhook<'a> {
     }
 
     fn note(&self) -> Result<Event, WebhookError> {
-        let event: NoteEvent =
-            serde_json::from_slice(self.delivery.body).map_err(|e| WebhookError::malformed(&e))?;
+        let event: NoteEvent = serde_json::from_slice(self.delivery.body)
+            .map_err(|error| WebhookError::malformed(&error))?;
         let note = event.object_attributes;
         let is_new = note.action == CREATE && !note.system && note.noteable_type == "MergeRequest";
         let request = match event.merge_request {

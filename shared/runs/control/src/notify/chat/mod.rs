@@ -85,7 +85,7 @@ impl ChatMessage {
     /// Combines the chat messages of several runs of one rollout into one message. The flag with
     /// each message is true if its run has failed, and false if it waits for approval. `link` is
     /// the URL of the rollout's page.
-    pub(super) fn of_rollout(
+    pub(super) fn for_rollout(
         mut runs: Vec<(bool, ChatMessage)>,
         link: Option<String>,
     ) -> Option<ChatMessage> {
@@ -120,7 +120,7 @@ impl ChatMessage {
 
     /// The chat message that lists a drift check's new and resolved findings. `None` if there are
     /// none.
-    pub(super) fn of_drift(
+    pub(super) fn for_drift(
         report: &Report,
         new: &[Finding],
         resolved: &[Finding],

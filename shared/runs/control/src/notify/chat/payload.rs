@@ -54,7 +54,13 @@ impl ChatMessage {
         };
         let mut body = vec![block(self.header(), "Bolder")];
         body.extend(self.body().map(|text| block(text, "Default")));
-        let open = |(label, url): &(String, String)| json!({"type": "Action.OpenUrl", "title": label, "url": url});
+        let open = |(label, url): &(String, String)| {
+            json!({
+                "type": "Action.OpenUrl",
+                "title": label,
+                "url": url,
+            })
+        };
         let card = json!({
             "$schema": "http://adaptivecards.io/schemas/adaptive-card.json",
             "type": "AdaptiveCard",

@@ -26,7 +26,7 @@ pub(super) async fn announce(
     holder: &RunId,
 ) -> Result<(), DeliveryError> {
     let announcement = Announcement { sender, secret, tally };
-    if announcement.news(tally, &BTreeSet::new()).is_empty() {
+    if announcement.unsent_events(tally, &BTreeSet::new()).is_empty() {
         return Ok(());
     }
     let key = keys::announcement(&slot::subject(secret, tally.id.as_str()))?;
@@ -56,7 +56,7 @@ impl Announcement<'_> {
     }
 
     /// The events for this channel that have not been `sent` yet, failures first.
-    fn news(&self, tally: &Tally, sent: &BTreeSet<String>) -> Vec<Event> {
+    fn unsent_events(&self, tally: &Tally, sent: &BTreeSet<String>) -> Vec<Event> {
         let mut news = Vec::new();
         for event in &tally.events {
             let still_waits = matches!(
@@ -93,7 +93,7 @@ impl Shared for Announcement<'_> {
         let pace = self.sender.pace;
         let fresh = if is_recheck { Some(states.tally(&self.tally.id).await?) } else { None };
         let tally = fresh.as_ref().unwrap_or(self.tally);
-        let news = self.news(tally, &last.sent);
+        let news = self.unsent_events(tally, &last.sent);
         if news.is_empty() {
             return Ok(None);
         }
@@ -126,7 +126,7 @@ impl Shared for Announcement<'_> {
             Some(members) if self.tally.estates.len() > 1 => outbox.rollout_link(&members.commit),
             _ => None,
         };
-        let message = ChatMessage::of_rollout(runs.collect(), link);
+        let message = ChatMessage::for_rollout(runs.collect(), link);
         let service = self.entries().last().map(|chat| chat.service);
         if let Some((message, service)) = message.zip(service) {
             let payload = message.payload(service);

@@ -44,12 +44,12 @@ impl ChatNotifier {
         if !self.state.kind().is_check() {
             return Ok(Some(ChatMessage::for_run(report, &self.state)));
         }
-        let found = self.outbox.states.drift_transitions(&self.state.estate, &self.state.id).await;
-        let transitions = found.map_err(|error| NotifyError {
+        let result = self.outbox.states.drift_transitions(&self.state.estate, &self.state.id).await;
+        let transitions = result.map_err(|error| NotifyError {
             to: "the chat channels".to_owned(),
             problem: error.to_string(),
         })?;
-        Ok(ChatMessage::of_drift(report, &transitions.new, &transitions.resolved))
+        Ok(ChatMessage::for_drift(report, &transitions.new, &transitions.resolved))
     }
 }
 

@@ -79,7 +79,7 @@ pub(crate) async fn pass_unaffected(
         return Ok(None);
     }
     let now = states.clock().seconds();
-    let position = Position::of_unaffected(request.clone(), now);
+    let position = Position::for_unaffected(request.clone(), now);
     let body = Body::Unaffected { position, commit: commit.clone(), estates };
     let message = Message { destination: commit.repository.clone(), created: now, body };
     Ok(Some(DeliveryInvocation::new(message.store(states).await?, now)))

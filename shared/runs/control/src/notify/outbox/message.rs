@@ -102,7 +102,7 @@ impl Message {
                 // One at a time, as GitHub's secondary rate limit demands.
                 for estate in estates {
                     let link = sender.outbox.rollout_link(commit);
-                    let status = StatusUpdate::of_unaffected(estate, link);
+                    let status = StatusUpdate::for_unaffected(estate, link);
                     slot::publish_status(sender, host, position, commit, &status).await?;
                 }
                 Ok(())

@@ -43,7 +43,7 @@ impl Outbox {
         }
         tally_notifier::expect_other_previews(self, state).await?;
         let report = Report::from_run(state, String::new(), self.pages.as_deref());
-        let position = Position::of_start(state);
+        let position = Position::for_start(state);
         let status = StatusUpdate::from_report(&report, StatusKind::Estate);
         Ok(report
             .commit

@@ -87,10 +87,10 @@ impl Progress {
         }
         self.record(sender.states()).await?;
         if let Some(estate) = estate {
-            result = worse(continued(result)?, self.send_own_status(sender, estate).await);
+            result = worse(stop_if_transient(result)?, self.send_own_status(sender, estate).await);
         }
         for id in &self.tallies {
-            result = continued(result)?;
+            result = stop_if_transient(result)?;
             let Some(tally) = sender.tally_for(self, id).await? else { continue };
             if combined_status::has_failure(&tally) {
                 // Another deployment should find the comment before it overwrites the failure. The
@@ -98,7 +98,10 @@ impl Progress {
                 result = worse(result, self.send_comments(sender, &tally).await);
                 result = worse(result, self.send_combined_status(sender, &tally).await);
             } else {
-                result = continued(worse(result, self.send_combined_status(sender, &tally).await))?;
+                result = stop_if_transient(worse(
+                    result,
+                    self.send_combined_status(sender, &tally).await,
+                ))?;
                 result = worse(result, self.send_comments(sender, &tally).await);
             }
         }
@@ -239,7 +242,7 @@ type Sent = Result<(), DeliveryError>;
 /// Sorts the result of one request to the git host. A transient failure, such as a rate limit,
 /// becomes the outer error, so that the caller skips its remaining requests. A permanent failure
 /// stays in the inner result: a token that may not set statuses may still comment.
-fn continued(result: Sent) -> Result<Sent, DeliveryError> {
+fn stop_if_transient(result: Sent) -> Result<Sent, DeliveryError> {
     match result {
         Err(error) if error.is_transient() => Err(error),
         result => Ok(result),
@@ -248,5 +251,5 @@ fn continued(result: Sent) -> Result<Sent, DeliveryError> {
 
 /// Combines the results of two requests. A transient error wins, because it calls for a retry.
 fn worse(earlier: Sent, later: Sent) -> Sent {
-    later.and(continued(earlier)?)
+    later.and(stop_if_transient(earlier)?)
 }

@@ -58,12 +58,12 @@ impl Position {
         }
     }
 
-    pub(super) fn of_start(state: &Run) -> Position {
+    pub(super) fn for_start(state: &Run) -> Position {
         Position { is_start: true, ..Position::from_run(state) }
     }
 
     /// The position of a preview that needed no run. `request` is the ID of the webhook's request.
-    pub(super) fn of_unaffected(request: RunId, requested: i64) -> Position {
+    pub(super) fn for_unaffected(request: RunId, requested: i64) -> Position {
         Position {
             run: request,
             requested,

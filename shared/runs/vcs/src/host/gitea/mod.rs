@@ -173,7 +173,7 @@ impl RepositoryHost for Gitea {
     }
 
     async fn access_gaps(&self, _branch: &str) -> Result<Vec<AccessGap>, HostError> {
-        access::of_gitea_token(self.api(), &self.common.repository).await
+        access::gaps_of_gitea_token(self.api(), &self.common.repository).await
     }
 
     async fn find_comment(

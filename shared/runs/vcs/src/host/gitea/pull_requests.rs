@@ -6,7 +6,7 @@ use crate::history;
 use crate::host::listed_commit::{ListedCommit, User};
 use crate::host::reviews::list_all;
 use crate::host::reviews::merge::Merge;
-use crate::repository::{RefKind, Repository, found};
+use crate::repository::{RefKind, Repository, unless_absent};
 use run_model::host_error::HostError;
 use run_model::source::Commit;
 use serde::Deserialize;
@@ -91,7 +91,8 @@ impl Gitea {
         // Without `page`, Gitea returns all events, oldest first. Its pages have no true total.
         let path = self.path(&format!("issues/{number}/timeline"));
         let events: Option<Vec<Option<TimelineEvent>>> = self.api().get(&path).await?;
-        let reviews = events.into_iter().flatten().flatten().filter(|event| event.kind == "review");
+        let reviews =
+            events.unwrap_or_default().into_iter().flatten().filter(|event| event.kind == "review");
         Ok(reviews.map(|review| (review.review_id, review.created_at)).collect())
     }
 
@@ -105,18 +106,18 @@ impl Gitea {
         commit: &Commit,
     ) -> Result<Option<u64>, HostError> {
         let path = self.path(&format!("commits/{}/pull", percent_encoded(&commit.sha)));
-        let linked: Option<PullRequest> = found(self.api().get(&path).await)?;
+        let linked: Option<PullRequest> = unless_absent(self.api().get(&path).await)?;
         if let Some(request) =
             linked.as_ref().filter(|request| request.result_on(&commit.branch).is_some())
         {
             return Ok(Some(request.number));
         }
-        let head = found(self.commit_at(RefKind::Branch, &commit.branch).await)?;
+        let head = unless_absent(self.commit_at(RefKind::Branch, &commit.branch).await)?;
         // Fast-forwards can move several branches to one commit, and Gitea links only one merge.
         let Some(head) = head.filter(|head| *head != commit.sha || linked.is_some()) else {
             return Ok(None);
         };
-        Ok(found(self.next_merge_with(commit, &head).await)?.flatten())
+        Ok(unless_absent(self.next_merge_with(commit, &head).await)?.flatten())
     }
 
     /// The first pull request whose merge contains a commit, if the commit is one of its own.

@@ -112,8 +112,12 @@ fn edits(patch: &str) -> Option<Vec<Edit<'_>>> {
     for line in patch.split_terminator('\n') {
         let (sign, text) = line.split_at_checked(1)?;
         if matches!(sign, "-" | "+") && !matches!(previous, "-" | "+") {
-            let added = Vec::new();
-            edits.push(Edit { start: number, removed: 0, added, lacks_last_newline: false });
+            edits.push(Edit {
+                start: number,
+                removed: 0,
+                added: Vec::new(),
+                lacks_last_newline: false,
+            });
         }
         match sign {
             "@" => number = first_line(text)?,
