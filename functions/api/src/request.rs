@@ -15,8 +15,7 @@ pub(crate) fn has_verified_token(event: &ApiGatewayV2httpRequest) -> bool {
 /// Converts an event to a request. The caller's identity comes only from API Gateway's authorizer.
 pub(crate) fn from_event(event: ApiGatewayV2httpRequest) -> ApiRequest {
     let context = event.request_context;
-    let authorizer = context.authorizer;
-    let principal = authorizer.and_then(|authorizer| {
+    let principal = context.authorizer.and_then(|authorizer| {
         let signed = authorizer.iam.and_then(|user| user.user_arn).map(|arn| iam(&arn));
         let token = authorizer
             .jwt
@@ -99,7 +98,13 @@ mod tests {
             (json!({"jwt": {"claims": {"sub": "ada"}}}), None),
             (json!(null), None),
         ] {
-            let event = json!({"requestContext": {"authorizer": authorizer, "timeEpoch": 0, "http": {"method": "GET"}}});
+            let event = json!({
+                "requestContext": {
+                    "authorizer": authorizer,
+                    "timeEpoch": 0,
+                    "http": {"method": "GET"},
+                },
+            });
             let request = super::from_event(serde_json::from_str(&event.to_string()).unwrap());
             assert_eq!(request.principal.as_ref().map(|principal| principal.as_str()), expected);
         }

@@ -43,9 +43,11 @@ impl Function {
     /// Builds the function's state from the environment of this process.
     pub(crate) fn from_process() -> Function {
         let process_variables: Vec<(OsString, OsString)> = std::env::vars_os().collect();
-        let text = process_variables.iter().filter_map(|(k, v)| Some((k.to_str()?, v.to_str()?)));
+        let text = process_variables
+            .iter()
+            .filter_map(|(name, value)| Some((name.to_str()?, value.to_str()?)));
         let variables: std::collections::BTreeMap<String, String> =
-            text.map(|(k, v)| (k.to_owned(), v.to_owned())).collect();
+            text.map(|(name, value)| (name.to_owned(), value.to_owned())).collect();
         let room = variables.get(PACKAGE_ROOM_VARIABLE).and_then(|text| text.parse::<u64>().ok());
         let (scratch, scratch_lock) = take_scratch();
         let inherited = StepFolder::in_scratch(&scratch).child_environment(&process_variables);

@@ -108,8 +108,9 @@ impl PlanAdvice {
     /// of them, because accepting only some would be refused again. Removes the suggestions if the
     /// plan would be refused even then.
     pub(crate) fn combine_offers(&self, verdicts: &mut [Verdict]) {
-        let refusals =
-            verdicts.iter().filter(|v| v.is_reject() && v.code != Some(RejectCode::Busy));
+        let refusals = verdicts
+            .iter()
+            .filter(|verdict| verdict.is_reject() && verdict.code != Some(RejectCode::Busy));
         let findings: Option<Vec<String>> =
             refusals.map(|verdict| self.offered_finding(verdict)).collect();
         let mut command = findings.as_deref().map(|findings| format!("`{}`", self.apply(findings)));

@@ -35,7 +35,8 @@ pub(crate) fn read(
         config.plugin_cache_dir = Some(working_directory.join(cache));
     }
     let may_break = environment.get("TF_PLUGIN_CACHE_MAY_BREAK_DEPENDENCY_LOCK_FILE");
-    config.plugin_cache_may_break_dependency_lock_file |= may_break.is_some_and(|v| v != "0");
+    config.plugin_cache_may_break_dependency_lock_file |=
+        may_break.is_some_and(|value| value != "0");
     if let Some(text) = environment.get(RUNNING) {
         config.running = RunningPlugin::parse(text).map_err(|error| {
             let detail = format!("The environment variable {RUNNING} is invalid: {error}. Unset it to use the installed providers.");

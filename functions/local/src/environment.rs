@@ -24,8 +24,8 @@ impl ProcessEnvironment {
         let inherited: Vec<(OsString, OsString)> = std::env::vars_os().collect();
         let variables = inherited
             .iter()
-            .filter_map(|(k, v)| Some((k.to_str()?, v.to_str()?)))
-            .map(|(k, v)| (k.to_owned(), v.to_owned()))
+            .filter_map(|(name, value)| Some((name.to_str()?, value.to_str()?)))
+            .map(|(name, value)| (name.to_owned(), value.to_owned()))
             .collect();
         let invoked_as = Path::new(&program).file_name().unwrap_or_default().to_owned();
         // Not every system resolves a link, such as one named `terraform`.

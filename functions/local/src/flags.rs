@@ -195,7 +195,7 @@ impl Flags {
 
     /// The last value of a flag.
     pub(crate) fn value(&self, name: &str) -> Option<&str> {
-        self.given.iter().rev().find(|(n, _)| *n == name).map(|(_, value)| value.as_str())
+        self.given.iter().rev().find(|(flag, _)| *flag == name).map(|(_, value)| value.as_str())
     }
 
     /// The names of the flags that were given.

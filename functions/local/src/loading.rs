@@ -20,7 +20,10 @@ impl Session {
         let mut inputs = LoadInputs::new(&*self.directory.files);
         inputs.variables = VariableInputs {
             environment: self.environment.input_variables(),
-            files: self.default_project().map(|p| p.var_files().to_vec()).unwrap_or_default(),
+            files: self
+                .default_project()
+                .map(|project| project.var_files().to_vec())
+                .unwrap_or_default(),
             arguments: self.variable_arguments.clone(),
         };
         inputs.working_directory.clone_from(&self.directory.entered_as);

@@ -50,8 +50,8 @@ async fn mirrored(session: &Session, command: &str) -> Option<(Estate, MirrorTab
 pub(crate) async fn recognize_before(session: &Session, command: &str) {
     if let Some((estate, table)) = mirrored(session, command).await
         && !table.is_backend()
-        && let Ok(place) = place(session, &table).await
-        && let Err(error) = recognize(&estate, &*place).await
+        && let Ok(destination) = place(session, &table).await
+        && let Err(error) = recognize(&estate, &*destination).await
     {
         tracing::debug!("the mirror was not compared with the records: {error}");
     }
@@ -70,7 +70,7 @@ pub(crate) async fn keep_after(session: &Session, command: &str) {
         }
     };
     let kept = match Box::pin(guarded).await {
-        Ok(place) => keep(&estate, &*place, TERRAFORM_VERSION).await,
+        Ok(destination) => keep(&estate, &*destination, TERRAFORM_VERSION).await,
         Err(error) => Err(error),
     };
     if let Err(error) = kept {

@@ -18,7 +18,7 @@ pub(crate) fn write(
 ) {
     let pager = if is_wanted { pager(environment) } else { None };
     match pager.and_then(|pager| start(&pager, environment)) {
-        Some(child) => through(child, write),
+        Some(child) => pipe_to_pager(child, write),
         None => {
             let mut out = BufWriter::new(io::stdout().lock());
             // A closed pipe is not an error.
@@ -59,7 +59,7 @@ fn start(pager: &str, environment: &ProcessEnvironment) -> Option<Child> {
     command.stdin(Stdio::piped()).spawn().ok()
 }
 
-fn through(mut child: Child, write: impl FnOnce(&mut dyn Write) -> io::Result<()>) {
+fn pipe_to_pager(mut child: Child, write: impl FnOnce(&mut dyn Write) -> io::Result<()>) {
     // Ctrl-C is meant for the pager, where it stops a search, so it must not end this process.
     let interrupts = signal(SignalKind::interrupt());
     if let Some(pipe) = child.stdin.take() {

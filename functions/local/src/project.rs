@@ -113,7 +113,7 @@ pub(crate) fn locate(
 ///
 /// # Errors
 /// If the file is unreadable or invalid.
-pub(crate) fn of_file(file: &Path) -> Result<Project, Failure> {
+pub(crate) fn from_file(file: &Path) -> Result<Project, Failure> {
     let text = encoding::read_to_string(file).map_err(|error| unreadable(file, &error))?;
     Project::parse(&text, [], None).map_err(|error| invalid(file, &error))
 }

@@ -17,7 +17,8 @@ pub(crate) async fn ask(
     description: String,
 ) -> io::Result<String> {
     // A blocking read cannot be cancelled. The process exits without waiting for this thread.
-    let asking = move || terminal::ask(|| ask_at_terminal(channel, &title, &description));
+    let asking =
+        move || terminal::with_progress_paused(|| ask_at_terminal(channel, &title, &description));
     let line = tokio::task::spawn_blocking(asking);
     tokio::select! {
         answer = line => answer.unwrap_or_else(|error| Err(io::Error::other(error))),

@@ -27,8 +27,10 @@ impl StoreEnvironment for ProcessStoreEnvironment {
     /// Finds the kubeconfig file as kubectl does. If there is none, assumes that this runs in a
     /// Pod.
     fn cluster(&self, context: Option<&str>) -> ClusterAccess {
-        let first_path =
-            self.0.get("KUBECONFIG").and_then(|paths| paths.split(':').find(|p| !p.is_empty()));
+        let first_path = self
+            .0
+            .get("KUBECONFIG")
+            .and_then(|paths| paths.split(':').find(|path| !path.is_empty()));
         let usual =
             || self.0.home().map(|home| home.join(".kube/config")).filter(|path| path.exists());
         match first_path.map(PathBuf::from).or_else(usual) {

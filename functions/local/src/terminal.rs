@@ -78,7 +78,7 @@ pub(crate) fn write_error(text: &[u8]) {
 }
 
 /// Runs a prompt with the live progress paused.
-pub(crate) fn ask<T>(question: impl FnOnce() -> T) -> T {
+pub(crate) fn with_progress_paused<T>(question: impl FnOnce() -> T) -> T {
     let Some(live) = LIVE.get() else { return question() };
     live.pause();
     let answer = question();

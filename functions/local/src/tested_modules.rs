@@ -44,7 +44,7 @@ impl<'a> TestedModules<'a> {
         mut self,
         files: &[TestFile],
     ) -> (Vec<Arc<Configuration>>, Diagnostics) {
-        let diagnostics = files.iter().flat_map(|file| self.of_runs(file).1).collect();
+        let diagnostics = files.iter().flat_map(|file| self.load_run_modules(file).1).collect();
         (self.known.into_values().collect(), diagnostics)
     }
 
@@ -54,7 +54,7 @@ impl<'a> TestedModules<'a> {
     }
 
     /// Reads the modules of a file's runs.
-    pub(crate) fn of_runs(&mut self, file: &TestFile) -> (ModulesOfRuns, Diagnostics) {
+    pub(crate) fn load_run_modules(&mut self, file: &TestFile) -> (ModulesOfRuns, Diagnostics) {
         let mut modules = ModulesOfRuns::new();
         let mut diagnostics = Diagnostics::new();
         for run in &file.runs {

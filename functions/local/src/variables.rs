@@ -75,7 +75,7 @@ pub(crate) async fn values_for(
     let (mut resolved, mut resolve_diagnostics) = given_values.resolve(module, sources);
     resolved.missing.retain(&is_needed);
     if input && !resolve_diagnostics.has_errors() && !resolved.missing.is_empty() {
-        ask(session, module, &resolved.missing, &mut given_values).await?;
+        prompt_for_missing(session, module, &resolved.missing, &mut given_values).await?;
         (resolved, resolve_diagnostics) = given_values.resolve(module, sources);
         resolved.missing.retain(&is_needed);
     }
@@ -92,7 +92,7 @@ pub(crate) async fn values_for(
 ///
 /// # Errors
 /// As [`values`].
-pub(crate) async fn of_command(
+pub(crate) async fn from_flags(
     session: &Session,
     flags: &Flags,
     source: &Source,
@@ -124,7 +124,7 @@ pub(crate) fn given(
     }
 }
 
-async fn ask(
+async fn prompt_for_missing(
     session: &Session,
     module: &Module,
     missing: &[Arc<str>],

@@ -180,7 +180,11 @@ impl WorkingDirectory {
     ///
     /// # Errors
     /// If the file cannot be written.
-    pub(crate) fn note_backend(&self, estate: EstateName, note: &[u8]) -> Result<(), Failure> {
+    pub(crate) fn write_backend_note(
+        &self,
+        estate: EstateName,
+        note: &[u8],
+    ) -> Result<(), Failure> {
         write(&self.backend_note_file(&BackendNote::Plumb(estate)), note, Readers::Owner)
     }
 

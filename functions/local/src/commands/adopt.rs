@@ -83,7 +83,7 @@ async fn object(
     }
     let (source, mut diagnostics) = session.configuration()?;
     let sources = source.configuration.sources.clone();
-    let (values, variable_diagnostics) = variables::of_command(session, flags, &source).await?;
+    let (values, variable_diagnostics) = variables::from_flags(session, flags, &source).await?;
     diagnostics.extend(variable_diagnostics);
     let context = session
         .prepare(Purpose::Change, NewEstate::NotDeclared, Parallelism::Default)

@@ -105,7 +105,7 @@ pub(super) async fn apply(session: &Session, flags: &Flags, kind: Kind) -> Resul
             let detail = "The refresh command takes no arguments.";
             return Err(UsageError::other("Too many command line arguments", detail).into());
         }
-        (Kind::Destroy, None) => operation.options.mode = destroying(operation.options.mode)?,
+        (Kind::Destroy, None) => operation.options.mode = destroy_mode(operation.options.mode)?,
         (Kind::Refresh, None) => {
             operation.options.mode = PlanMode::RefreshOnly;
             // As in Terraform, a failed condition is an error here, so nothing is written.
@@ -179,7 +179,7 @@ pub(super) async fn apply(session: &Session, flags: &Flags, kind: Kind) -> Resul
 }
 
 /// The planning mode of `destroy`. Fails if a flag has selected a mode.
-fn destroying(selected_mode: PlanMode) -> Result<PlanMode, UsageError> {
+fn destroy_mode(selected_mode: PlanMode) -> Result<PlanMode, UsageError> {
     let detail = match selected_mode {
         PlanMode::Normal => return Ok(PlanMode::Destroy),
         PlanMode::Destroy => {
@@ -329,8 +329,8 @@ async fn execute(
 }
 
 fn is_stale(outcome: &ApplyOutcome) -> bool {
-    let mut rejects = outcome.verdicts.iter().filter(|v| v.is_reject()).peekable();
-    rejects.peek().is_some() && rejects.all(|v| v.code == Some(RejectCode::Stale))
+    let mut rejects = outcome.verdicts.iter().filter(|verdict| verdict.is_reject()).peekable();
+    rejects.peek().is_some() && rejects.all(|verdict| verdict.code == Some(RejectCode::Stale))
 }
 
 /// Reports the outcome of an apply and returns the exit code.

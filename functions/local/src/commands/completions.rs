@@ -157,7 +157,7 @@ pub(super) fn uninstall(environment: &ProcessEnvironment) -> u8 {
         let line = startup_line(shell);
         done.push(change(&path, |text| {
             let kept: String =
-                text.split_inclusive('\n').filter(|l| l.trim_end() != line).collect();
+                text.split_inclusive('\n').filter(|existing| existing.trim_end() != line).collect();
             (kept != text).then_some(kept)
         }));
     }

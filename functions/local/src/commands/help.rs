@@ -63,7 +63,9 @@ fn about(command: &Command) -> String {
     let flags = command.shown_flags();
     if !flags.is_empty() {
         text.push_str("\nOptions:\n\n");
-        flags.into_iter().for_each(|entry| flag(entry, &mut text));
+        for entry in flags {
+            flag(entry, &mut text);
+        }
     }
     if command_table::is_group(command.name) {
         text.push_str(&subcommands(command.name));
@@ -118,7 +120,9 @@ fn all_commands() -> String {
         text.push_str(&listing(section.title, section.commands.into_iter()));
     }
     text.push_str("\nGlobal options (before the command):\n");
-    GLOBAL.iter().for_each(|entry| flag(entry, &mut text));
+    for entry in GLOBAL {
+        flag(entry, &mut text);
+    }
     text.push_str(TERMS);
     text
 }

@@ -43,7 +43,7 @@ async fn import(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     let (source, mut diagnostics) = session.configuration()?;
     let sources = source.configuration.sources.clone();
     check_declared(&source.configuration, &address)?;
-    let (values, variable_diagnostics) = variables::of_command(session, flags, &source).await?;
+    let (values, variable_diagnostics) = variables::from_flags(session, flags, &source).await?;
     diagnostics.extend(variable_diagnostics);
     if flags.value("backup").is_some()
         && let Some(recorded) = Editable::find(session).await?

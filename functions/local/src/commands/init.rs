@@ -8,7 +8,7 @@ use crate::flags::{Flags, UsageError};
 use crate::invocation::Invocation;
 use crate::provider_installation::{self, ExistingObjects, Options};
 use crate::reporter::OutputFormat;
-use crate::resolver::{backend, note_read_only, saved_answer};
+use crate::resolver::{backend, report_read_only, saved_answer};
 use crate::session::Session;
 use crate::tested_modules::{TestedModules, test_files};
 use ::modules::masked;
@@ -187,9 +187,10 @@ async fn configure_backend(
     if flags.switch("reconfigure", false) || !arguments.is_empty() {
         let backend_settings =
             backend::given(&session.directory, settings.storage.as_ref(), &arguments)?;
-        session
-            .directory
-            .note_backend(project.estate.name.clone(), backend_settings.to_note().as_bytes())?;
+        session.directory.write_backend_note(
+            project.estate.name.clone(),
+            backend_settings.to_note().as_bytes(),
+        )?;
     }
     if flags.switch("reconfigure", false) || flags.switch("new-estate", false) {
         saved_answer::forget(session)?;
@@ -272,7 +273,7 @@ async fn first_contact(
         let is_new = matches!(selection, Selection::Empty);
         match selection {
             Selection::Terraform { place, copy, .. } => {
-                note_read_only(session, &place);
+                report_read_only(session, &place);
                 return Ok(ExistingObjects::Read(
                     provider_installation::providers_of(&copy).await?,
                 ));

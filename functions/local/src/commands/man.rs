@@ -67,7 +67,9 @@ fn page(command: &Command) -> String {
     let flags = command.shown_flags();
     if !flags.is_empty() {
         text.push_str(".SH OPTIONS\n");
-        flags.into_iter().for_each(|entry| flag(entry, &mut text));
+        for entry in flags {
+            flag(entry, &mut text);
+        }
     }
     text.push_str(".SH SEE ALSO\n.BR plumb (1)\n");
     text
@@ -82,7 +84,9 @@ fn overview() -> String {
         let _ = writeln!(text, ".TP\n.B {}\n{}.", escaped(command.name), line(command.does));
     }
     text.push_str(".SH GLOBAL OPTIONS\nGive these before the command.\n");
-    GLOBAL.iter().for_each(|entry| flag(entry, &mut text));
+    for entry in GLOBAL {
+        flag(entry, &mut text);
+    }
     text.push_str(".SH ENVIRONMENT\n");
     for (name, says) in ENVIRONMENT {
         let _ = writeln!(text, ".TP\n.B {}\n{}", escaped(name), line(says));

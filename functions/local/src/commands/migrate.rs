@@ -29,26 +29,28 @@ const FAILED: &str = "Failed to migrate the state";
 const DEFAULT: &str = "terraform.tfstate";
 
 pub(super) async fn run(invocation: &Invocation, environment: ProcessEnvironment) -> u8 {
-    let work = async |session: &Session, flags: &Flags| {
-        flags.at_most(0, "To migrate a specific state file, use -state=FILE.")?;
-        let is_back = flags.switch("back", false);
-        let has_file = flags.value("state").is_some();
-        if flags.switch("transfer", false) && (is_back || has_file) {
-            let detail = "-transfer changes only the owner of existing records. Run it without other options.";
-            return Err(UsageError::other("Incompatible options", detail).into());
-        }
-        if is_back && has_file {
-            let detail = format!(
-                "-back writes to the configured backend. For a file, run `{PLUMB} state pull > FILE`."
-            );
-            return Err(UsageError::other("Incompatible options", detail).into());
-        }
-        if is_back {
-            return Box::pin(super::migrate_back::run(session)).await;
-        }
-        Box::pin(migrate(session, flags, Mode::Alone)).await.map(|_| 0)
-    };
-    super::run_in_session(invocation, environment, work).await
+    super::run_in_session(invocation, environment, migrate_or_go_back).await
+}
+
+async fn migrate_or_go_back(session: &Session, flags: &Flags) -> Result<u8, Failure> {
+    flags.at_most(0, "To migrate a specific state file, use -state=FILE.")?;
+    let is_back = flags.switch("back", false);
+    let has_file = flags.value("state").is_some();
+    if flags.switch("transfer", false) && (is_back || has_file) {
+        let detail =
+            "-transfer changes only the owner of existing records. Run it without other options.";
+        return Err(UsageError::other("Incompatible options", detail).into());
+    }
+    if is_back && has_file {
+        let detail = format!(
+            "-back writes to the configured backend. For a file, run `{PLUMB} state pull > FILE`."
+        );
+        return Err(UsageError::other("Incompatible options", detail).into());
+    }
+    if is_back {
+        return Box::pin(super::migrate_back::run(session)).await;
+    }
+    Box::pin(migrate(session, flags, Mode::Alone)).await.map(|_| 0)
 }
 
 #[derive(Clone, Copy)]

@@ -153,7 +153,7 @@ fn source(module: &RootModule, from: &str, name: Option<&str>) -> Result<Locatio
         .map_err(|error| Failure::error("Invalid estate name", format!("{error}.")))?;
     let path = module.checkout.join(from);
     let location = if Path::new(from).extension().is_some_and(|extension| extension == "toml") {
-        let project = project::of_file(&path)?;
+        let project = project::from_file(&path)?;
         let name = name.map_or_else(|| module.name(), Ok)?;
         Location::in_project(Arc::new(project), module.root.clone(), module.default_store(), name)
     } else {

@@ -100,9 +100,14 @@ fn installer<'a>(
     directory: &'a Path,
     packages: &'a PackageSources<'a>,
 ) -> ModuleInstaller<'a> {
-    let files = &*session.directory.files;
-    let root = &session.directory.path;
-    ModuleInstaller { files, root, directory, tests: &[], packages, upgrade: false }
+    ModuleInstaller {
+        files: &*session.directory.files,
+        root: &session.directory.path,
+        directory,
+        tests: &[],
+        packages,
+        upgrade: false,
+    }
 }
 
 fn packages(session: &Session, may_ask: bool) -> PackageSources<'_> {
@@ -130,7 +135,9 @@ impl PackageClients for SessionClients<'_> {
     fn services(&self) -> Result<Arc<Services>, PackageError> {
         self.session.services().map_err(|failure| match failure {
             Failure::Diagnostics(diagnostics, _) => {
-                let texts = diagnostics.iter().map(|d| format!("{}: {}", d.summary, d.detail));
+                let texts = diagnostics
+                    .iter()
+                    .map(|diagnostic| format!("{}: {}", diagnostic.summary, diagnostic.detail));
                 PackageError::Clients(texts.collect::<Vec<_>>().join("; "))
             }
             _ => PackageError::Clients("the CLI configuration is invalid".to_owned()),

@@ -274,7 +274,7 @@ async fn load_and_plan(
     let module = &source.configuration.root.module;
     let ephemeral = values
         .iter()
-        .filter(|(name, _)| module.variables.get(*name).is_some_and(|v| v.ephemeral))
+        .filter(|(name, _)| module.variables.get(*name).is_some_and(|variable| variable.ephemeral))
         .map(|(name, value)| (name.clone(), value.clone()))
         .collect();
     let given_variables =
@@ -289,7 +289,7 @@ async fn load_and_plan(
     if let Some(path) = &operation.generate_config_out {
         let options = operation.options.clone();
         session.reporter.work_begins(None);
-        let made = handlers::state_edits::generate::generate(
+        let generation = handlers::state_edits::generate::generate(
             &context,
             &source,
             values.clone(),
@@ -298,7 +298,7 @@ async fn load_and_plan(
         )
         .await;
         session.reporter.work_ended();
-        let (resources, generation_diagnostics) = made?;
+        let (resources, generation_diagnostics) = generation?;
         if generation_diagnostics.has_errors() {
             return Err(Failure::Diagnostics(
                 generation_diagnostics,
@@ -362,7 +362,7 @@ async fn load_and_plan(
     } else {
         policy::evaluate(session, &session.project()?, &outcome.saved).await?
     };
-    policy::tell(session, outcome.saved.id.as_str(), &policy);
+    policy::report_verdicts(session, outcome.saved.id.as_str(), &policy);
     Ok(Planned {
         context,
         outcome,
@@ -412,15 +412,17 @@ fn show(
 
 /// Converts a warning of the snapshot check, which detects writes during planning, to a diagnostic.
 pub(super) fn warning(verdict: &Verdict) -> Option<Diagnostic> {
-    (verdict.outcome == Outcome::Warn)
-        .then(|| Diagnostic::warning("The state changed during planning", format!("{verdict}.")))
+    if verdict.outcome != Outcome::Warn {
+        return None;
+    }
+    Some(Diagnostic::warning("The state changed during planning", format!("{verdict}.")))
 }
 
 /// Warnings about differences that do not stop the apply: volatile values and accepted drift.
 pub(super) fn tolerated_drift(verdicts: &[Verdict]) -> impl Iterator<Item = Diagnostic> {
     verdicts
         .iter()
-        .filter(|v| matches!(v.stage, Stage::Resources | Stage::Upstream))
+        .filter(|verdict| matches!(verdict.stage, Stage::Resources | Stage::Upstream))
         .filter(|verdict| verdict.outcome == Outcome::Warn)
         .map(|verdict| {
             let location =

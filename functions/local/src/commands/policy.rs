@@ -48,7 +48,7 @@ pub(super) async fn evaluate(
 }
 
 /// Reports the verdicts as diagnostics, and with `-json` also as data.
-pub(super) fn tell(session: &Session, plan: &str, verdicts: &[Verdict]) {
+pub(super) fn report_verdicts(session: &Session, plan: &str, verdicts: &[Verdict]) {
     if verdicts.is_empty() {
         return;
     }

@@ -41,7 +41,9 @@ fn page() -> String {
     table("Variable", variables, &mut text);
     for section in &sections {
         let _ = writeln!(text, "\n## {}", section.title);
-        section.commands.iter().for_each(|command| describe(command, &mut text));
+        for command in &section.commands {
+            describe(command, &mut text);
+        }
     }
     text
 }

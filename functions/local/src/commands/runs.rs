@@ -79,16 +79,16 @@ async fn all(session: &Session, flags: &Flags) -> Result<u8, Failure> {
 }
 
 pub(super) async fn show(invocation: &Invocation, environment: ProcessEnvironment) -> u8 {
-    super::run_in_session(invocation, environment, one).await
+    super::run_in_session(invocation, environment, show_run).await
 }
 
-async fn one(session: &Session, flags: &Flags) -> Result<u8, Failure> {
+async fn show_run(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     if flags.value("out").is_some() && !flags.switch("html", false) {
         let detail = format!("To save other output, redirect it: {PLUMB} runs show RUN > FILE.");
         return Err(UsageError::other("The -out option requires -html", detail).into());
     }
     if is_remote(session, flags).await? {
-        return remote::one(session, flags).await;
+        return remote::show_run(session, flags).await;
     }
     if flags.switch("html", false) {
         let detail = "The -html option works only for runs on a deployment. Add -remote=URL.";
@@ -103,7 +103,9 @@ async fn one(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     let found = handlers::state_edits::history::find(&estate(session).await?, name).await?;
     let run = match found.as_slice() {
         [run] => run,
-        [] if remote::is_configured(session, flags) => return remote::one(session, flags).await,
+        [] if remote::is_configured(session, flags) => {
+            return remote::show_run(session, flags).await;
+        }
         [] => {
             let detail = format!(
                 "No run or plan ID of this estate starts with {name:?}. To list the runs, use \"{PLUMB} runs list\". For the runs of a deployment, add -remote=URL."

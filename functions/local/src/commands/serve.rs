@@ -72,7 +72,7 @@ async fn serve(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     let (tokens, new_tokens) = tokens(session, &local, &settings)?;
     let executions = DirectoryStore::open(local.executions(), Opening::Create).await;
     let executions: Arc<dyn RecordStore> = Arc::new(executions.map_err(cannot_be_kept)?);
-    let _alone = alone(&*executions, &local).await?;
+    let _folder_lock = lock_folder(&*executions, &local).await?;
     let listener = TcpListener::bind(address).await.map_err(|error| {
         let detail = format!(
             "Cannot listen on {address}: {error}. Choose another address with -listen=ADDRESS:PORT."
@@ -281,7 +281,10 @@ fn ignore(local: &LocalDeployment) {
 }
 
 /// Locks the server's folder, because a second server would run every execution again.
-async fn alone(executions: &dyn RecordStore, local: &LocalDeployment) -> Result<Hold, Failure> {
+async fn lock_folder(
+    executions: &dyn RecordStore,
+    local: &LocalDeployment,
+) -> Result<Hold, Failure> {
     let name = Key::new("plumb-serve").map_err(cannot_be_kept)?;
     match executions.try_hold(&name).await.map_err(cannot_be_kept)? {
         Hold::Taken => {
@@ -319,7 +322,7 @@ fn environments(
     let variables: BTreeMap<String, String> = environment
         .variables()
         .chain([(API_VARIABLE, api)])
-        .map(|(k, v)| (k.to_owned(), v.to_owned()))
+        .map(|(name, value)| (name.to_owned(), value.to_owned()))
         .collect();
     let package_checksums = UnpackedChecksums::default();
     move |scratch: &str| FunctionEnvironment {

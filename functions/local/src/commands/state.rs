@@ -30,7 +30,7 @@ async fn addresses(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     let reading = estate.read().await.map_err(RunError::from)?;
     reading.header.ok_or_else(record_edit::no_records)?;
     let state = reading.state;
-    let found: Vec<ResourceInstance> = match flags.positional.as_slice() {
+    let matched_instances: Vec<ResourceInstance> = match flags.positional.as_slice() {
         [] => state.instances.keys().cloned().collect(),
         patterns => {
             let mut matches = Vec::new();
@@ -41,13 +41,13 @@ async fn addresses(session: &Session, flags: &Flags) -> Result<u8, Failure> {
             matches
         }
     };
-    let wanted = flags.value("id");
+    let id_filter = flags.value("id");
     let has_id = |address: &&ResourceInstance| {
         let instance = state.instances.get(*address);
         let id = instance.and_then(|i| i.current.as_ref()).and_then(identifier);
-        wanted.is_none_or(|wanted_id| id.as_deref() == Some(wanted_id))
+        id_filter.is_none_or(|wanted_id| id.as_deref() == Some(wanted_id))
     };
-    let addresses: Vec<_> = found.iter().filter(has_id).collect();
+    let addresses: Vec<_> = matched_instances.iter().filter(has_id).collect();
     session.reporter.write(|out| state_text::write_list(addresses, out));
     Ok(0)
 }
@@ -115,7 +115,7 @@ async fn file(session: &Session, flags: &Flags) -> Result<u8, Failure> {
             let header = estate.read_header().await.map_err(RunError::from)?;
             let past = estate.past_state(name).await.map_err(RunError::from)?;
             past.require(&Selection::default()).map_err(RunError::from)?;
-            state_history::note_caveats(&past);
+            state_history::report_caveats(&past);
             (header, past.state)
         }
     };

@@ -102,7 +102,7 @@ pub(super) fn selection(flags: &Flags) -> Result<Selection, Failure> {
 }
 
 /// Reports how a past state may differ from what a reader expects.
-pub(super) fn note_caveats(past: &PastState) {
+pub(super) fn report_caveats(past: &PastState) {
     for plan in &past.concurrent {
         to_stderr(&format!(
             "Note: plan {plan} had not finished at that time, so this state may have some of its changes.\n"

@@ -1,7 +1,7 @@
 //! `plumb state restore`: restores records from the history.
 
 use super::record_edit::{self, Editable};
-use super::state_history::{note_caveats, selection};
+use super::state_history::{report_caveats, selection};
 use crate::environment::ProcessEnvironment;
 use crate::failure::Failure;
 use crate::flags::{Flags, UsageError};
@@ -28,7 +28,7 @@ async fn restore(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     let selection = selection(flags)?;
     let editable = Editable::open(session).await?;
     let restore = Restore::prepare(&editable.estate, name, selection).await?;
-    note_caveats(&restore.past);
+    report_caveats(&restore.past);
     if restore.is_empty() {
         let name = &restore.past.name;
         session

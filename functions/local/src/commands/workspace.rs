@@ -303,8 +303,9 @@ pub(super) async fn existing(session: &Session) -> Result<BTreeSet<String>, Fail
         names.extend(estate.workspaces().await.map_err(RunError::from)?);
     }
     names.extend(in_backend(session).await?);
-    let beside = std::fs::read_dir(session.directory.path.join(state_folder(session)?));
-    let beside = beside.into_iter().flatten().flatten().filter(|entry| entry.path().is_dir());
-    names.extend(beside.filter_map(|entry| entry.file_name().into_string().ok()));
+    if let Ok(entries) = std::fs::read_dir(session.directory.path.join(state_folder(session)?)) {
+        let folders = entries.flatten().filter(|entry| entry.path().is_dir());
+        names.extend(folders.filter_map(|entry| entry.file_name().into_string().ok()));
+    }
     Ok(names)
 }

@@ -31,35 +31,36 @@ impl Archive<'_> {
         let entries =
             self.path("output_path").and_then(|archive| entries(&archive)).unwrap_or_default();
         let paths: BTreeSet<&Path> = entries.iter().flat_map(|entry| entry.ancestors()).collect();
-        let mut found: Vec<&Path> = Vec::new();
+        let mut record_folders: Vec<&Path> = Vec::new();
         // A folder sorts directly before its content.
         for path in paths.into_iter().filter(|path| path.file_name().is_some()) {
-            if found.last().is_none_or(|outer| !path.starts_with(outer))
+            if record_folders.last().is_none_or(|outer| !path.starts_with(outer))
                 && holds_records(&source.join(path))
             {
-                found.push(path);
+                record_folders.push(path);
             }
         }
-        found.into_iter().flat_map(|path| exclusions(&source, path)).collect()
+        record_folders.into_iter().flat_map(|path| exclusions(&source, path)).collect()
     }
 
     /// The exclusions for the records that the archive would get. `store` need not exist yet.
     pub(super) fn predicted(&self, store: Option<&Path>) -> BTreeSet<String> {
-        let mut found = BTreeSet::new();
-        let Some(source) = self.path("source_dir") else { return found };
+        let mut patterns = BTreeSet::new();
+        let Some(source) = self.path("source_dir") else { return patterns };
         let store = store.map(real_path);
         if let Some(store) = store.as_deref().filter(|store| !store.exists())
             && let Ok(path) = store.strip_prefix(&source)
             && self.includes_secrets_of(path)
         {
-            found.insert(literal_pattern(path));
+            patterns.insert(literal_pattern(path));
         }
         let skips_links = self.arguments.attribute("exclude_symlink_directories");
         let skips_links = skips_links.and_then(|switch| switch.as_bool()) == Some(true);
         let mut pending = vec![PathBuf::new()];
         let mut followed = BTreeSet::new();
         while let Some(folder) = pending.pop() {
-            for entry in std::fs::read_dir(source.join(&folder)).into_iter().flatten().flatten() {
+            let Ok(folder_entries) = std::fs::read_dir(source.join(&folder)) else { continue };
+            for entry in folder_entries.flatten() {
                 let path = folder.join(entry.file_name());
                 let on_disk = entry.path();
                 // Each link is followed once, because links can form a cycle.
@@ -70,14 +71,14 @@ impl Archive<'_> {
                 }
                 if holds_records(&on_disk) {
                     if on_disk.is_file() || self.includes_secrets_of(&path) {
-                        found.extend(exclusions(&source, &path));
+                        patterns.extend(exclusions(&source, &path));
                     }
                 } else if on_disk.is_dir() {
                     pending.push(path);
                 }
             }
         }
-        found
+        patterns
     }
 
     fn includes_secrets_of(&self, store: &Path) -> bool {
@@ -132,10 +133,10 @@ fn exclusions(source: &Path, path: &Path) -> Vec<String> {
     else {
         return vec![literal_pattern(path)];
     };
-    let mut content = std::fs::read_dir(source.join(store)).into_iter().flatten().flatten();
-    if store.file_name().is_some()
-        && content.all(|entry| is_entry(&entry.path()) || entry.file_name() == ".gitignore")
-    {
+    let has_other_files = std::fs::read_dir(source.join(store)).is_ok_and(|content| {
+        content.flatten().any(|entry| !is_entry(&entry.path()) && entry.file_name() != ".gitignore")
+    });
+    if store.file_name().is_some() && !has_other_files {
         vec![literal_pattern(store)]
     } else {
         STORE_ENTRIES.iter().map(|name| literal_pattern(&store.join(name))).collect()

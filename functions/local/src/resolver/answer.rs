@@ -53,7 +53,7 @@ impl Answer {
 
     /// The answer saved in a plan. The plan is not authenticated yet, so this may stop a command
     /// but must never choose a store.
-    pub(super) fn of_plan(plan: &SavedPlan) -> Option<Answer> {
+    pub(super) fn from_plan(plan: &SavedPlan) -> Option<Answer> {
         serde_json::from_slice(plan.bundle.files.get(BUNDLED_PATH)?).ok()
     }
 

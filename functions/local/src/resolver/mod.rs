@@ -17,7 +17,7 @@ pub(crate) mod saved_answer;
 mod selection;
 
 pub(crate) use facts::CommandFacts;
-pub(crate) use selection::{PreparedEstate, Purpose, note_read_only};
+pub(crate) use selection::{PreparedEstate, Purpose, report_read_only};
 
 use crate::failure::Failure;
 use crate::fault_injection::with_kill_point;

@@ -81,8 +81,8 @@ impl Entry {
 pub(super) async fn check(session: &Session, resolution: &Resolution) -> Result<(), Failure> {
     let mut entries = read(session)?;
     entries.retain(|entry| entry.is_of(session, &resolution.module.estate));
-    let own = entries.iter().rfind(|entry| entry.is_of_workspace(session, resolution));
-    match (own, entries.last()) {
+    let workspace_entry = entries.iter().rfind(|entry| entry.is_of_workspace(session, resolution));
+    match (workspace_entry, entries.last()) {
         (Some(own_entry), _) => compare(session, resolution, own_entry).await?,
         // This workspace has no entry. Use another's, because all workspaces share one backend and
         // one configured store.

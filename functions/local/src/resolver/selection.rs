@@ -45,7 +45,7 @@ pub(crate) struct PreparedEstate {
 
 /// Reports that a command uses Terraform's state. Text goes to standard error, because programs
 /// parse standard output.
-pub(crate) fn note_read_only(session: &Session, location: &str) {
+pub(crate) fn report_read_only(session: &Session, location: &str) {
     let note = format!(
         "Note: reading Terraform's state in {location}. To apply with Plumbline, run \"{PLUMB} migrate\" first.\n"
     );
@@ -131,7 +131,7 @@ impl Session {
         let is_new = matches!(selection, Selection::Empty);
         match selection {
             Selection::Terraform { place, copy, .. } if purpose != Purpose::Change => {
-                note_read_only(self, &place);
+                report_read_only(self, &place);
                 return in_memory(copy, true);
             }
             selection => self.reporter.report(require_records(selection)?),
@@ -203,7 +203,7 @@ impl Session {
         resolution: &Resolution,
     ) -> Result<Option<Diagnostic>, Failure> {
         let now = Answer::from_resolution(resolution)?;
-        let Some(planned) = Answer::of_plan(plan).filter(|planned| *planned != now) else {
+        let Some(planned) = Answer::from_plan(plan).filter(|planned| *planned != now) else {
             return Ok(None);
         };
         let origin = self.resolver().origin(&resolution.location).await?;
@@ -278,7 +278,7 @@ impl Session {
     pub(crate) async fn estate_in(&self, selection: Selection) -> Result<Option<Estate>, Failure> {
         match selection {
             Selection::Terraform { place, copy, .. } => {
-                note_read_only(self, &place);
+                report_read_only(self, &place);
                 return Ok(Some(copy));
             }
             Selection::Empty => return Ok(None),

@@ -45,8 +45,8 @@ mod tests {
     #[test]
     fn a_token_is_its_principal_however_it_is_sent() {
         let folder = tempfile::tempdir().unwrap();
-        let (tokens, made) = AccessTokens::open(folder.path(), ["ada"], &Ones).unwrap();
-        let token = std::fs::read_to_string(&made[0].path).unwrap();
+        let (tokens, created_tokens) = AccessTokens::open(folder.path(), ["ada"], &Ones).unwrap();
+        let token = std::fs::read_to_string(&created_tokens[0].path).unwrap();
         let authenticate = |header: String| principal(&tokens, &header);
         let ada = |method| Some((Principal::from_stored("ada"), method));
         assert_eq!(authenticate(format!("Bearer {token}")), ada(Authentication::Explicit));

@@ -205,25 +205,30 @@ impl Steps {
                 let Some(executions) = self.executions.get() else { return Ok(None) };
                 json!(self.report(environment, executions, payload).await?)
             }
-            "FetchFunction" => json!(self.fetch(environment, understood(payload)?).await?),
+            "FetchFunction" => json!(self.fetch(environment, parse_payload(payload)?).await?),
             "PlanFunction" | "PlanLongRunner" => {
-                json!(plan_early_or_finally(environment, understood(payload)?, &runner).await?)
+                json!(plan_early_or_finally(environment, parse_payload(payload)?, &runner).await?)
             }
             "PreviewFunction" | "PreviewLongRunner" => {
                 json!(
-                    run_worker::preview::preview_on(environment, understood(payload)?, &runner)
+                    run_worker::preview::preview_on(environment, parse_payload(payload)?, &runner)
                         .await?
                 )
             }
             "ValidateFunction" | "ValidateLongRunner" => {
                 json!(
-                    run_worker::validate::validate_on(environment, understood(payload)?, &runner)
-                        .await?
+                    run_worker::validate::validate_on(
+                        environment,
+                        parse_payload(payload)?,
+                        &runner
+                    )
+                    .await?
                 )
             }
             "ApplyFunction" | "ApplyLongRunner" => {
                 json!(
-                    run_worker::apply::apply_on(environment, understood(payload)?, &runner).await?
+                    run_worker::apply::apply_on(environment, parse_payload(payload)?, &runner)
+                        .await?
                 )
             }
             _ => return Ok(None),
@@ -248,7 +253,7 @@ impl Steps {
         payload: Value,
     ) -> Result<Response, StepError> {
         let (estate, run) = named(&payload);
-        let request = understood(payload)?;
+        let request = parse_payload(payload)?;
         let waits = matches!(
             &request,
             Request::Report(report) if report.invocation.outcome == Outcome::Waiting
@@ -371,6 +376,6 @@ fn word(function: &str) -> &str {
     }
 }
 
-fn understood<T: DeserializeOwned>(payload: Value) -> Result<T, StepError> {
+fn parse_payload<T: DeserializeOwned>(payload: Value) -> Result<T, StepError> {
     serde_json::from_value(payload).map_err(|_| StepError::MissingReference { what: "run" })
 }

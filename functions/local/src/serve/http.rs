@@ -124,9 +124,7 @@ async fn respond(
         let answer = responder.answer(&mut request, &head, body).await;
         answer.unwrap_or_else(|error| {
             if error.status() == 503 {
-                let method = &request.method;
-                let path = &request.path;
-                responder.log.line(&format!("{method} {path}: {error}"));
+                responder.log.line(&format!("{} {}: {error}", request.method, request.path));
             }
             error.response(&request)
         })

@@ -61,13 +61,17 @@ impl Slots {
     pub(crate) fn hand_over(&self) {
         self.permits.close();
         let environments = self.made.lock().unwrap_or_else(PoisonError::into_inner);
-        environments.iter().for_each(|environment| environment.handover.ask());
+        for environment in environments.iter() {
+            environment.handover.ask();
+        }
     }
 
     /// Cancels the changes that are still in flight after [`Slots::hand_over`].
     pub(crate) fn cancel_changes(&self) {
         let environments = self.made.lock().unwrap_or_else(PoisonError::into_inner);
-        environments.iter().for_each(|environment| environment.handover.cancel_changes());
+        for environment in environments.iter() {
+            environment.handover.cancel_changes();
+        }
     }
 }
 

@@ -65,9 +65,9 @@ impl Unit {
             unit.source = Some(source);
         }
         if !parsed.is_parsed() {
-            unit.note_unread_file("its configuration");
+            unit.record_unread_file("its configuration");
         } else if parsed.includes.contains(&None) {
-            unit.note_unread_file("an included file");
+            unit.record_unread_file("an included file");
         }
         for (name, block) in parsed.blocks(&["dependency"]) {
             if block.attribute("enabled").and_then(|enabled| enabled.as_bool()) == Some(false) {
@@ -90,7 +90,7 @@ impl Unit {
         unit
     }
 
-    fn note_unread_file(&mut self, description: &str) {
+    fn record_unread_file(&mut self, description: &str) {
         self.unread.push(description.to_owned());
         self.has_source = true;
         self.backend.get_or_insert_with(|| BackendSettings::empty(UNKNOWN_BACKEND));

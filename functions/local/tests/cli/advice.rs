@@ -64,8 +64,8 @@ pub(crate) fn paste(scene: &Scene, command: &str, environment: &[(&str, &str)]) 
 }
 
 #[track_caller]
-fn follow(scene: &Scene, ran: &CommandOutput, words: &str) -> CommandOutput {
-    let command = printed_command(&format!("{}{}", ran.stdout, ran.stderr), words);
+fn follow(scene: &Scene, advising: &CommandOutput, words: &str) -> CommandOutput {
+    let command = printed_command(&format!("{}{}", advising.stdout, advising.stderr), words);
     let output = paste(scene, &command, &[]);
     assert_eq!(output.code, 0, "{command}\n{}\n{}", output.stdout, output.stderr);
     output
@@ -110,9 +110,13 @@ fn the_command_repeats_what_was_already_accepted() {
     let accepted = "-accept-drift=data.terraform_remote_state.up[\"plain\"]";
     let refused = run(&scene, &["apply", "-json", accepted, "saved"]);
     let messages = refused.messages();
-    let verdicts = &messages.iter().find(|m| m["type"] == "plan_verdicts").unwrap()["verdicts"];
-    let remedies =
-        verdicts["verdicts"].as_array().unwrap().iter().filter_map(|v| v["remedy"].as_str());
+    let verdicts =
+        &messages.iter().find(|message| message["type"] == "plan_verdicts").unwrap()["verdicts"];
+    let remedies = verdicts["verdicts"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .filter_map(|verdict| verdict["remedy"].as_str());
     let command = printed_command(&remedies.collect::<Vec<_>>().join("\n"), "-accept-drift");
     assert_eq!(paste(&scene, &command, &[]).code, 0, "{command}");
 }

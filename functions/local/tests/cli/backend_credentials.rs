@@ -114,7 +114,14 @@ fn profiles_from_aws_login_and_sso_read_states_and_sign_api_requests() {
     login["accountId"] = json!("111122223333");
     login["expiresAt"] = json!(far);
     sso["expiration"] = json!(4_000_000_000_000_u64);
-    let login = json!({"accessToken": login, "tokenType": "aws_sigv4", "clientId": "c", "refreshToken": "r", "idToken": "i", "dpopKey": "k"});
+    let login = json!({
+        "accessToken": login,
+        "tokenType": "aws_sigv4",
+        "clientId": "c",
+        "refreshToken": "r",
+        "idToken": "i",
+        "dpopKey": "k",
+    });
     scene.write(".aws/config", PROFILES.as_bytes());
     scene.write(LOGIN_CACHE, login.to_string().as_bytes());
     scene.write(SSO_CACHE, json!({"accessToken": "a", "expiresAt": far}).to_string().as_bytes());
@@ -160,7 +167,12 @@ fn follow_with_program(printed: &str) -> (String, usize, usize) {
 #[test]
 fn credentials_for_the_api_are_requested_again_only_when_they_expire() {
     for (expires, is_reused) in [("2099-01-01T00:00:00Z", true), ("2001-01-01T00:00:00Z", false)] {
-        let keys = json!({"Version": 1, "AccessKeyId": "a", "SecretAccessKey": "s", "Expiration": expires});
+        let keys = json!({
+            "Version": 1,
+            "AccessKeyId": "a",
+            "SecretAccessKey": "s",
+            "Expiration": expires,
+        });
         let (errors, starts, requests) = follow_with_program(&keys.to_string());
         assert!(errors.is_empty() && requests > 1, "{requests}: {errors}");
         assert_eq!(starts, if is_reused { 1 } else { requests });

@@ -132,9 +132,9 @@ fn an_invalid_module_source_is_not_quoted_if_it_may_hold_credentials() {
         let main = format!("module \"m\" {{\n  source = {source:?}\n  {version}\n}}\n");
         let scene = Scene::new(&[("main.tf", &main)]);
         for command in [&["validate"][..], &["validate", "-json"]] {
-            let ran = scene.run(command);
-            let output = format!("{}{}", ran.stdout, ran.stderr);
-            assert!(ran.code == 1 && output.contains("module source"), "{output}");
+            let result = scene.run(command);
+            let output = format!("{}{}", result.stdout, result.stderr);
+            assert!(result.code == 1 && output.contains("module source"), "{output}");
             assert!(output.contains("main.tf") && !output.contains("canary"), "{output}");
         }
     }

@@ -60,14 +60,15 @@ fn files_are_valid_or_refused_as_terraform_does() {
 }
 
 /// Summarizes a JSON stream: the status of each run, then its diagnostics in sorted order.
-fn told(messages: &[Value]) -> Vec<String> {
+fn summarize(messages: &[Value]) -> Vec<String> {
     let mut lines = Vec::new();
     let mut diagnostics = Vec::new();
     for message in messages {
         let kind = message["type"].as_str().unwrap();
-        let place = [&message["@testfile"], &message["@testrun"]];
-        let place: Vec<&str> = place.iter().filter_map(|part| part.as_str()).collect();
-        let location = place.join(" ");
+        let location_fields = [&message["@testfile"], &message["@testrun"]];
+        let location_parts: Vec<&str> =
+            location_fields.iter().filter_map(|part| part.as_str()).collect();
+        let location = location_parts.join(" ");
         let text = message["@message"].as_str().unwrap();
         if kind == "diagnostic" {
             diagnostics.push(format!("{location}: {text}"));
@@ -101,7 +102,7 @@ fn tests_come_to_what_they_come_to_in_terraform() {
             serde_json::from_value(case["arguments"].clone()).unwrap_or_default();
         let mut arguments = vec!["test", "-json"];
         arguments.extend(case_arguments.iter().map(String::as_str));
-        let actual = told(&scene.run(&arguments).messages());
+        let actual = summarize(&scene.run(&arguments).messages());
         let expected: Vec<String> = serde_json::from_value(case["told"].clone()).unwrap();
         if actual != expected {
             let name = &case["name"];

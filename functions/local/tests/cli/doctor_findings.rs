@@ -87,11 +87,17 @@ fn progress_and_skipped_checks_are_shown() {
         &[("a", THING, "")],
         "[estates.elsewhere]\n[principals.ci]\nestates = ['elsewhere']\nactions = ['upload']\n",
     );
-    let ran = scene.run_with(&["doctor"], &ada(), "");
-    assert!(ran.stderr.contains("Trying 1 estate(s) from commit"), "{}", ran.stderr);
-    assert!(ran.stderr.contains("Tried 2 of 2 estate(s)."), "{}", ran.stderr);
+    let text_output = scene.run_with(&["doctor"], &ada(), "");
     assert!(
-        ran.stdout.ends_with("1 estate(s) were not fully checked, so their runs may still fail.\n")
+        text_output.stderr.contains("Trying 1 estate(s) from commit"),
+        "{}",
+        text_output.stderr
+    );
+    assert!(text_output.stderr.contains("Tried 2 of 2 estate(s)."), "{}", text_output.stderr);
+    assert!(
+        text_output
+            .stdout
+            .ends_with("1 estate(s) were not fully checked, so their runs may still fail.\n")
     );
     let output = scene.run_with(&["doctor", "-json"], &ada(), "");
     let report = output.json();

@@ -8,7 +8,9 @@ const ROOT: &str =
     "include \"root\" {\n  path = find_in_parent_folders(\"root.hcl\")\n  expose = true\n}\n";
 
 fn commit(scene: &Scene, files: &[(&str, &str)]) -> String {
-    files.iter().for_each(|(path, text)| scene.write(path, text.as_bytes()));
+    for (path, text) in files {
+        scene.write(path, text.as_bytes());
+    }
     git(scene, &["add", "--all"]);
     git(scene, &["commit", "--quiet", "--message=More"]);
     git(scene, &["rev-parse", "HEAD"]).trim().to_owned()

@@ -93,7 +93,10 @@ fn what_was_planned_before_an_error_is_among_the_messages() {
     let output = Scene::new(&[("main.tf", main)]).run(&["plan", "-json"]);
     assert_eq!(output.code, 1);
     assert!(
-        output.messages().iter().any(|m| m["@message"] == "terraform_data.a[0]: Plan to create")
+        output
+            .messages()
+            .iter()
+            .any(|message| message["@message"] == "terraform_data.a[0]: Plan to create")
     );
 }
 

@@ -61,9 +61,12 @@ fn standard_input_is_laid_out_on_standard_output() {
 fn what_cannot_be_laid_out_is_named_and_exits_with_2() {
     let scene = scene();
     scene.write("bad.tf", b"a = {\n");
-    let ran = scene.run(&["fmt"]);
-    assert_eq!((ran.code, &*ran.stdout), (2, "main.tf\nt.tftest.hcl\nterraform.tfvars\n"));
-    assert!(ran.stderr.contains("on bad.tf line 2"), "{}", ran.stderr);
+    let formatted = scene.run(&["fmt"]);
+    assert_eq!(
+        (formatted.code, &*formatted.stdout),
+        (2, "main.tf\nt.tftest.hcl\nterraform.tfvars\n")
+    );
+    assert!(formatted.stderr.contains("on bad.tf line 2"), "{}", formatted.stderr);
     assert_eq!(scene.read("bad.tf"), b"a = {\n");
     let output = scene.run(&["fmt", "missing.tf", "sub"]);
     assert_eq!(output.code, 2);

@@ -8,7 +8,8 @@ fn modules_have_to_be_installed_before_they_are_planned() {
     ]);
     scene.run(&["plan"]).assert_refused("Module not installed");
     let messages = scene.succeed(&["init", "-json"]).messages();
-    let codes: Vec<_> = messages.iter().filter_map(|m| m["message_code"].as_str()).collect();
+    let codes: Vec<_> =
+        messages.iter().filter_map(|message| message["message_code"].as_str()).collect();
     assert_eq!(
         codes,
         [

@@ -161,12 +161,12 @@ fn serve(state: String) -> String {
     std::thread::spawn(move || {
         for stream in listener.incoming() {
             let mut stream = stream.unwrap();
-            let mut asked = Vec::new();
+            let mut request_bytes = Vec::new();
             let mut lines = BufReader::new(stream.try_clone().unwrap());
-            while !asked.ends_with(b"\r\n\r\n") && lines.read_until(b'\n', &mut asked).unwrap() > 0
-            {
-            }
-            let request = String::from_utf8_lossy(&asked).to_lowercase();
+            while !request_bytes.ends_with(b"\r\n\r\n")
+                && lines.read_until(b'\n', &mut request_bytes).unwrap() > 0
+            {}
+            let request = String::from_utf8_lossy(&request_bytes).to_lowercase();
             // The Base64 of `me:secret`, in lower case.
             let answer = if request.contains("authorization: basic bwu6c2vjcmv0") {
                 format!(
@@ -243,8 +243,8 @@ fn what_authorises_in_an_address_is_used_and_not_shown() {
     let scene = Scene::new(&[("main.tf", &main("wrong")), OWN_STORE]);
     let refused = scene.run(&["migrate"]);
     refused.assert_refused("401");
-    let said = refused.stderr;
-    assert!(!said.contains("wrong") && !said.contains("canary"), "{said}");
+    let refusal = refused.stderr;
+    assert!(!refusal.contains("wrong") && !refusal.contains("canary"), "{refusal}");
     scene.write("main.tf", main("secret").as_bytes());
     let taken = scene.succeed(&["migrate"]);
     let printed = taken.stdout + &taken.stderr;
@@ -261,7 +261,12 @@ fn put_in_secrets(server: &ClusterServer, name: &str, state: &str, most: usize) 
         let secret = serde_json::json!({
             "apiVersion": "v1", "kind": "Secret", "type": "Opaque",
             "metadata": {
-                "labels": { "tfstateSecretSuffix": "app", "tfstateWorkspace": name.split('-').nth(1), "tfstate": "true", "app.kubernetes.io/managed-by": "terraform" },
+                "labels": {
+                    "tfstateSecretSuffix": "app",
+                    "tfstateWorkspace": name.split('-').nth(1),
+                    "tfstate": "true",
+                    "app.kubernetes.io/managed-by": "terraform",
+                },
                 "annotations": { "encoding": "gzip" },
             },
             "data": { "tfstate": STANDARD.encode(content) },

@@ -36,8 +36,8 @@ fn a_const_variable_chooses_the_version_of_a_module() {
     let scene = scene(&server);
     let main = MAIN.replace("\"1.0.0\"", "var.release") + "variable \"release\" { const = true }\n";
     scene.write("main.tf", main.as_bytes());
-    let said = scene.succeed(&["init", "-var=release=1.0.0"]).stdout;
-    assert!(said.contains("acme/net/aws 1.0.0 for net"), "{said}");
+    let init_output = scene.succeed(&["init", "-var=release=1.0.0"]).stdout;
+    assert!(init_output.contains("acme/net/aws 1.0.0 for net"), "{init_output}");
     let newer = "-var=release=~> 1.1";
     scene.run(&["plan", newer]).assert_refused("Module version requirements have changed");
     let printed = scene.succeed(&["get", newer]).stdout;

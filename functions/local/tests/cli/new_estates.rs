@@ -49,8 +49,8 @@ fn kubernetes(server: &ClusterServer, namespace: &str) -> String {
 }
 
 #[track_caller]
-fn assert_named_before_the_flag(said: &str, workspace: &str) {
-    let printed = flat(said);
+fn assert_named_before_the_flag(text: &str, workspace: &str) {
+    let printed = flat(text);
     let name_position =
         printed.find(&format!("have a Terraform state: {workspace}.")).expect(&printed);
     assert!(printed.find(DECLARE).is_some_and(|advice| name_position < advice), "{printed}");

@@ -29,10 +29,14 @@ fn run(scene: &Scene, arguments: &[&str]) -> CommandOutput {
 #[test]
 fn a_mandatory_policy_keeps_a_plan_from_being_saved_and_applied() {
     let scene = scene("");
-    let ran = run(&scene, &["plan", "-out=p"]);
-    ran.assert_refused("Plan rejected by the policy check");
-    assert!(ran.stderr.contains("terraform_data.a has no owner"), "{}", ran.stderr);
-    assert!(ran.stdout.contains("1 to add"), "the plan is shown all the same: {}", ran.stdout);
+    let planned = run(&scene, &["plan", "-out=p"]);
+    planned.assert_refused("Plan rejected by the policy check");
+    assert!(planned.stderr.contains("terraform_data.a has no owner"), "{}", planned.stderr);
+    assert!(
+        planned.stdout.contains("1 to add"),
+        "the plan is shown all the same: {}",
+        planned.stdout
+    );
     assert!(!scene.path().join("network/p").exists());
     let plan: Value = serde_json::from_slice(&scene.read("seen")).unwrap();
     assert_eq!(plan["resource_changes"][0]["address"], "terraform_data.a");
@@ -40,8 +44,8 @@ fn a_mandatory_policy_keeps_a_plan_from_being_saved_and_applied() {
     run(&scene, &["apply", "-auto-approve"]).assert_refused("rejected by the policy check");
     assert_eq!(run(&scene, &["state", "list"]).stdout, "");
 
-    let ran = run(&scene, &["plan", "-json"]);
-    let messages = ran.messages();
+    let planned_json = run(&scene, &["plan", "-json"]);
+    let messages = planned_json.messages();
     let verdicts_message =
         messages.iter().find(|message| message["type"] == "plan_verdicts").unwrap();
     assert_eq!(
@@ -52,12 +56,12 @@ fn a_mandatory_policy_keeps_a_plan_from_being_saved_and_applied() {
     assert_eq!((&verdict["stage"], &verdict["outcome"]), (&"policy".into(), &"reject".into()));
 
     scene.write("agreed", b"");
-    let ran = run(&scene, &["plan", "-out=p"]);
-    assert_eq!(ran.code, 0, "{}", ran.stderr);
-    assert!(ran.stdout.contains("policy: pass"), "{}", ran.stdout);
-    let ran = run(&scene, &["validate", "-plan=p"]);
-    assert_eq!(ran.code, 0, "{}", ran.stdout);
-    assert!(ran.stdout.contains("policy"), "{}", ran.stdout);
+    let replanned = run(&scene, &["plan", "-out=p"]);
+    assert_eq!(replanned.code, 0, "{}", replanned.stderr);
+    assert!(replanned.stdout.contains("policy: pass"), "{}", replanned.stdout);
+    let validated = run(&scene, &["validate", "-plan=p"]);
+    assert_eq!(validated.code, 0, "{}", validated.stdout);
+    assert!(validated.stdout.contains("policy"), "{}", validated.stdout);
 
     // Validation evaluates the current policy, not its result at planning time.
     std::fs::remove_file(scene.path().join("agreed")).unwrap();
@@ -77,8 +81,8 @@ fn nobody_is_asked_about_a_plan_that_only_refreshes() {
     assert_eq!(run(&scene, &["apply", "-auto-approve"]).code, 0);
     std::fs::remove_file(scene.path().join("agreed")).unwrap();
     scene.write("network/main.tf", outputs("after").as_bytes());
-    let ran = run(&scene, &["plan", "-refresh-only", "-detailed-exitcode", "-out=p"]);
-    assert_eq!(ran.code, 2, "{}{}", ran.stdout, ran.stderr);
+    let refreshed = run(&scene, &["plan", "-refresh-only", "-detailed-exitcode", "-out=p"]);
+    assert_eq!(refreshed.code, 2, "{}{}", refreshed.stdout, refreshed.stderr);
     let output = run(&scene, &["validate", "-plan=p"]);
     assert_eq!(output.code, 0, "{}{}", output.stdout, output.stderr);
 }
@@ -117,7 +121,7 @@ fn a_secret_in_an_objection_is_hidden_although_the_objection_is_shortened() {
     scene.write("network/main.tf", configuration.as_bytes());
     scene
         .write("policies/check.sh", format!("cat >seen; echo 'weak: {secret}'; exit 1").as_bytes());
-    let ran = run(&scene, &["plan"]);
-    let output = ran.stdout + &ran.stderr;
+    let planned = run(&scene, &["plan"]);
+    let output = planned.stdout + &planned.stderr;
     assert!(output.contains("weak: ") && !output.contains("canary"), "{output}");
 }

@@ -41,7 +41,7 @@ var_files = ["staging.tfvars"]
     ])
 }
 
-fn on(scene: &Scene, estate: &str, arguments: &[&str]) -> CommandOutput {
+fn run_on_estate(scene: &Scene, estate: &str, arguments: &[&str]) -> CommandOutput {
     let chosen = format!("-estate={estate}");
     scene.run(&[&["-chdir=service", &chosen], arguments].concat())
 }
@@ -50,11 +50,11 @@ fn on(scene: &Scene, estate: &str, arguments: &[&str]) -> CommandOutput {
 fn estates_share_a_store_and_nothing_else() {
     let scene = team();
     for estate in ["production", "staging"] {
-        let applied = on(&scene, estate, &["apply", "-auto-approve"]);
+        let applied = run_on_estate(&scene, estate, &["apply", "-auto-approve"]);
         assert_eq!(applied.code, 0, "{}", applied.stderr);
     }
-    assert_eq!(on(&scene, "production", &["output", "-raw", "size"]).stdout, "3");
-    assert_eq!(on(&scene, "staging", &["output", "-raw", "size"]).stdout, "1");
+    assert_eq!(run_on_estate(&scene, "production", &["output", "-raw", "size"]).stdout, "3");
+    assert_eq!(run_on_estate(&scene, "staging", &["output", "-raw", "size"]).stdout, "1");
     assert!(scene.path().join("records").is_dir());
     assert!(!scene.path().join("service/.plumb").exists());
 
@@ -66,7 +66,7 @@ fn estates_share_a_store_and_nothing_else() {
 #[test]
 fn what_is_given_by_hand_comes_after_the_estates_own_files() {
     let scene = team();
-    let planned = on(&scene, "staging", &["plan", "-var=size=7"]);
+    let planned = run_on_estate(&scene, "staging", &["plan", "-var=size=7"]);
     assert!(planned.stdout.contains("input  = 7"), "{}", planned.stdout);
 }
 
@@ -86,19 +86,19 @@ fn a_saved_plan_finds_its_ephemeral_values_in_the_estates_own_files() {
     let token = b"variable \"token\" {\n  type      = string\n  ephemeral = true\n}\n";
     scene.write("service/token.tf", token);
     scene.write("service/production.tfvars", b"size  = 3\ntoken = \"t\"\n");
-    assert_eq!(on(&scene, "production", &["plan", "-out=plan.bin"]).code, 0);
-    let applied = on(&scene, "production", &["apply", "plan.bin"]);
+    assert_eq!(run_on_estate(&scene, "production", &["plan", "-out=plan.bin"]).code, 0);
+    let applied = run_on_estate(&scene, "production", &["apply", "plan.bin"]);
     assert_eq!(applied.code, 0, "{}", applied.stderr);
 }
 
 #[test]
 fn a_plan_of_one_estate_is_none_of_another() {
     let scene = team();
-    assert_eq!(on(&scene, "staging", &["plan", "-out=plan.bin"]).code, 0);
-    let refused = on(&scene, "production", &["apply", "plan.bin"]);
+    assert_eq!(run_on_estate(&scene, "staging", &["plan", "-out=plan.bin"]).code, 0);
+    let refused = run_on_estate(&scene, "production", &["apply", "plan.bin"]);
     assert_eq!(refused.code, 1);
     assert!(refused.stderr.contains("staging"), "{}", refused.stderr);
-    assert_eq!(on(&scene, "production", &["state", "list"]).stdout, "");
+    assert_eq!(run_on_estate(&scene, "production", &["state", "list"]).stdout, "");
 }
 
 #[test]
@@ -106,7 +106,7 @@ fn without_a_name_nothing_is_guessed() {
     let scene = team();
     scene.run(&["-chdir=service", "plan"]).assert_refused("production, staging");
     scene.run(&["-chdir=other", "plan"]).assert_refused("[estates.NAME]");
-    on(&scene, "nobody", &["plan"]).assert_refused("no estate \"nobody\"");
+    run_on_estate(&scene, "nobody", &["plan"]).assert_refused("no estate \"nobody\"");
 }
 
 #[test]

@@ -204,10 +204,10 @@ fn checksums_of_other_platforms_are_locked() {
     let estate = Estate::new("~> 1.0");
     let platforms = PLATFORMS.map(|platform| format!("-platform={platform}"));
     let arguments = ["providers", "lock", &platforms[0], &platforms[1]];
-    let said = estate.succeed(&arguments).stdout;
-    assert!(said.contains("1.2.0 for darwin_arm64..."), "{said}");
-    assert!(said.contains("This was a new provider"), "{said}");
-    assert!(said.contains("has updated the lock file"), "{said}");
+    let first_output = estate.succeed(&arguments).stdout;
+    assert!(first_output.contains("1.2.0 for darwin_arm64..."), "{first_output}");
+    assert!(first_output.contains("This was a new provider"), "{first_output}");
+    assert!(first_output.contains("has updated the lock file"), "{first_output}");
     assert_eq!(estate.locks().matches("\"h1:").count(), 2);
     assert!(!estate.scene.path().join(".terraform").exists(), "nothing is installed");
     let printed = estate.succeed(&arguments).stdout;

@@ -6,10 +6,10 @@ use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 /// No safety margin. By default, a run waits for a dead process's requests to take effect.
-const PATIENCE: (&str, &str) = ("plumb.toml", "[transactions]\nmargin = \"0s\"\n");
+const NO_MARGIN: (&str, &str) = ("plumb.toml", "[transactions]\nmargin = \"0s\"\n");
 
 fn scene(configuration: &str) -> Scene {
-    Scene::new(&[("main.tf", configuration), PATIENCE])
+    Scene::new(&[("main.tf", configuration), NO_MARGIN])
 }
 
 #[track_caller]
@@ -36,7 +36,8 @@ fn assert_said(output: &CommandOutput, expected: &str) {
 fn recorded(scene: &Scene) -> Vec<(String, bool)> {
     let state = scene.succeed(&["state", "pull"]).json();
     let resources = state["resources"].as_array().cloned().unwrap_or_default();
-    let instances = resources.iter().flat_map(|r| r["instances"].as_array().cloned().unwrap());
+    let instances =
+        resources.iter().flat_map(|resource| resource["instances"].as_array().cloned().unwrap());
     let of = |instance: serde_json::Value| {
         let id = instance["attributes"]["id"].as_str().unwrap().to_owned();
         (id, instance["status"] == "tainted")
@@ -92,7 +93,7 @@ fn commands_run_in_order_and_their_output_is_shown_as_it_comes() {
     let applied = scene.succeed(&["apply", "-auto-approve", "-no-color"]);
     let from = applied.stdout.find("terraform_data.a: Creating...").unwrap();
     let shown: Vec<&str> =
-        applied.stdout[from..].lines().take_while(|l| !l.contains("complete")).collect();
+        applied.stdout[from..].lines().take_while(|line| !line.contains("complete")).collect();
     assert_eq!(
         shown,
         [
@@ -128,7 +129,7 @@ fn commands_run_in_order_and_their_output_is_shown_as_it_comes() {
     let messages = destroyed.messages();
     let provisioning: Vec<(&str, &str)> = messages
         .iter()
-        .filter_map(|m| Some((m["type"].as_str()?, m["@message"].as_str()?)))
+        .filter_map(|message| Some((message["type"].as_str()?, message["@message"].as_str()?)))
         .filter(|(kind, _)| kind.starts_with("provision_"))
         .collect();
     assert_eq!(

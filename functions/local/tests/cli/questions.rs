@@ -36,14 +36,14 @@ fn scene() -> Scene {
     scene
 }
 
-fn ask(scene: &Scene, lines: &str) -> CommandOutput {
+fn console(scene: &Scene, lines: &str) -> CommandOutput {
     scene.run_with(&["console"], &[], lines)
 }
 
 #[test]
 fn the_last_line_of_a_pipe_is_answered() {
     let scene = scene();
-    let answer = |lines| ask(&scene, lines).stdout;
+    let answer = |lines| console(&scene, lines).stdout;
     assert_eq!(answer("1\nvar.given\n"), "\"g\"\n");
     assert_eq!(answer("module.m.y"), "2\n");
     assert_eq!(answer("var.missing\n"), "(known after apply)\n");
@@ -58,7 +58,7 @@ fn the_last_line_of_a_pipe_is_answered() {
 #[test]
 fn a_resource_that_was_never_applied_is_an_object_with_unknown_attributes() {
     let scene = scene();
-    let answer = |lines| ask(&scene, lines).stdout;
+    let answer = |lines| console(&scene, lines).stdout;
     let attributes = ["id", "input", "output", "triggers_replace"]
         .map(|name| format!("  \"{name}\" = (known after apply)\n"));
     assert_eq!(answer("terraform_data.one"), format!("{{\n{}}}\n", attributes.concat()));
@@ -69,10 +69,10 @@ fn a_resource_that_was_never_applied_is_an_object_with_unknown_attributes() {
 #[test]
 fn the_first_error_ends_a_pipe() {
     let scene = scene();
-    let output = ask(&scene, "1 + \"a\"\nvar.nope\n");
+    let output = console(&scene, "1 + \"a\"\nvar.nope\n");
     output.assert_refused("Unsuitable value for right operand: a number is required.");
-    ask(&scene, "var.nope\n").assert_refused("has not been declared");
-    ask(&scene, "terraform_data.one.inptu\n").assert_refused("Did you mean \"input\"?");
+    console(&scene, "var.nope\n").assert_refused("has not been declared");
+    console(&scene, "terraform_data.one.inptu\n").assert_refused("Did you mean \"input\"?");
 }
 
 #[test]
@@ -82,13 +82,13 @@ fn resources_are_as_recorded_or_as_planned() {
         scene.run_with(&["console", "-plan", "-var=missing=1"], &[], "terraform_data.one.input\n");
     assert_eq!(planned.stdout, "\"g\"\n");
     scene.succeed(&["apply", "-auto-approve", "-var=missing=1"]);
-    assert_eq!(ask(&scene, "length(terraform_data.two)\n").stdout, "2\n");
-    assert_eq!(ask(&scene, "terraform_data.two[1].output\n").stdout, "\"g\"\n");
-    assert_eq!(ask(&scene, "local.both[1] == terraform_data.one.id\n").stdout, "true\n");
+    assert_eq!(console(&scene, "length(terraform_data.two)\n").stdout, "2\n");
+    assert_eq!(console(&scene, "terraform_data.two[1].output\n").stdout, "\"g\"\n");
+    assert_eq!(console(&scene, "local.both[1] == terraform_data.one.id\n").stdout, "true\n");
     let changed = ["console", "-plan", "-var=missing=1", "-var=given=new"];
     let planned = scene.run_with(&changed, &[], "terraform_data.one.input\n");
     assert_eq!(planned.stdout, "\"new\"\n");
-    assert_eq!(ask(&scene, "terraform_data.one.input\n").stdout, "\"g\"\n");
+    assert_eq!(console(&scene, "terraform_data.one.input\n").stdout, "\"g\"\n");
 }
 
 #[test]

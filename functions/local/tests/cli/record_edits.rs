@@ -99,12 +99,12 @@ fn an_instance_moves_and_its_object_with_it() {
     // Dependencies follow the move, so that dependents are still destroyed first.
     let state = scene.succeed(&["state", "pull"]).json();
     let resources = state["resources"].as_array().unwrap();
-    let counted = resources.iter().find(|r| r["name"] == "counted").unwrap();
+    let counted = resources.iter().find(|resource| resource["name"] == "counted").unwrap();
     assert_eq!(counted["instances"][0]["dependencies"], json!(["terraform_data.other"]));
     let runs = scene.succeed(&["runs", "list", "-json"]).json();
     let entries =
         |run: &Value| run["attempts"][0]["entries"].as_array().cloned().unwrap_or_default();
-    let moves = |run: &&Value| entries(run).iter().any(|e| e["action"] == json!(["move"]));
+    let moves = |run: &&Value| entries(run).iter().any(|entry| entry["action"] == json!(["move"]));
     let moved: Vec<&Value> = runs["runs"].as_array().unwrap().iter().filter(moves).collect();
     assert_eq!((moved.len(), entries(moved[0]).len()), (1, 2), "{runs:#}");
 }

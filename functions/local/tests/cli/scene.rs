@@ -19,7 +19,9 @@ pub(crate) struct CommandOutput {
 impl Scene {
     pub(crate) fn new(files: &[(&str, &str)]) -> Scene {
         let scene = Scene { directory: tempfile::tempdir().unwrap() };
-        files.iter().for_each(|(name, text)| scene.write(name, text.as_bytes()));
+        for (name, text) in files {
+            scene.write(name, text.as_bytes());
+        }
         scene
     }
 

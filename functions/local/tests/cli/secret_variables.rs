@@ -23,8 +23,8 @@ const CANARY: &str = "canary-4410";
 #[track_caller]
 fn assert_refused_without_the_secret(scene: &Scene, flags: &[&str], environment: &[(&str, &str)]) {
     for command in [&["plan"][..], &["plan", "-json"], &["apply", "-auto-approve"], &["console"]] {
-        let ran = scene.run_with(&[command, flags].concat(), environment, "1\n");
-        let output = ran.stdout + &ran.stderr;
+        let result = scene.run_with(&[command, flags].concat(), environment, "1\n");
+        let output = result.stdout + &result.stderr;
         assert!(output.contains("Error"), "{command:?} {flags:?}: {output}");
         assert!(!output.contains(CANARY), "{command:?} {flags:?}: {output}");
     }

@@ -32,7 +32,7 @@ use std::time::{Duration, Instant};
 use test_servers::{Page, Site};
 
 /// A timeout that suffices on a busy machine.
-const PATIENCE: Duration = Duration::from_secs(300);
+const TIMEOUT: Duration = Duration::from_secs(300);
 const SECRET: &str = "it's a secret";
 const PLUMB: &str = "[store.dir]\npath = \".plumb\"\n[transactions]\nmargin = \"0s\"\n[estates.network]\ndirectory = \"network\"\n";
 const CONFIGURATION: &str = "resource \"terraform_data\" \"a\" {\n  input = \"x\"\n}\n";
@@ -188,12 +188,12 @@ impl Serving {
     /// Waits for a line of output that contains `text`.
     #[track_caller]
     fn says(&self, text: &str) -> String {
-        self.says_within(text, PATIENCE)
+        self.says_within(text, TIMEOUT)
     }
 
     #[track_caller]
-    fn says_within(&self, text: &str, patience: Duration) -> String {
-        let deadline = Instant::now() + patience;
+    fn says_within(&self, text: &str, timeout: Duration) -> String {
+        let deadline = Instant::now() + timeout;
         let mut lines_seen = Vec::new();
         loop {
             let time_left = deadline.saturating_duration_since(Instant::now());
@@ -205,7 +205,13 @@ impl Serving {
         }
     }
 
-    fn ask(&self, method: &str, path: &str, headers: &[(&str, &str)], body: &str) -> (u16, Value) {
+    fn request(
+        &self,
+        method: &str,
+        path: &str,
+        headers: &[(&str, &str)],
+        body: &str,
+    ) -> (u16, Value) {
         let (head, body) = self.exchange(method, path, headers, body);
         let status = head.split(' ').nth(1).unwrap().parse().unwrap();
         (status, serde_json::from_str(&body).unwrap_or(Value::String(body)))
@@ -246,7 +252,7 @@ impl Serving {
         mac.update(body.as_bytes());
         let signature = format!("sha256={}", hex::encode(mac.finalize().into_bytes()));
         let headers = [("x-github-event", "push"), ("x-hub-signature-256", &*signature)];
-        self.ask("POST", "/webhooks/github", &headers, &body)
+        self.request("POST", "/webhooks/github", &headers, &body)
     }
 
     /// Sends a push webhook, and returns the ID of the run that it starts.
@@ -256,10 +262,10 @@ impl Serving {
         response["runs"][0].as_str().unwrap().to_owned()
     }
 
-    fn look(&self, run: &str, token: &str) -> Value {
+    fn get_run(&self, run: &str, token: &str) -> Value {
         let bearer = format!("Bearer {token}");
         let path = format!("/runs/{run}?estate=network");
-        let (status, response) = self.ask("GET", &path, &[("authorization", &bearer)], "");
+        let (status, response) = self.request("GET", &path, &[("authorization", &bearer)], "");
         assert_eq!(status, 200, "{response}");
         response
     }
@@ -267,9 +273,9 @@ impl Serving {
     /// Waits until the run has this status, and returns it.
     #[track_caller]
     fn reaches(&self, run: &str, token: &str, status: &str) -> Value {
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + TIMEOUT;
         loop {
-            let details = self.look(run, token);
+            let details = self.get_run(run, token);
             if details["status"] == status {
                 return details;
             }
@@ -282,7 +288,7 @@ impl Serving {
         let bearer = format!("Bearer {token}");
         let body = json!({"estate": "network", "plan_digest": digest}).to_string();
         let path = format!("/runs/{run}/{decision}");
-        self.ask("POST", &path, &[("authorization", &bearer)], &body)
+        self.request("POST", &path, &[("authorization", &bearer)], &body)
     }
 
     #[track_caller]
@@ -347,7 +353,8 @@ fn a_push_is_planned_approved_and_applied_and_github_is_told() {
     let digest = waiting["plan_digest"].as_str().unwrap();
     let bearer = format!("Bearer {grace}");
     let headers = [("authorization", &*bearer), ("accept", "text/html")];
-    let (status, page) = serving.ask("GET", &format!("/runs/{run}?estate=network"), &headers, "");
+    let (status, page) =
+        serving.request("GET", &format!("/runs/{run}?estate=network"), &headers, "");
     let approve = format!("approve -remote=http://{} -digest={digest} {run}", serving.address);
     assert_eq!(status, 200, "{page}");
     assert!(page.as_str().unwrap().contains(&approve), "{page}");
@@ -428,18 +435,18 @@ fn what_proves_nothing_is_refused() {
         ("POST", "/runs/r/approve"),
         ("POST", "/plans/p/apply"),
     ] {
-        assert_eq!(serving.ask(method, path, &[], "").0, 401, "{path}");
+        assert_eq!(serving.request(method, path, &[], "").0, 401, "{path}");
         let wrong = [("authorization", "Bearer wrong")];
-        assert_eq!(serving.ask(method, path, &wrong, "").0, 401, "{path}");
+        assert_eq!(serving.request(method, path, &wrong, "").0, 401, "{path}");
     }
     let (status, runs) =
-        serving.ask("GET", "/runs?estate=network", &[("authorization", &grace)], "");
+        serving.request("GET", "/runs?estate=network", &[("authorization", &grace)], "");
     assert_eq!((status, &runs["runs"]), (200, &json!([])), "nothing has begun");
-    assert_eq!(serving.ask("GET", "/elsewhere", &[("authorization", &grace)], "").0, 404);
+    assert_eq!(serving.request("GET", "/elsewhere", &[("authorization", &grace)], "").0, 404);
     // A webhook is refused if deployment.toml has no secret for its repository.
     let open = json!({"repository": {"full_name": "acme/open"}}).to_string();
     let headers = [("x-github-event", "push"), ("x-hub-signature-256", "sha256=00")];
-    assert_eq!(serving.ask("POST", "/webhooks/github", &headers, &open).0, 401);
+    assert_eq!(serving.request("POST", "/webhooks/github", &headers, &open).0, 401);
 }
 
 #[test]
@@ -505,7 +512,7 @@ fn a_schedule_looks_at_its_estates_together_and_reports_once() {
     laptop.secret("told", SECRET);
     let serving = laptop.serve();
     // The schedule may not be due for up to a minute.
-    let ended = serving.says_within("estates have drifted", 3 * PATIENCE);
+    let ended = serving.says_within("estates have drifted", 3 * TIMEOUT);
     assert!(ended.starts_with("drift "), "{ended}");
     // The first estate's branch has never been applied, so its resources are pending.
     assert!(ended.ends_with("1 of 2 estates have drifted, 1 could not be checked"), "{ended}");

@@ -65,8 +65,11 @@ fn assert_warned(scene: &Scene, output: &CommandOutput, words: &str) {
     // Remove the pipe, or validation would block on it.
     std::fs::remove_file(scene.path().join("other/pipe")).unwrap();
     let verdicts = scene.run(&["validate", "-json", "-plan=plan.bin"]).json();
-    let snapshot =
-        verdicts["verdicts"].as_array().unwrap().iter().find(|v| v["stage"] == "snapshot");
+    let snapshot = verdicts["verdicts"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .find(|verdict| verdict["stage"] == "snapshot");
     assert_eq!(snapshot.unwrap()["outcome"], "warn", "{verdicts:#}");
 }
 

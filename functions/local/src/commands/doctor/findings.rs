@@ -153,7 +153,9 @@ impl Findings {
         let mut text = String::new();
         for findings in sorted.chunk_by(|a, b| a.cause.area == b.cause.area) {
             text += &format!("{}\n", findings[0].cause.area.title());
-            findings.iter().for_each(|finding| text += &finding.text());
+            for finding in findings {
+                text += &finding.text();
+            }
             text += "\n";
         }
         let [passed, warned, failed] =

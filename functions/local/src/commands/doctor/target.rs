@@ -92,7 +92,7 @@ impl Target {
         };
         let (opened, fix) = match &bucket {
             Some(bucket) => (
-                of_stack(session, &root, &project).await,
+                stack_resources(session, &root, &project).await,
                 format!(
                     "Check your AWS credentials. To create the file, run \"plumb setup\" and upload it to s3://{bucket}/settings/deployment.toml. For a trial, an empty file is enough."
                 ),
@@ -171,7 +171,7 @@ fn for_server(root: &Path, project: &Project) -> Result<Resources, Box<dyn Error
     })
 }
 
-async fn of_stack(
+async fn stack_resources(
     session: &Session,
     root: &Path,
     project: &Project,

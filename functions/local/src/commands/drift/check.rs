@@ -42,14 +42,14 @@ pub(super) struct Checked {
 
 impl Checked {
     pub(super) fn failed(session: &Session, estate: &str) -> Checked {
-        let code = Some("plan".to_owned());
-        let check = DriftLook { code, ..new_check(session, DriftOutcome::NotChecked) };
-        let target = String::new();
-        let estate = estate.to_owned();
+        let check = DriftLook {
+            code: Some("plan".to_owned()),
+            ..new_check(session, DriftOutcome::NotChecked)
+        };
         Checked {
-            target,
+            target: String::new(),
             apply_command: String::new(),
-            estate,
+            estate: estate.to_owned(),
             check,
             drift: Vec::new(),
             findings: Vec::new(),

@@ -35,7 +35,9 @@ pub(super) async fn explain(session: &Session, project: &[Target], checks: &mut 
         if let Ok(state) = values::json::decode(&state) {
             add_state_file(&mut explanations, &state);
         }
-        questions.iter_mut().for_each(|question| explanations.answer_for_other_estate(question));
+        for question in questions.iter_mut() {
+            explanations.answer_for_other_estate(question);
+        }
     }
 }
 

@@ -15,7 +15,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 pub(super) async fn run(estates: &mut Estates<'_>, entries: &[Entry<'_>]) -> Result<u8, Failure> {
     let session = estates.session;
-    let dependencies = dependencies::of_project(estates.root, estates.project);
+    let dependencies = dependencies::for_project(estates.root, estates.project);
     let stray = Box::pin(stray_records(session, estates.root, estates.project)).await;
     let total = entries.len();
     let mut returned = 0;

@@ -73,7 +73,9 @@ async fn migrate(
         return Ok((Moved::State, estates.migrate_store(entry.table, from).await?));
     }
     let mut flags: Vec<String> = rivals.iter().map(|name| format!("-{RIVAL}={name}")).collect();
-    flags.extend(estates.transfers.then(|| "-transfer".to_owned()));
+    if estates.transfers {
+        flags.push("-transfer".to_owned());
+    }
     estates.step(entry.table, None, Step::Migrate, &flags).await
 }
 

@@ -68,7 +68,7 @@ pub(super) async fn follow(
             Ok(response) if response == last => {}
             Ok(response) => {
                 let RunDetails { run: view, text, .. } = parse(&response)?;
-                let new = beyond(&shown, &text).to_owned();
+                let new = unseen_text(&shown, &text).to_owned();
                 // Do not print the status line again between batches of progress lines.
                 let status_line = line(&view);
                 let news = if status_line == last_status { new } else { new + &status_line };
@@ -108,7 +108,7 @@ async fn read_again(api: &RemoteApi, path: &str, shown: &str) -> Result<Value, R
 
 /// The rest of `text`, from the first line that differs from `shown`. The text does not only grow:
 /// a temporary error is removed from its end once the step succeeds.
-fn beyond<'t>(shown: &str, text: &'t str) -> &'t str {
+fn unseen_text<'t>(shown: &str, text: &'t str) -> &'t str {
     let lines = shown.split_inclusive('\n').zip(text.split_inclusive('\n'));
     let common_length: usize =
         lines.take_while(|(old, new)| old == new).map(|(old, _)| old.len()).sum();
@@ -117,12 +117,12 @@ fn beyond<'t>(shown: &str, text: &'t str) -> &'t str {
 
 #[cfg(test)]
 mod tests {
-    use super::beyond;
+    use super::unseen_text;
 
     #[test]
     fn nothing_is_shown_twice_or_left_out() {
-        assert_eq!(beyond("", "plan\n"), "plan\n");
-        assert_eq!(beyond("plan\n", "plan\n"), "");
-        assert_eq!(beyond("plan\nError: no answer\n", "plan\napplied\n"), "applied\n");
+        assert_eq!(unseen_text("", "plan\n"), "plan\n");
+        assert_eq!(unseen_text("plan\n", "plan\n"), "");
+        assert_eq!(unseen_text("plan\nError: no answer\n", "plan\napplied\n"), "applied\n");
     }
 }

@@ -190,7 +190,7 @@ async fn confirm_plan(
 }
 
 /// `runs show -remote`: shows one run on the deployment.
-pub(super) async fn one(session: &Session, flags: &Flags) -> Result<u8, Failure> {
+pub(super) async fn show_run(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     let id = run_of(flags)?;
     let api = api(session, flags).await?;
     let path = RemoteRun::find(session, &api, id).await?.path();

@@ -51,7 +51,7 @@ pub(super) async fn submit(session: &Session, flags: &Flags) -> Result<u8, Failu
     }
     let EstateList { estates, runs_at_once } =
         parse(&api.get("/estates?pacing=true").await.map_err(refused)?)?;
-    let mut estates = of_project(estates, &project)?;
+    let mut estates = select_project_estates(estates, &project)?;
     warn_of_missing(&project, &estates);
     let upstream = if flags.switch("apply", false) {
         upstream(&api, &project, &estates).await?
@@ -132,7 +132,10 @@ fn check_flags(session: &Session, flags: &Flags) -> Result<(), UsageError> {
 
 /// The deployment's estates that have a repository. A deployment may serve other projects, so
 /// `plumb.toml` limits them.
-fn of_project(mut estates: Vec<EstateView>, project: &Project) -> Result<Vec<EstateView>, Failure> {
+fn select_project_estates(
+    mut estates: Vec<EstateView>,
+    project: &Project,
+) -> Result<Vec<EstateView>, Failure> {
     estates.retain(|estate| {
         estate.repository.is_some()
             && (project.estates.is_empty() || project.estates.contains_key(table_name(estate)))
@@ -199,15 +202,15 @@ fn depth(estate: &str, upstream: &Upstream, depths: &mut BTreeMap<String, usize>
         return *depth;
     }
     depths.insert(estate.to_owned(), 0);
-    let found = upstream
+    let own_depth = upstream
         .get(estate)
         .into_iter()
         .flat_map(BTreeMap::keys)
         .map(|other| depth(other, upstream, depths) + 1)
         .max()
         .unwrap_or_default();
-    depths.insert(estate.to_owned(), found);
-    found
+    depths.insert(estate.to_owned(), own_depth);
+    own_depth
 }
 
 /// How far the submission of an estate has come.

@@ -3,7 +3,7 @@
 use super::entries::Directory;
 use super::enumeration::first_few;
 use super::environments::{Environments, EstateSettings};
-use super::names::{plain_name, room};
+use super::names::{name_length_limit, plain_name};
 use engine_model::state::existing_state::DEFAULT_WORKSPACE;
 use language::encoding;
 use project_settings::Project;
@@ -133,7 +133,7 @@ impl Atlantis {
             for project in self.0.get(&directory.path).into_iter().flatten() {
                 if let Some(name) = &project.name
                     && let Some((environment, settings)) = project.estate(directory)
-                    && plain_name(name).len() <= room(settings.workspace.as_deref())
+                    && plain_name(name).len() <= name_length_limit(settings.workspace.as_deref())
                 {
                     claims.entry(environment.map(str::to_owned)).or_default().push(name);
                 }

@@ -51,7 +51,7 @@ pub(super) fn find(estates: &BTreeMap<String, EstateSurvey>) -> (Dependencies, N
 }
 
 /// The `depends_on` of each estate, and the further dependencies that its files show.
-pub(crate) fn of_project(root: &Path, project: &Project) -> Dependencies {
+pub(crate) fn for_project(root: &Path, project: &Project) -> Dependencies {
     let mut declared = Dependencies::new();
     let mut estates = BTreeMap::new();
     for (name, table) in &project.estates {

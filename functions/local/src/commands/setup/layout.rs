@@ -98,7 +98,7 @@ pub(super) async fn new(
         .map(|table| (table.name.clone(), EstateSurvey::read(root, &table, None)))
         .collect();
     let store = match bucket {
-        Some(bucket) => Store::of_stack(bucket),
+        Some(bucket) => Store::for_stack(bucket),
         None => {
             let blocks: Vec<_> = directories
                 .iter()

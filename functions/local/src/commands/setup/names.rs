@@ -36,7 +36,7 @@ pub(super) const MIN_NAME_LENGTH: usize = 8;
 pub(super) const SUFFIX_LENGTH: usize = 3;
 
 /// The maximum length of the name of an estate in a workspace.
-pub(super) fn room(workspace: Option<&str>) -> usize {
+pub(super) fn name_length_limit(workspace: Option<&str>) -> usize {
     MAX_STORED_NAME_LENGTH.saturating_sub(workspace.map_or(0, |name| name.len() + "..".len()))
 }
 

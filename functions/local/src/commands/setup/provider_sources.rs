@@ -24,27 +24,31 @@ pub(super) fn choose<'e>(
     let direct =
         InstallationMethod { kind: InstallationKind::Direct, include: vec![], exclude: vec![] };
     let methods = config.installation.unwrap_or_else(|| vec![direct]);
-    let source = |method: InstallationMethod| {
-        let (handled, others): (Vec<_>, Vec<_>) =
-            used.iter().partition(|provider| method.handles(provider));
-        let include: BTreeSet<String> = handled.into_iter().map(namespace).collect();
-        let exclude = others
-            .into_iter()
-            .filter(|provider| include.contains(&namespace(provider)))
-            .map(ToString::to_string)
-            .collect();
-        let mirror = match &method.kind {
-            InstallationKind::FilesystemMirror(path) if is_local => {
-                Some(format!("file://{}", std::path::absolute(path).ok()?.display()))
-            }
-            InstallationKind::NetworkMirror(url) => {
-                Some(providers::https::shown(&url.parse().ok()?))
-            }
-            InstallationKind::FilesystemMirror(_) | InstallationKind::Direct => None,
-        };
-        (!include.is_empty()).then_some(Source { include, exclude, mirror })
+    methods.iter().filter_map(|method| source_for(method, &used, is_local)).collect()
+}
+
+/// The source that stands for `method`, if the method handles any of the `used` providers.
+fn source_for(
+    method: &InstallationMethod,
+    used: &BTreeSet<ProviderAddress>,
+    is_local: bool,
+) -> Option<Source> {
+    let (handled, others): (Vec<_>, Vec<_>) =
+        used.iter().partition(|provider| method.handles(provider));
+    let include: BTreeSet<String> = handled.into_iter().map(namespace).collect();
+    let exclude = others
+        .into_iter()
+        .filter(|provider| include.contains(&namespace(provider)))
+        .map(ToString::to_string)
+        .collect();
+    let mirror = match &method.kind {
+        InstallationKind::FilesystemMirror(path) if is_local => {
+            Some(format!("file://{}", std::path::absolute(path).ok()?.display()))
+        }
+        InstallationKind::NetworkMirror(url) => Some(providers::https::shown(&url.parse().ok()?)),
+        InstallationKind::FilesystemMirror(_) | InstallationKind::Direct => None,
     };
-    methods.into_iter().filter_map(source).collect()
+    (!include.is_empty()).then_some(Source { include, exclude, mirror })
 }
 
 /// The providers that an estate uses. Remote modules are not read, so an estate that names none

@@ -121,7 +121,8 @@ impl Folder<'_> {
             .filter(|name| is_module_file(name))
             .map(|name| self.directory.join(name));
         let is_state = |name: &str| {
-            name.ends_with(".tfstate") && Content::at(&self.directory.join(name)) != Content::Absent
+            name.ends_with(".tfstate")
+                && Content::read(&self.directory.join(name)) != Content::Absent
         };
         let is_used_here =
             self.names.iter().any(|name| is_loaded_automatically(name) || is_state(name))
@@ -133,8 +134,11 @@ impl Folder<'_> {
             Some("other folders link to all of its files")
         } else if module.settings.storage.is_some() {
             let is_auxiliary = path.iter().any(|part| part == "modules");
-            (uses_terragrunt && is_auxiliary && backend.names().next().is_none())
-                .then_some("Terragrunt may supply its backend")
+            if uses_terragrunt && is_auxiliary && backend.names().next().is_none() {
+                Some("Terragrunt may supply its backend")
+            } else {
+                None
+            }
         } else if path.iter().any(|part| AUXILIARY.iter().any(|name| part == *name)) {
             Some("it has no backend, and looks like a shared module or a test")
         } else if uses_terragrunt {
@@ -147,8 +151,11 @@ impl Folder<'_> {
             let has_content = !(module.resources.is_empty()
                 && module.module_calls.is_empty()
                 && module.outputs.is_empty());
-            (!has_content && !module.variables.is_empty())
-                .then_some("it has no backend, and only declares variables")
+            if has_content || module.variables.is_empty() {
+                None
+            } else {
+                Some("it has no backend, and only declares variables")
+            }
         }
     }
 }

@@ -30,7 +30,7 @@ impl Content {
         }
     }
 
-    pub(super) fn at(path: &Path) -> Content {
+    pub(super) fn read(path: &Path) -> Content {
         if !path.is_file() {
             return Content::Absent;
         }
@@ -46,14 +46,19 @@ impl Content {
 /// The workspaces that have a state in the `local` backend of the module in `directory`.
 pub(super) fn workspaces(directory: &Path, backend: &BackendSettings) -> BTreeMap<String, Content> {
     let folder = directory.join(backend.string("workspace_dir").unwrap_or(WORKSPACES_BESIDE));
-    let workspace_files =
-        std::fs::read_dir(folder).into_iter().flatten().flatten().filter_map(|folder| {
-            Some((folder.file_name().into_string().ok()?, folder.path().join(STATE_FILE)))
-        });
+    let mut workspace_files = Vec::new();
+    if let Ok(entries) = std::fs::read_dir(folder) {
+        for entry in entries.flatten() {
+            if let Ok(name) = entry.file_name().into_string() {
+                workspace_files.push((name, entry.path().join(STATE_FILE)));
+            }
+        }
+    }
     let default = directory.join(backend.string("path").unwrap_or(STATE_FILE));
+    workspace_files.push((DEFAULT_WORKSPACE.to_owned(), default));
     workspace_files
-        .chain([(DEFAULT_WORKSPACE.to_owned(), default)])
-        .map(|(name, path)| (name, Content::at(&path)))
+        .into_iter()
+        .map(|(name, path)| (name, Content::read(&path)))
         .filter(|(_, content)| *content != Content::Absent)
         .collect()
 }

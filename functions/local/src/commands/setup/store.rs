@@ -17,7 +17,7 @@ pub(super) enum Store {
 }
 
 impl Store {
-    pub(super) fn of_stack(bucket: &str) -> Store {
+    pub(super) fn for_stack(bucket: &str) -> Store {
         Store::Bucket(vec![("bucket", bucket.into())])
     }
 

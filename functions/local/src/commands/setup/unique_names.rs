@@ -2,7 +2,8 @@
 
 use super::environments::Environments;
 use super::names::{
-    MAX_NAME_LENGTH, MIN_NAME_LENGTH, SUFFIX_LENGTH, estate, plain_name, room, short, shortened,
+    MAX_NAME_LENGTH, MIN_NAME_LENGTH, SUFFIX_LENGTH, estate, name_length_limit, plain_name, short,
+    shortened,
 };
 use project_settings::Project;
 use project_settings::paths::normalize;
@@ -41,7 +42,7 @@ pub(super) fn choose(
         };
         let rooms = environments.all().map(|(environment, settings)| {
             let suffix = environment.map_or(0, |name| name.len() + 1);
-            room(settings.workspace.as_deref()).saturating_sub(suffix)
+            name_length_limit(settings.workspace.as_deref()).saturating_sub(suffix)
         });
         // An estate for which no name is short enough must not shorten the others.
         let room = rooms.filter(|room| *room >= MIN_NAME_LENGTH).min().unwrap_or(MAX_NAME_LENGTH);

@@ -64,7 +64,7 @@ pub(crate) async fn find(
     }
     let file = backend.string("path").unwrap_or(STATE_FILE);
     let workspaces = backend.string("workspace_dir").unwrap_or(WORKSPACES_BESIDE);
-    let own_content = Content::at(&directory.join(workspace.state_file(file, workspaces)));
+    let own_content = Content::read(&directory.join(workspace.state_file(file, workspaces)));
     // The user may mean another workspace's state, unless other estates cover those workspaces.
     let may_mean_other = || {
         workspace.is_default()
@@ -126,10 +126,11 @@ pub(crate) async fn missing_pointer(
 
 /// Whether a copy in Terragrunt's cache has a state file that is not empty.
 fn has_state_below(folder: &Path) -> bool {
-    std::fs::read_dir(folder).into_iter().flatten().flatten().any(|entry| {
+    let Ok(entries) = std::fs::read_dir(folder) else { return false };
+    entries.flatten().any(|entry| {
         let is_folder = entry.file_type().is_ok_and(|kind| kind.is_dir());
         let name = entry.file_name();
-        name == STATE_FILE && Content::at(&entry.path()).is_filled()
+        name == STATE_FILE && Content::read(&entry.path()).is_filled()
             || is_folder && name != ".terraform" && has_state_below(&entry.path())
     })
 }

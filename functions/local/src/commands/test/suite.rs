@@ -26,7 +26,7 @@ pub(super) fn load(session: &Session, flags: &Flags) -> Result<TestSuite, Failur
     let mut modules = TestedModules::new(session, &configuration)?;
     let mut loaded = Vec::new();
     for file in loaded_files {
-        let (run_modules, problems) = modules.of_runs(&file);
+        let (run_modules, problems) = modules.load_run_modules(&file);
         diagnostics.extend(problems);
         loaded.push((file, run_modules));
     }

@@ -117,9 +117,9 @@ fn programs_follow_tests_in_a_stream() {
     let messages = output.messages();
     let run_events: Vec<String> = messages
         .iter()
-        .filter(|m| m["type"] == "test_run")
-        .map(|m| {
-            let run = &m["test_run"];
+        .filter(|message| message["type"] == "test_run")
+        .map(|message| {
+            let run = &message["test_run"];
             let status = run["status"].as_str().unwrap_or_default();
             format!(
                 "{} {} {status}",
@@ -148,7 +148,7 @@ fn programs_follow_tests_in_a_stream() {
         ]
     );
     assert_eq!(messages[1]["@message"], "Found 1 file and 7 run blocks");
-    let diagnostic = messages.iter().find(|m| m["type"] == "diagnostic").unwrap();
+    let diagnostic = messages.iter().find(|message| message["type"] == "diagnostic").unwrap();
     assert_eq!(diagnostic["@testrun"], "planned");
     assert_eq!(diagnostic["diagnostic"]["snippet"]["context"], "run \"planned\"");
     let summary = messages.last().unwrap();
@@ -192,7 +192,7 @@ fn verbose_messages_have_plans_and_states_without_what_is_sensitive() {
     assert!(!output.stdout.contains("canary"), "{}", output.stdout);
     let messages = output.messages();
     let payload_of =
-        |kind: &str| messages.iter().find(|m| m["type"] == kind).unwrap()[kind].clone();
+        |kind: &str| messages.iter().find(|message| message["type"] == kind).unwrap()[kind].clone();
     let state = payload_of("test_state");
     let plan = payload_of("test_plan");
     let shown = serde_json::json!(["open", null]);
@@ -216,6 +216,7 @@ fn verbose_messages_lack_a_sensitive_import_id() {
     let scene = Scene::new(&[("main.tf", main), ("a.tftest.hcl", tests)]);
     let output = scene.succeed(&["test", "-json", "-verbose"]);
     let messages = output.messages();
-    let plan = &messages.iter().find(|m| m["type"] == "test_plan").unwrap()["test_plan"];
+    let plan =
+        &messages.iter().find(|message| message["type"] == "test_plan").unwrap()["test_plan"];
     assert_eq!(plan["resource_changes"][0]["change"]["importing"], serde_json::json!({"id": null}));
 }

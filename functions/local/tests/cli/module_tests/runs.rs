@@ -50,14 +50,14 @@ run "skipped" {}
     let messages = output.messages();
     let torn_down: Vec<&str> = messages
         .iter()
-        .filter(|m| m["test_run"]["progress"] == "teardown")
-        .map(|m| m["test_run"]["run"].as_str().unwrap())
+        .filter(|message| message["test_run"]["progress"] == "teardown")
+        .map(|message| message["test_run"]["run"].as_str().unwrap())
         .collect();
     assert_eq!(torn_down, ["itself", "key", "setup"], "the last to change a state comes first");
     let summaries: Vec<&str> = messages
         .iter()
-        .filter(|m| m["type"] == "diagnostic")
-        .map(|m| m["diagnostic"]["summary"].as_str().unwrap())
+        .filter(|message| message["type"] == "diagnostic")
+        .map(|message| message["diagnostic"]["summary"].as_str().unwrap())
         .collect();
     assert_eq!(summaries, ["Reference to unevaluated run block"]);
 }

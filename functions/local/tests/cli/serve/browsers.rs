@@ -63,11 +63,17 @@ fn a_browser_decides_on_the_runs_page_and_from_nowhere_else() {
             assert!(page.contains("cross-site request"), "{page}");
         }
     }
-    let (head, said) = sent(&ada_asks, kind, same_origin, &form);
-    assert!(head.starts_with("HTTP/1.1 403 ") && said.contains("is an author of"), "{said}");
-    let (head, said) = sent(&grace_asks, kind, same_origin, "estate=network&plan_digest=0");
-    assert!(head.starts_with("HTTP/1.1 409 ") && said.contains("has digest"), "{said}");
-    assert_eq!(serving.look(&run, &grace)["status"], "waiting_for_approval");
+    let (head, own_approval) = sent(&ada_asks, kind, same_origin, &form);
+    assert!(
+        head.starts_with("HTTP/1.1 403 ") && own_approval.contains("is an author of"),
+        "{own_approval}"
+    );
+    let (head, wrong_digest) = sent(&grace_asks, kind, same_origin, "estate=network&plan_digest=0");
+    assert!(
+        head.starts_with("HTTP/1.1 409 ") && wrong_digest.contains("has digest"),
+        "{wrong_digest}"
+    );
+    assert_eq!(serving.get_run(&run, &grace)["status"], "waiting_for_approval");
 
     let (head, _) = sent(&grace_asks, kind, same_origin, &form);
     assert!(head.starts_with("HTTP/1.1 303 "), "{head}");

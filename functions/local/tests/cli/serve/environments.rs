@@ -28,7 +28,15 @@ fn state(environment: &str) -> String {
         "provider": "provider[\"terraform.io/builtin/terraform\"]",
         "instances": [{"schema_version": 0, "attributes": attributes}],
     });
-    json!({"version": 4, "terraform_version": "1.9.0", "serial": 3, "lineage": environment, "outputs": {}, "resources": [resource]}).to_string()
+    json!({
+        "version": 4,
+        "terraform_version": "1.9.0",
+        "serial": 3,
+        "lineage": environment,
+        "outputs": {},
+        "resources": [resource],
+    })
+    .to_string()
 }
 
 fn edit(scene: &Scene, file: &str, old: &str, new: &str) {

@@ -66,6 +66,6 @@ fn apply_with_remote_applies_the_plan_of_a_run_whether_that_waits_or_has_ended()
             output.stdout,
             output.stderr
         );
-        assert_eq!(serving.look(run, &token)["status"], ends);
+        assert_eq!(serving.get_run(run, &token)["status"], ends);
     }
 }

@@ -1,6 +1,6 @@
 //! Runs that are stopped, or whose server ends.
 
-use super::{CONFIGURATION, Laptop, PATIENCE, SECRET, sha};
+use super::{CONFIGURATION, Laptop, SECRET, TIMEOUT, sha};
 use std::path::Path;
 use std::time::{Duration, Instant};
 
@@ -16,7 +16,7 @@ fn a_run_waits_across_the_end_of_the_process() {
     serving.kill();
     let serving = laptop.serve();
     assert_eq!(laptop.token("grace"), token, "a token stays");
-    assert_eq!(serving.look(&first, &token)["status"], "waiting_for_approval");
+    assert_eq!(serving.get_run(&first, &token)["status"], "waiting_for_approval");
     serving.approve(&first, &token, &waiting);
     serving.reaches(&first, &token, "applied");
     assert_eq!(serving.pushed(&sha("b")), first, "what is over is not begun again");
@@ -44,7 +44,8 @@ fn a_run_whose_execution_was_not_begun_is_begun_by_the_next_process() {
     let serving = laptop.serve();
     let token = laptop.token("grace");
     let bearer = format!("Bearer {token}");
-    let (_, listed) = serving.ask("GET", "/runs?estate=network", &[("authorization", &bearer)], "");
+    let (_, listed) =
+        serving.request("GET", "/runs?estate=network", &[("authorization", &bearer)], "");
     let run = listed["runs"][0]["run"].as_str().unwrap().to_owned();
     let waiting = serving.reaches(&run, &token, "waiting_for_approval");
     assert_eq!(serving.pushed(&sha("b")), run, "the same delivery again");
@@ -85,7 +86,7 @@ fn an_apply_ends_what_it_has_in_flight_and_the_next_process_does_the_rest() {
     let run = serving.pushed(&sha("b"));
     let waiting = serving.reaches(&run, &token, "waiting_for_approval");
     serving.approve(&run, &token, &waiting);
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + TIMEOUT;
     while !folder.path().join("begun").exists() {
         assert!(Instant::now() < deadline, "the provisioner never began");
         std::thread::sleep(Duration::from_millis(20));
@@ -120,7 +121,7 @@ fn sigterm_cancels_what_is_still_in_flight_after_a_few_seconds() {
     let token = laptop.token("grace");
     let run = serving.pushed(&sha("b"));
     serving.approve(&run, &token, &serving.reaches(&run, &token, "waiting_for_approval"));
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + TIMEOUT;
     while !folder.path().join("begun").exists() {
         assert!(Instant::now() < deadline, "the provisioner never began");
         std::thread::sleep(Duration::from_millis(20));
@@ -142,8 +143,8 @@ fn an_apply_is_followed_stopped_and_retried() {
     let run = serving.pushed(&sha("b"));
     serving.approve(&run, &token, &serving.reaches(&run, &token, "waiting_for_approval"));
     let await_line = |line: &str| {
-        let deadline = Instant::now() + PATIENCE;
-        while !serving.look(&run, &token)["text"].as_str().unwrap().contains(line) {
+        let deadline = Instant::now() + TIMEOUT;
+        while !serving.get_run(&run, &token)["text"].as_str().unwrap().contains(line) {
             assert!(Instant::now() < deadline, "{line:?} never appeared");
             std::thread::sleep(Duration::from_millis(100));
         }
@@ -170,6 +171,6 @@ fn an_apply_is_followed_stopped_and_retried() {
     let retry = plumb(&["retry", "-json", &remote, &run]);
     assert_eq!(retry.code, 0, "{}", retry.stderr);
     let retry = retry.json();
-    let retry = serving.look(retry["run"].as_str().unwrap(), &token);
+    let retry = serving.get_run(retry["run"].as_str().unwrap(), &token);
     assert_eq!([&retry["author"], &retry["mode"]], ["grace", "deploy"]);
 }

@@ -30,7 +30,7 @@ fn the_records_of_a_release_give_its_responses() {
     let serving = laptop.serve();
     let bearer = format!("Bearer {}", laptop.token("operator"));
     for (path, released) in fixture["responses"].as_object().unwrap() {
-        let (status, now) = serving.ask("GET", path, &[("authorization", &bearer)], "");
+        let (status, now) = serving.request("GET", path, &[("authorization", &bearer)], "");
         assert_eq!(status, 200, "{path}: {now}");
         assert!(extends(&now, released), "{path} was {released:#}\nand is {now:#}");
     }

@@ -1,6 +1,6 @@
 //! A team's repository with several estates, served from a local clone.
 
-use super::{Laptop, PATIENCE, SECRET, Serving};
+use super::{Laptop, SECRET, Serving, TIMEOUT};
 use crate::scene::{CommandOutput, Scene};
 use hmac::{Hmac, Mac};
 use serde_json::{Value, json};
@@ -105,7 +105,7 @@ impl Team {
         mac.update(body.as_bytes());
         let signature = format!("sha256={}", hex::encode(mac.finalize().into_bytes()));
         let headers = [("x-github-event", "push"), ("x-hub-signature-256", &*signature)];
-        let (status, response) = self.serving.ask("POST", "/webhooks/github", &headers, &body);
+        let (status, response) = self.serving.request("POST", "/webhooks/github", &headers, &body);
         assert_eq!(status, 202, "{response}");
     }
 
@@ -127,7 +127,8 @@ impl Team {
 
     fn get(&self, path: &str) -> Value {
         let bearer = format!("Bearer {}", self.laptop.token("grace"));
-        let (status, response) = self.serving.ask("GET", path, &[("authorization", &bearer)], "");
+        let (status, response) =
+            self.serving.request("GET", path, &[("authorization", &bearer)], "");
         assert_eq!(status, 200, "{response}");
         response
     }
@@ -141,7 +142,7 @@ impl Team {
     /// Waits for a run of the estate that satisfies `fits`, and returns it with its text.
     #[track_caller]
     pub(crate) fn run_where(&self, estate: &str, fits: impl Fn(&Value) -> bool) -> Value {
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + TIMEOUT;
         loop {
             let shown = |run: &Value| {
                 self.get(&format!("/runs/{}?estate={estate}", run["run"].as_str().unwrap()))

@@ -14,7 +14,15 @@ const MODULE: (&str, &str) = ("modules/m/main.tf", "resource \"terraform_data\" 
 /// A state whose lineage and only output are `name`.
 pub(super) fn state(name: &str) -> String {
     let outputs = json!({ "o": { "value": name, "type": "string" } });
-    json!({"version": 4, "terraform_version": "1.9.0", "serial": 3, "lineage": name, "outputs": outputs, "resources": []}).to_string()
+    json!({
+        "version": 4,
+        "terraform_version": "1.9.0",
+        "serial": 3,
+        "lineage": name,
+        "outputs": outputs,
+        "resources": [],
+    })
+    .to_string()
 }
 
 /// Runs the printed commands that come before the server.
@@ -72,10 +80,10 @@ fn an_estate_that_fails_does_not_stop_the_others_and_a_repetition_finishes() {
     ]);
     as_ada(&scene, &["setup"]);
     scene.run_with(&["-estate=c", "migrate"], &[("PLUMB_TEST_KILL_AFTER_WRITE", "2")], "");
-    let ran = scene.run(&["migrate", "-all"]);
-    assert_eq!(ran.code, 1);
-    assert_has(&ran.stdout, &["2 migrated, 0 without a Terraform state, 1 failed"]);
-    assert_has(&ran.stderr, &["They are for: a."]);
+    let migrated = scene.run(&["migrate", "-all"]);
+    assert_eq!(migrated.code, 1);
+    assert_has(&migrated.stdout, &["2 migrated, 0 without a Terraform state, 1 failed"]);
+    assert_has(&migrated.stderr, &["They are for: a."]);
 
     scene.write(MODULE.0, MODULE.1.as_bytes());
     assert_has(&scene.succeed(&["migrate", "-all"]).stdout, &["3 migrated"]);

@@ -69,7 +69,7 @@ impl Story {
             self.current = self.dice.below(self.estates.len());
             if self.allows(action) {
                 self.actions.push(action);
-                self.note(format!(
+                self.record_line(format!(
                     "# {action:?}: {} in {}",
                     self.estate().name,
                     self.root().display()
@@ -81,7 +81,7 @@ impl Story {
         }
         for index in 0..self.estates.len() {
             self.current = index;
-            self.note(format!("# Last check in {}", self.root().display()));
+            self.record_line(format!("# Last check in {}", self.root().display()));
             self.check_output()?;
         }
         Ok(())
@@ -93,12 +93,12 @@ impl Story {
         } else {
             self.backend.common().0
         };
-        self.note(format!(
+        self.record_line(format!(
             "# Backend {kind}, workspace {}, tables {:?}",
             self.workspace, self.tables
         ));
         if self.defines_workspace {
-            self.note("# plumb.toml names the workspace");
+            self.record_line("# plumb.toml names the workspace");
         }
         self.create_repository();
         if !self.backend.holds_states() {
@@ -138,7 +138,7 @@ impl Story {
     }
 
     fn forget_workspace(&mut self) -> Verdict {
-        self.note("terraform workspace select default");
+        self.record_line("terraform workspace select default");
         files::remove(&self.directory().join(".terraform"));
         self.former = Some(Former::Workspace);
         self.attempt(self.dice.pick(&[&["init"][..], &["migrate"], &["migrate", "-all"]]))?;
@@ -325,7 +325,7 @@ impl Story {
         self.estates.push(Estate { repository, name, directory, key, ..Estate::default() });
         let shares_directory = source == self.directory();
         if !shares_directory && self.dice.one_in(2) {
-            self.note(format!("cp -r {} {}", source.display(), self.directory().display()));
+            self.record_line(format!("cp -r {} {}", source.display(), self.directory().display()));
             files::copy(&source, &self.directory());
         }
         self.edit();

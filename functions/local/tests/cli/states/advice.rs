@@ -94,7 +94,7 @@ impl Story {
             if edit.is_none() && commands.is_empty() {
                 continue;
             }
-            self.note(format!("advice: {sentence}"));
+            self.record_line(format!("advice: {sentence}"));
             match edit {
                 Some(Undo | OldName) => {
                     self.undo();
@@ -139,7 +139,7 @@ impl Story {
             } else if meaning == OwnState && self.applies(meaning) {
                 self.estate_mut().key = self.step();
                 if matches!(self.backend, Backend::Absent) {
-                    self.note("rm -rf terraform.tfstate* .plumb");
+                    self.record_line("rm -rf terraform.tfstate* .plumb");
                     for name in ["terraform.tfstate", "terraform.tfstate.d", ".plumb"] {
                         files::remove(&self.directory().join(name));
                     }
@@ -153,7 +153,7 @@ impl Story {
         if let Some(file) = command.strip_prefix("terraform state pull > ") {
             let state = self.backend.get(&self.address()).ok_or(Fault::AdviceFailed)?;
             files::write(&self.directory().join(file), state.to_string());
-            self.note(command);
+            self.record_line(command);
             return Ok(());
         }
         let command =

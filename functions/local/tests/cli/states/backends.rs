@@ -37,7 +37,11 @@ impl Backend {
     pub(super) fn azure() -> Backend {
         let site = Site::start();
         let url = site.url("");
-        let cloud = json!({ "authentication": { "loginEndpoint": url }, "resourceManager": url, "suffixes": { "storage": "test" } });
+        let cloud = json!({
+            "authentication": { "loginEndpoint": url },
+            "resourceManager": url,
+            "suffixes": { "storage": "test" },
+        });
         site.put("/metadata/endpoints", Page::json(cloud.to_string()));
         site.put("/tenant/", Page::json(r#"{"access_token":"token","expires_in":3600}"#));
         let account = json!({ "properties": { "primaryEndpoints": { "blob": url } } });
@@ -50,7 +54,12 @@ impl Backend {
     pub(super) fn cloud() -> Backend {
         let site = Site::start();
         site.put("/.well-known/terraform.json", Page::json(r#"{"tfe.v2":"/api/v2/"}"#));
-        let workspace = json!({ "data": { "id": "ws", "attributes": { "permissions": { "can-read-state-versions": true } } } });
+        let workspace = json!({
+            "data": {
+                "id": "ws",
+                "attributes": { "permissions": { "can-read-state-versions": true } },
+            },
+        });
         site.put("/api/v2/organizations/", Page::json(workspace.to_string()));
         Backend::Cloud(site)
     }

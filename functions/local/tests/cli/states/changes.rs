@@ -91,7 +91,7 @@ impl Story {
     pub(super) fn rename_directory(&mut self) -> Verdict {
         let old = self.estate().directory.clone();
         let new = format!("moved{}", self.step());
-        self.note(format!("git mv {old} {new}"));
+        self.record_line(format!("git mv {old} {new}"));
         std::fs::rename(self.directory(), self.root().join(&new)).unwrap();
         for index in self.members() {
             let estate = &mut self.estates[index];
@@ -130,7 +130,7 @@ impl Story {
         let from = self.source_option(store);
         self.estate_mut().key = self.step();
         self.change(Former::Key(old.key));
-        self.note("terraform init -migrate-state");
+        self.record_line("terraform init -migrate-state");
         if let Some(state) = self.backend.get(&old) {
             self.backend.put(&self.address(), &state);
         }
@@ -181,7 +181,7 @@ impl Story {
     pub(super) fn move_to_another_repository(&mut self) -> Verdict {
         let old = self.root();
         self.repository_mut().name = format!("successor{}", self.step());
-        self.note(format!("mv {} {}; rm -r .git", old.display(), self.root().display()));
+        self.record_line(format!("mv {} {}; rm -r .git", old.display(), self.root().display()));
         std::fs::rename(old, self.root()).unwrap();
         files::remove(&self.root().join(".git"));
         self.create_repository();

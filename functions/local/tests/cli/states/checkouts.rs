@@ -49,7 +49,7 @@ impl Story {
         let url = self.url();
         let states = if self.ignores_states { "*.tfstate\n" } else { "" };
         let ignored = format!(".terraform/\n*.plumb/\n*.backup\n{states}");
-        self.note(format!("git init {}  # ignores {ignored:?}", root.display()));
+        self.record_line(format!("git init {}  # ignores {ignored:?}", root.display()));
         files::write(&root.join(".gitignore"), ignored);
         self.edit();
         git(&root, &["init", "-b", "main"]);
@@ -107,7 +107,7 @@ impl Story {
         let root = self.root();
         let source = format!("file://{}", home.display());
         let target = root.to_str().unwrap();
-        self.note(format!("git commit; cd {target}"));
+        self.record_line(format!("git commit; cd {target}"));
         match checkout {
             Colleague if root.exists() => {
                 git(&root, &["add", "-A"]);
@@ -124,7 +124,7 @@ impl Story {
                 self.dice.pick(&["git@github.com:acme/", "https://git.example.test/mirrors/acme-"]);
             let url = format!("{prefix}{}.git", self.repository().name);
             git(&root, &["remote", "set-url", "origin", &url]);
-            self.note(format!("git remote set-url origin {url}"));
+            self.record_line(format!("git remote set-url origin {url}"));
         } else if matches!(checkout, Colleague | Fresh | Shallow) {
             git(&root, &["remote", "set-url", "origin", &self.url()]);
         }
@@ -139,10 +139,12 @@ impl Story {
         let visited = self.root();
         self.checkout = Home;
         let home = self.root();
-        self.note(format!("git push; cd {}; git pull", home.display()));
+        self.record_line(format!("git push; cd {}; git pull", home.display()));
         self.write_files();
         if !self.ignores_states {
-            state_files(&home).for_each(|path| files::remove(&path));
+            for path in state_files(&home) {
+                files::remove(&path);
+            }
             for path in state_files(&visited) {
                 files::write(
                     &home.join(path.strip_prefix(&visited).unwrap()),

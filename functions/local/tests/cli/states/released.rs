@@ -32,7 +32,7 @@ const MIGRATED_FIELDS: &[&str] = &[
 
 impl Story {
     pub(super) fn make_records_old(&mut self) {
-        self.note("edit: the records as an earlier release left them; rm -r .terraform");
+        self.record_line("edit: the records as an earlier release left them; rm -r .terraform");
         let is_migrated = self.estate().phase == Phase::Migrated;
         let mut reduced = 0;
         let mut reduce = |record: &[u8]| {

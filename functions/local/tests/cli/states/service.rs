@@ -56,8 +56,8 @@ impl Story {
         &self.service.as_ref().unwrap().server
     }
 
-    fn note_run(&mut self, command: &str, run: &Value) {
-        self.note(format!("service$ plumb {command}  # {}", run["status"]));
+    fn record_run(&mut self, command: &str, run: &Value) {
+        self.record_line(format!("service$ plumb {command}  # {}", run["status"]));
         run["text"].as_str().unwrap().clone_into(&mut self.last_output);
     }
 
@@ -71,7 +71,7 @@ impl Story {
             printed.contains(run["run"].as_str().unwrap())
                 && (run["status"] == "waiting_for_approval" || has_ended(run))
         });
-        self.note_run(&arguments.join(" "), &run);
+        self.record_run(&arguments.join(" "), &run);
         run
     }
 
@@ -82,7 +82,7 @@ impl Story {
         let ended = self
             .server()
             .run_where("net", |listed| listed["run"] == run["run"] && has_ended(listed));
-        self.note_run("approve", &ended);
+        self.record_run("approve", &ended);
         ended["status"] == "applied"
     }
 
@@ -128,7 +128,7 @@ impl Story {
     fn mistype_deployed_key(&mut self) -> Verdict {
         let (name, value) = self.backend.setting(self.step());
         let line = format!("backend_config.{name} = {value:?}");
-        self.note(format!("edit: {line} in deployment.toml, for one run"));
+        self.record_line(format!("edit: {line} in deployment.toml, for one run"));
         let settings = self.server().laptop.scene.read(SETTINGS);
         self.server().laptop.scene.write(SETTINGS, &[&settings, line.as_bytes()].concat());
         self.submit();

@@ -186,7 +186,7 @@ impl Story {
         }
     }
 
-    pub(super) fn note(&mut self, line: impl Into<String>) {
+    pub(super) fn record_line(&mut self, line: impl Into<String>) {
         self.lines.push(line.into());
     }
 
@@ -304,7 +304,7 @@ impl Story {
         let Estate { name, directory, key, .. } = self.estate();
         let (setting, value) = self.backend.setting(*key);
         let store = self.repository().store;
-        self.note(format!(
+        self.record_line(format!(
             "edit: estate {name} in {directory}/, {setting} {value}, store {store:?}"
         ));
     }

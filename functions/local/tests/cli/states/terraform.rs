@@ -6,7 +6,14 @@ use super::{Fault, Verdict, files, require};
 use serde_json::{Value, json};
 
 fn empty_state(lineage: &str) -> Value {
-    json!({ "version": 4, "terraform_version": "1.15.5", "serial": 1, "lineage": lineage, "outputs": {}, "resources": [] })
+    json!({
+        "version": 4,
+        "terraform_version": "1.15.5",
+        "serial": 1,
+        "lineage": lineage,
+        "outputs": {},
+        "resources": [],
+    })
 }
 
 impl Story {
@@ -28,7 +35,7 @@ impl Story {
 
     /// Leaves an empty default state, as `terraform init` always does in `gcs`.
     pub(super) fn leave_empty_state(&mut self) {
-        self.note("terraform init  # leaves an empty default state");
+        self.record_line("terraform init  # leaves an empty default state");
         self.backend
             .put(&Address { workspace: "default", ..self.address() }, &empty_state("empty"));
     }
@@ -36,7 +43,7 @@ impl Story {
     /// Saves the estate's backend in its directory, as `terraform init` does.
     pub(super) fn terraform_init(&mut self) {
         let (setting, value) = self.backend.setting(self.estate().key);
-        self.note(format!("terraform init -backend-config={setting}={value}"));
+        self.record_line(format!("terraform init -backend-config={setting}={value}"));
         let saved =
             json!({ "backend": { "type": self.backend.common().0, "config": { setting: value } } });
         files::write(&self.directory().join(".terraform/terraform.tfstate"), saved.to_string());
@@ -45,7 +52,7 @@ impl Story {
     /// Adds one object and drops the pointer. If the estate has records, their objects are imported
     /// first. Otherwise any object that the state lacks is created again.
     pub(super) fn terraform_apply(&mut self) -> Verdict {
-        self.note(format!("terraform apply {}", self.variables().join(" ")));
+        self.record_line(format!("terraform apply {}", self.variables().join(" ")));
         let who = self.current;
         let last = self.cloud.count(self.current);
         let trigger = json!({ "type": "string", "value": who.to_string() });
@@ -60,7 +67,12 @@ impl Story {
         }
         self.cloud.create(who, last)?;
         let instance = |index| {
-            let attributes = json!({ "id": format!("{who}-{index}"), "input": null, "output": null, "triggers_replace": trigger });
+            let attributes = json!({
+                "id": format!("{who}-{index}"),
+                "input": null,
+                "output": null,
+                "triggers_replace": trigger,
+            });
             json!({ "index_key": index, "schema_version": 0, "attributes": attributes })
         };
         let address = self.address();

@@ -24,7 +24,11 @@ impl Story {
             .find(|line| line.starts_with("Error: "))
             .map(|line| format!("  # {line}"))
             .unwrap_or_default();
-        self.note(format!("{}$ plumb {}{error}", self.estate().directory, arguments.join(" ")));
+        self.record_line(format!(
+            "{}$ plumb {}{error}",
+            self.estate().directory,
+            arguments.join(" ")
+        ));
         self.last_output = format!("{stdout}{stderr}");
         self.cloud.judge(self.current)?;
         require(matches!(code, 0 | 1) && !stderr.contains("panicked"), Fault::Crash)?;

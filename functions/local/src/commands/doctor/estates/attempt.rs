@@ -179,9 +179,9 @@ impl<'a> Attempts<'a> {
             }
             Err(error) if error.is_missing_estate() => {
                 estate_result.is_undeclared = true;
-                let found =
+                let lookup =
                     Box::pin(undeclared::has_records(&step, |name| self.store_of(name))).await;
-                found.map(|has_records| causes.add_undeclared(has_records))
+                lookup.map(|has_records| causes.add_undeclared(has_records))
             }
             Err(error) => Err(error),
         };

@@ -226,7 +226,7 @@ impl<'a> Causes<'a> {
             (Ok(_), _) => false,
             (Err(error), Some(_))
                 if matches!(
-                    of_state(error),
+                    state_source_error(error),
                     Some(
                         StateSourceError::Unreadable { .. } | StateSourceError::Unavailable { .. }
                     )
@@ -238,7 +238,10 @@ impl<'a> Causes<'a> {
             // functions can read.
             (Err(error), Some(_))
                 if self.is_stack()
-                    && matches!(of_state(error), Some(StateSourceError::OtherBackend { .. })) =>
+                    && matches!(
+                        state_source_error(error),
+                        Some(StateSourceError::OtherBackend { .. })
+                    ) =>
             {
                 false
             }
@@ -370,7 +373,7 @@ impl<'a> Causes<'a> {
     }
 }
 
-fn of_state(error: &StepError) -> Option<&StateSourceError> {
+fn state_source_error(error: &StepError) -> Option<&StateSourceError> {
     match error {
         StepError::Run(error) if let RunError::StateSource(error) = &**error => Some(error),
         _ => None,

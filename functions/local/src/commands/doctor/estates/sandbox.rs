@@ -51,7 +51,7 @@ impl<'a> Sandbox<'a> {
         let scratch = root.join("scratch");
         let table = StoreTable::Dir(DirectoryTable { path: Some(directory.clone()) });
         let project = Project { store: table, ..Project::default() };
-        let own = &session.environment.inherited;
+        let session_variables = &session.environment.inherited;
         let store_environment = session.store_environment();
         let step = StepFolder::in_scratch(&scratch);
         step.reset()?;
@@ -63,7 +63,7 @@ impl<'a> Sandbox<'a> {
             // The functions do not have this shell's variables, such as `TF_VAR_region`, and git
             // finds no logins in their home.
             let variables = [(STORE_VARIABLE.to_owned(), directory.display().to_string())].into();
-            (variables, step.child_environment(own), None)
+            (variables, step.child_environment(session_variables), None)
         } else {
             let copy = LocalDeployment { project, folder: root.to_owned() };
             let server =
@@ -72,7 +72,7 @@ impl<'a> Sandbox<'a> {
             std::os::unix::fs::symlink(server.secrets_folder(), copy.secrets_folder())?;
             let variables = session.environment.variables();
             let variables = variables.map(|(name, text)| (name.to_owned(), text.to_owned()));
-            (variables.collect(), own.clone(), Some(copy))
+            (variables.collect(), session_variables.clone(), Some(copy))
         };
         let program = session.environment.program.clone();
         let environment = FunctionEnvironment {

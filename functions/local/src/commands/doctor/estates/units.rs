@@ -208,9 +208,9 @@ impl Programs<'_> {
                     "It is outside the repository. Commit the module, or name it by a URL.";
                 return (!is_served || !folder.is_dir()).then(|| problem.to_owned());
             }
+            UnitSource::Local(folder) if folder.is_dir() => return None,
             UnitSource::Local(folder) => {
-                return (!folder.is_dir())
-                    .then(|| format!("The directory {} is not in the commit.", folder.display()));
+                return Some(format!("The directory {} is not in the commit.", folder.display()));
             }
             UnitSource::Other => return None,
             UnitSource::Git(git) => git,

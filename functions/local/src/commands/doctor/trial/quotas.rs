@@ -22,7 +22,7 @@ pub(super) fn check_lambda(quotas: &TrialQuotas, findings: &mut Findings) {
     };
     let TrialQuotas { api_concurrency, drift_concurrency, estates, .. } = *quotas;
     let quota = LambdaQuota { unreserved, api_concurrency, drift_concurrency, estates };
-    let found = format!(
+    let limit_text = format!(
         "Lambda allows {limit} concurrent executions, of which {unreserved} are unreserved."
     );
     let fix = format!(
@@ -30,14 +30,14 @@ pub(super) fn check_lambda(quotas: &TrialQuotas, findings: &mut Findings) {
         (quota.recommended() + limit.saturating_sub(unreserved)).max(DEFAULT_QUOTA)
     );
     match quota.sufficiency() {
-        Sufficiency::Enough => findings.pass(Area::Quotas, found),
+        Sufficiency::Enough => findings.pass(Area::Quotas, limit_text),
         Sufficiency::Tight => {
             let effect = "Steps will wait for each other if a commit changes every estate.";
-            findings.warn(Area::Quotas, format!("{found} {effect}"), fix);
+            findings.warn(Area::Quotas, format!("{limit_text} {effect}"), fix);
         }
         Sufficiency::TooLow => {
             let message = format!(
-                "{found} With DriftConcurrency={drift_concurrency} the stack needs {}, or webhooks may be throttled and lost.",
+                "{limit_text} With DriftConcurrency={drift_concurrency} the stack needs {}, or webhooks may be throttled and lost.",
                 quota.least()
             );
             findings.fail(Area::Quotas, message, fix);

@@ -178,13 +178,16 @@ fn report(stage: Stage, problem: &Problem, findings: &mut Findings) {
             "Raise that quota. Until then, a change that needs more time than Lambda has fails before its first write.",
         ),
         Problem::Ended(details) if stage == Stage::LongRunner && has_failed_outside(details) => (
-            format!("{title} did not succeed, because a build has failed: {}.", standing(details)),
+            format!(
+                "{title} did not succeed, because a build has failed: {}.",
+                describe_status(details)
+            ),
             "Read the last build's log in the CodeBuild project STACK-plan, STACK-validate or STACK-apply. The stack's roles need codebuild:StartBuild and lambda:GetFunction. In a VPC, SubnetIds need routes to Lambda, CodeBuild and CloudWatch Logs.",
         ),
         Problem::Ended(details) => (
             format!(
                 "{title} did not succeed: {}.{}",
-                standing(details),
+                describe_status(details),
                 output(details, SHOWN_LINES)
             ),
             "Correct what the output names. Otherwise search the stack's logs for the run's ID, and check that no permissions boundary or service control policy denies the stack's roles.",
@@ -193,7 +196,7 @@ fn report(stage: Stage, problem: &Problem, findings: &mut Findings) {
             format!(
                 "{title} did not end within {} minutes: {}.{}",
                 time_limit(stage).as_secs() / 60,
-                standing(details),
+                describe_status(details),
                 output(details, SHOWN_LINES)
             ),
             "Open the execution with the run's ID in Step Functions. If it waits, raise the Lambda quota \"Concurrent executions\" or the CodeBuild quota \"Concurrently running builds\". If it has ended, read the log of the report function. In a VPC, check the routes of SubnetIds and RepositorySubnetIds.",
@@ -211,7 +214,7 @@ fn has_failed_outside(RunDetails { run, .. }: &RunDetails) -> bool {
         .is_some_and(|code| code.starts_with("States.") || code.starts_with("CodeBuild."))
 }
 
-fn standing(RunDetails { run, .. }: &RunDetails) -> String {
+fn describe_status(RunDetails { run, .. }: &RunDetails) -> String {
     let status = match &run.status {
         Open::Known(status) => PlainStatus::with_code(*status, None).to_string(),
         Open::Newer(status) => status.clone(),

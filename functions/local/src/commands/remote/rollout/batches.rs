@@ -75,9 +75,13 @@ mod tests {
                         Some("no time")
                     };
                     if let Some(error) = error.map(str::to_owned) {
-                        let estate = String::new();
                         let out_of_time = index >= reached;
-                        refused.push(RefusedPlan { estate, run, error, out_of_time });
+                        refused.push(RefusedPlan {
+                            estate: String::new(),
+                            run,
+                            error,
+                            out_of_time,
+                        });
                     }
                 }
                 refusals.extend(batches.settle(refused).into_iter().map(|refusal| refusal.run));

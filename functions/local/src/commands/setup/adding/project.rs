@@ -165,8 +165,10 @@ fn name_estates(
             let member = document.lists().find_map(|(table, written)| {
                 let environment = environment_in(written, &directory.path, environment, settings)?;
                 let name = table.replace(PLACEHOLDER, &environment);
-                (!taken.contains(&name))
-                    .then(|| (name, Member { table: table.clone(), environment }))
+                if taken.contains(&name) {
+                    return None;
+                }
+                Some((name, Member { table: table.clone(), environment }))
             });
             let name = if let Some((name, member)) = member {
                 // The table says where the state is, so the estate is no longer a guess.

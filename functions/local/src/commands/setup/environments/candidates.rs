@@ -261,15 +261,16 @@ impl SettingsFile {
         if is_backend {
             let completes =
                 block.missing_settings().iter().any(|name| location.0.contains_key(*name));
-            return (module.settings.storage.is_some() && (is_inside || completes))
-                .then_some(Kind::Backend);
+            let is_usable = module.settings.storage.is_some() && (is_inside || completes);
+            return is_usable.then_some(Kind::Backend);
         }
         let is_required = |key: &String| {
             module.variables.get(key.as_str()).is_some_and(|variable| variable.default.is_none())
         };
         let is_needed = SHARED.contains(&self.stem()) && self.keys.iter().any(is_required);
-        (is_variable_file(name) && (is_inside || is_needed || 2 * declared > self.keys.len()))
-            .then_some(Kind::Variables)
+        let is_mostly_declared = 2 * declared > self.keys.len();
+        let belongs_to_module = is_inside || is_needed || is_mostly_declared;
+        (is_variable_file(name) && belongs_to_module).then_some(Kind::Variables)
     }
 
     /// The file's name without the words at both ends that only say what it is.

@@ -99,7 +99,7 @@ pub(super) fn find(
         root.add_workspaces(workspace_names, &candidates, &mut environments);
     } else if !environments.named.is_empty() {
         if may_have_workspaces {
-            environments.note(
+            environments.add_note(
                 "uses workspaces. If its states are not in the default one, set `workspace`.",
             );
         }
@@ -120,14 +120,15 @@ pub(super) fn find(
                 plain.doubt = Some(Doubt::Workspaces);
             } else {
                 plain.workspace = Some(DEFAULT_WORKSPACE.to_owned());
-                environments
-                    .note("reads terraform.workspace, but has an estate only for the default one.");
+                environments.add_note(
+                    "reads terraform.workspace, but has an estate only for the default one.",
+                );
             }
         }
         environments.plain = Some(plain);
     }
     if !missing.is_empty() {
-        environments.note(&format!(
+        environments.add_note(&format!(
             "has a backend without {}. Set backend_config to what you pass to -backend-config.",
             enumeration(&missing)
         ));
@@ -145,7 +146,7 @@ pub(super) fn find(
         && can_be_listed(&block)
         && (may_have_workspaces || has_other_environments);
     if !unused.is_empty() {
-        environments.note(&format!(
+        environments.add_note(&format!(
             "has files that no estate reads. Add those that it needs to var_files or backend_files: {}",
             list(unused.iter().map(|candidate| &candidate.path))
         ));
@@ -225,7 +226,7 @@ impl Environments {
         self.plain.iter_mut().map(|settings| (None, settings)).chain(named_settings)
     }
 
-    fn note(&mut self, predicate: &str) {
+    fn add_note(&mut self, predicate: &str) {
         self.notes.push(format!("This root module {predicate}"));
     }
 
@@ -299,9 +300,9 @@ impl Root<'_> {
     fn settings(&self, candidates: &[Candidate<'_>], environment: Option<&str>) -> EstateSettings {
         let mut var_files = files_of(candidates, Kind::Variables, environment);
         let mut backend_files = files_of(candidates, Kind::Backend, environment);
-        let of_backend: Vec<_> =
+        let backend_candidates: Vec<_> =
             candidates.iter().filter(|candidate| candidate.kind == Kind::Backend).collect();
-        if let [only] = of_backend[..] {
+        if let [only] = backend_candidates[..] {
             // A file that overrides a complete block may be for another state than the usual one.
             let block = BackendSettings::of_storage(self.module.settings.storage.as_ref());
             if backend_files.is_empty()

@@ -62,7 +62,7 @@ fn usable(name: &str, workspace: &str, module: usize) -> String {
         Ok(()) => name.to_owned(),
         Err(_) => names::plain_name(name),
     };
-    let room = names::room(Some(workspace));
+    let room = names::name_length_limit(Some(workspace));
     names::shortened(
         &valid,
         room.saturating_sub(module.min(room / 2).max(names::MIN_NAME_LENGTH + 1)),
