@@ -26,7 +26,8 @@ impl RemovedProvisioners {
     pub fn find(configuration: &Configuration) -> RemovedProvisioners {
         let mut found = BTreeMap::new();
         for node in configuration.modules() {
-            let removed = node.module.removed.iter().filter(|r| !r.provisioners.is_empty());
+            let removed =
+                node.module.removed.iter().filter(|removed| !removed.provisioners.is_empty());
             for removed in removed {
                 if let RemovedSubject::Resource(resource) = subject(&node.path, &removed.from) {
                     let provisioners = (node.path.clone(), removed.provisioners.clone());
@@ -76,7 +77,7 @@ impl RemovedProvisioners {
         let destroy_provisioners: Vec<Provisioner> = block
             .provisioners
             .iter()
-            .filter(|p| p.when == ProvisionerWhen::Destroy)
+            .filter(|provisioner| provisioner.when == ProvisionerWhen::Destroy)
             .cloned()
             .collect();
         (!destroy_provisioners.is_empty()).then(|| (address.module.clone(), destroy_provisioners))

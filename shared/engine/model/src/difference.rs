@@ -135,7 +135,8 @@ impl Comparison<'_> {
         }
         context.sensitive |=
             planned.into_iter().chain(actual).any(|value| value.deep_marks().is_secret());
-        let text = |v: Option<&Value>| v.map_or_else(|| "absent".into(), |v| show(v, context));
+        let text =
+            |v: Option<&Value>| v.map_or_else(|| "absent".into(), |value| show(value, context));
         self.found.push(Difference {
             path: path.clone(),
             planned: text(planned),
@@ -158,7 +159,8 @@ impl Comparison<'_> {
         context: Context,
     ) {
         let strip = |items: &[Value]| {
-            let mut items: Vec<Value> = items.iter().map(|v| element.comparable(v)).collect();
+            let mut items: Vec<Value> =
+                items.iter().map(|value| element.comparable(value)).collect();
             items.sort_unstable();
             items.dedup();
             items
@@ -174,8 +176,8 @@ impl Comparison<'_> {
         let missing = |from: &[Value], of: &[Value]| {
             let only: Vec<String> = of
                 .iter()
-                .filter(|v| from.binary_search(v).is_err())
-                .map(|v| show(v, context))
+                .filter(|value| from.binary_search(value).is_err())
+                .map(|value| show(value, context))
                 .collect();
             if only.is_empty() { "nothing else".to_owned() } else { shorten(only.join(", ")) }
         };
@@ -252,13 +254,13 @@ impl<'a> Shape<'a> {
                 });
                 Value::object(kept.collect::<Vec<_>>())
             }
-            (_, Kind::List(_, items) | Kind::Set(_, items) | Kind::Tuple(items)) => {
-                Value::tuple(items.iter().map(|v| self.element().comparable(v)).collect::<Vec<_>>())
-            }
+            (_, Kind::List(_, items) | Kind::Set(_, items) | Kind::Tuple(items)) => Value::tuple(
+                items.iter().map(|value| self.element().comparable(value)).collect::<Vec<_>>(),
+            ),
             (_, Kind::Map(_, members)) => Value::object(
                 members
                     .iter()
-                    .map(|(k, v)| (k.clone(), self.element().comparable(v)))
+                    .map(|(key, value)| (key.clone(), self.element().comparable(value)))
                     .collect::<Vec<_>>(),
             ),
             _ => plain,

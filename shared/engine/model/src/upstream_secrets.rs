@@ -77,7 +77,9 @@ impl UpstreamSecrets {
     pub fn of(plan: &Plan) -> UpstreamSecrets {
         let mut secrets = UpstreamSecrets::default();
         for (address, instance) in &plan.refreshed {
-            instance.current.iter().for_each(|object| secrets.add(&address.resource, object));
+            if let Some(object) = &instance.current {
+                secrets.add(&address.resource, object);
+            }
         }
         let recorded = plan.prior.instances.iter();
         for (address, instance) in recorded.filter(|(at, _)| is_remote_state(&at.resource)) {

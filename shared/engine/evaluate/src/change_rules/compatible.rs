@@ -95,7 +95,7 @@ fn nested_block(
                     }
                 }
             }
-            for key in a.keys().filter(|k| !p.contains_key(*k)) {
+            for key in a.keys().filter(|key| !p.contains_key(*key)) {
                 out.push(Violation::new(path, format!("new block key {key:?} has appeared")));
             }
         }
@@ -167,7 +167,7 @@ fn conforms(actual: &Type, planned: &Type) -> bool {
             a.attributes.len() == p.attributes.len()
                 && p.attributes
                     .iter()
-                    .all(|(k, p)| a.attributes.get(k).is_some_and(|a| conforms(a, p)))
+                    .all(|(key, p)| a.attributes.get(key).is_some_and(|a| conforms(a, p)))
         }
         _ => actual == planned,
     })
@@ -243,7 +243,7 @@ fn other_value(planned: &Value, actual: &Value, path: &Path, out: &mut Vec<Viola
                     None => out.push(Violation::new(path, format!("element {k:?} has vanished"))),
                 }
             }
-            for k in a.keys().filter(|k| !p.contains_key(*k)) {
+            for k in a.keys().filter(|key| !p.contains_key(*key)) {
                 out.push(Violation::new(path, format!("new element {k:?} has appeared")));
             }
         }
@@ -287,11 +287,11 @@ fn within_refinement(unknown: &Value, actual: &Value) -> bool {
             let above = r
                 .number_min
                 .as_ref()
-                .is_none_or(|b| *n > b.value || (b.inclusive && *n == b.value));
+                .is_none_or(|bound| *n > bound.value || (bound.inclusive && *n == bound.value));
             let below = r
                 .number_max
                 .as_ref()
-                .is_none_or(|b| *n < b.value || (b.inclusive && *n == b.value));
+                .is_none_or(|bound| *n < bound.value || (bound.inclusive && *n == bound.value));
             above && below
         }
         None => true,

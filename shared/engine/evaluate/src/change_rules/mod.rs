@@ -70,7 +70,7 @@ fn unrefined(value: &Value) -> Value {
         return value.clone();
     }
     if value.is_known() {
-        value.map_children(&mut |_, v| unrefined(v))
+        value.map_children(&mut |_, child| unrefined(child))
     } else {
         Value::unknown(value.ty()).with_marks(value.marks())
     }
@@ -82,7 +82,7 @@ pub fn without_unknowns(value: &Value) -> Value {
         return value.clone();
     }
     if value.is_known() {
-        value.map_children(&mut |_, v| without_unknowns(v))
+        value.map_children(&mut |_, child| without_unknowns(child))
     } else {
         Value::null(value.ty()).with_marks(value.marks())
     }
@@ -116,7 +116,11 @@ fn attribute(object: &Value, name: &str) -> Value {
 
 /// The number of elements of a known collection.
 fn length(value: &Value) -> usize {
-    value.as_slice().map(<[Value]>::len).or_else(|| value.as_map().map(|m| m.len())).unwrap_or(0)
+    value
+        .as_slice()
+        .map(<[Value]>::len)
+        .or_else(|| value.as_map().map(|map| map.len()))
+        .unwrap_or(0)
 }
 
 /// Whether a plan may change the value at a path. Missing values and nulls of any type count as

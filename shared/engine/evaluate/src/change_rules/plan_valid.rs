@@ -141,11 +141,14 @@ fn nested_block(
 }
 
 fn item_of(list: &Value, i: usize) -> Value {
-    list.as_slice().and_then(|l| l.get(i)).cloned().unwrap_or_else(Value::dynamic_null)
+    list.as_slice()
+        .and_then(|elements| elements.get(i))
+        .cloned()
+        .unwrap_or_else(Value::dynamic_null)
 }
 
 fn element_of(map: &Value, key: &str) -> Value {
-    map.as_map().and_then(|m| m.get(key)).cloned().unwrap_or_else(Value::dynamic_null)
+    map.as_map().and_then(|entries| entries.get(key)).cloned().unwrap_or_else(Value::dynamic_null)
 }
 
 fn keyed(
@@ -171,7 +174,7 @@ fn keyed(
             }
         }
     }
-    for key in config.keys().filter(|k| !planned.contains_key(*k)) {
+    for key in config.keys().filter(|key| !planned.contains_key(*key)) {
         out.push(Violation::new(
             path,
             format!("{noun} key {key:?} from config is not present in plan"),

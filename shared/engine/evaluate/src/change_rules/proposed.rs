@@ -52,7 +52,10 @@ impl<'s> Shape<'s> {
             Shape::Object(n) => (&n.attributes, None),
         };
         if let Some(attribute) = attributes.get(name) {
-            return match (&attribute.ty, rest.iter().any(|s| matches!(s, PathStep::Attribute(_)))) {
+            return match (
+                &attribute.ty,
+                rest.iter().any(|step| matches!(step, PathStep::Attribute(_))),
+            ) {
                 (AttributeType::Nested(n), true) => Shape::Object(n).attribute_at(rest),
                 _ => Some(attribute),
             };
@@ -103,8 +106,8 @@ fn holds_configured(schema: &Attribute, value: &Value) -> bool {
         return false;
     }
     let mut found = false;
-    walk(value, &mut Vec::new(), &mut |path, v| {
-        if found || v.is_null() {
+    walk(value, &mut Vec::new(), &mut |path, child| {
+        if found || child.is_null() {
             return !found;
         }
         if let Some(attribute) = Shape::Object(nested).attribute_at(path) {
@@ -148,7 +151,7 @@ fn list(shape: Shape<'_>, prior: &Value, config: &Value) -> Value {
         PathStep::Index(_) if !prior.is_known() => {
             shape.merge(&Value::unknown(element.ty()), element)
         }
-        PathStep::Index(i) => match prior.as_slice().and_then(|p| p.get(*i)) {
+        PathStep::Index(i) => match prior.as_slice().and_then(|elements| elements.get(*i)) {
             Some(before) => shape.merge(before, element),
             None => element.clone(),
         },
@@ -158,10 +161,12 @@ fn list(shape: Shape<'_>, prior: &Value, config: &Value) -> Value {
 
 fn map(shape: Shape<'_>, prior: &Value, config: &Value) -> Value {
     config.map_children(&mut |step, element| match &step {
-        PathStep::Key(k) | PathStep::Attribute(k) => match prior.as_map().and_then(|p| p.get(k)) {
-            Some(before) => shape.merge(before, element),
-            None => element.clone(),
-        },
+        PathStep::Key(k) | PathStep::Attribute(k) => {
+            match prior.as_map().and_then(|entries| entries.get(k)) {
+                Some(before) => shape.merge(before, element),
+                None => element.clone(),
+            }
+        }
         _ => element.clone(),
     })
 }

@@ -34,8 +34,8 @@ pub async fn close_left(ephemerals: &OpenEphemerals, environment: &Environment) 
 
 async fn close_one(context: &EvalContext, mut closing: Closing) {
     let block = context.configuration.resource(&closing.address.config());
-    let body = block.map(|b| &*b.config);
-    let span = block.map(|b| b.span);
+    let body = block.map(|block| &*block.config);
+    let span = block.map(|block| block.span);
     let shown = closing.address.to_string();
     let warnings = std::mem::take(&mut closing.warnings);
     context.report(in_body(warnings, body, span, &shown));
@@ -54,9 +54,9 @@ async fn call(
 ) -> Result<Vec<ProviderDiagnostic>, CallFailure> {
     let address = &closing.address;
     let step = EphemeralStep::Close;
-    environment.hook(|h| h.pre_ephemeral(address, step));
+    environment.hook(|hook| hook.pre_ephemeral(address, step));
     let closed = closing.close().await;
     let error_summary = closed.as_ref().err().map(CallFailure::summary);
-    environment.hook(|h| h.post_ephemeral(address, step, error_summary.as_deref()));
+    environment.hook(|hook| hook.post_ephemeral(address, step, error_summary.as_deref()));
     closed
 }

@@ -75,7 +75,7 @@ impl Opening {
         if !config.is_wholly_known() {
             let placeholder = planned_unknown(&schema.block, &config.unmark_deep());
             self.set(&config, &placeholder);
-            context.environment.hook(|h| h.ephemeral_deferred(&self.address));
+            context.environment.hook(|hook| hook.ephemeral_deferred(&self.address));
             return true;
         }
         let sent = config.unmark_deep();
@@ -113,8 +113,8 @@ impl Opening {
             if !check_rules_for(&reader, context, module, data, None, object, rules) {
                 return None;
             }
-            context.evaluate_for(&reader, module, data, None, |e| {
-                e.body(&block.config, &declared.schema.block)
+            context.evaluate_for(&reader, module, data, None, |evaluation| {
+                evaluation.body(&block.config, &declared.schema.block)
             })
         })
         .await
@@ -131,7 +131,7 @@ impl Opening {
         let ((), mut warnings) = accepted(provider.validate_ephemeral_config(&ty, &config).await)?;
         let environment = &self.context.environment;
         let step = EphemeralStep::Open;
-        environment.hook(|h| h.pre_ephemeral(&self.address, step));
+        environment.hook(|hook| hook.pre_ephemeral(&self.address, step));
         let request = OpenEphemeralRequest {
             ty,
             config,
@@ -140,7 +140,7 @@ impl Opening {
         let answer = accepted(provider.open_ephemeral(request).await);
         let answer = answer.and_then(|answer| not_deferred(answer.0.deferred).map(|()| answer));
         let error_summary = answer.as_ref().err().map(CallFailure::summary);
-        environment.hook(|h| h.post_ephemeral(&self.address, step, error_summary.as_deref()));
+        environment.hook(|hook| hook.post_ephemeral(&self.address, step, error_summary.as_deref()));
         let (answer, more_diagnostics) = answer?;
         warnings.extend(more_diagnostics);
         Ok((answer, warnings))

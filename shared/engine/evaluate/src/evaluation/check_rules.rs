@@ -99,7 +99,10 @@ pub fn validate_conditions(
     let before = lifecycle.preconditions.iter().map(|rule| (rule, None));
     let after = lifecycle.postconditions.iter().map(|rule| (rule, Some(this.clone())));
     before.chain(after).fold(true, |valid, (rule, this)| {
-        context.evaluate(module, data, this, |e| validate_resource_rule(e, rule)).is_some() && valid
+        context
+            .evaluate(module, data, this, |evaluation| validate_resource_rule(evaluation, rule))
+            .is_some()
+            && valid
     })
 }
 

@@ -34,7 +34,9 @@ fn assert(
     (index, rule): (usize, &CheckRule),
 ) {
     if context.operation == Operation::Validate {
-        context.evaluate_in_check(module, &check.name, |e| validate_check_rule(e, rule));
+        context.evaluate_in_check(module, &check.name, |evaluation| {
+            validate_check_rule(evaluation, rule)
+        });
         return;
     }
     let outcome = context.evaluate_in_check(module, &check.name, |evaluation| {

@@ -28,8 +28,8 @@ pub fn has_cycles(context: &EvalContext, graph: &Graph<Vertex>) -> bool {
     context.report(errors.collect::<Vec<_>>())
 }
 
-fn refers_to_itself(configuration: &Configuration, own: &Vertex) -> Diagnostic {
-    let (error, references, subject) = match own {
+fn refers_to_itself(configuration: &Configuration, vertex: &Vertex) -> Diagnostic {
+    let (error, references, subject) = match vertex {
         Vertex::Local(module, name) => {
             let detail = format!(
                 "Local value local.{name} cannot use its own result as part of its expression."

@@ -160,7 +160,11 @@ fn unsupported(
         detail.push_str(&format!(" Did you mean {near:?}?"));
     }
     if let Some((kind, right, wrong)) = other {
-        detail.push_str(&format!("\n\nDid you intend to use the {kind} {:?}? If so, declare this using a {right:?} block instead of a {wrong:?} block.", &**ty));
+        detail.push_str(&format!(
+            "\n\nDid you intend to use the {kind} {:?}? If so, declare this using a \
+             {right:?} block instead of a {wrong:?} block.",
+            &**ty
+        ));
     }
     Diagnostic::error(summary, detail)
 }

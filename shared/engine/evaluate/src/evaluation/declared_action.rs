@@ -84,8 +84,8 @@ impl DeclaredAction {
     ) -> Option<Value> {
         let block = self.block()?;
         let reader = Reader::Action(address.clone());
-        let config = context.evaluate_for(&reader, &address.module, data, None, |e| {
-            e.body(&block.config, &self.schema.block)
+        let config = context.evaluate_for(&reader, &address.module, data, None, |evaluation| {
+            evaluation.body(&block.config, &self.schema.block)
         })?;
         let storable = context.can_be_stored(&config, block.span)
             && self.keeps_nothing_ephemeral(context, address, &config);
@@ -137,8 +137,8 @@ impl DeclaredAction {
         provider_diagnostics: Vec<ProviderDiagnostic>,
     ) -> bool {
         let block = self.block();
-        let body = block.map(|b| &*b.config);
-        let span = block.map(|b| b.span);
+        let body = block.map(|block| &*block.config);
+        let span = block.map(|block| block.span);
         context.report(in_body(provider_diagnostics, body, span, &address.to_string()))
     }
 

@@ -171,7 +171,7 @@ impl Expansion {
                 Value::tuple((0..*n).map(|i| instance(&InstanceKey::Int(i))).collect::<Vec<_>>())
             }
             Expansion::ForEach(map) => Value::object(
-                map.keys().map(|k| (k.clone(), instance(&InstanceKey::String(k.clone())))),
+                map.keys().map(|key| (key.clone(), instance(&InstanceKey::String(key.clone())))),
             ),
             Expansion::Unknown(_) => Value::dynamic(),
         }
@@ -343,11 +343,17 @@ fn count(
         if may_be_unknown {
             return Some(Expansion::Unknown(UnknownExpansion::Count));
         }
-        refuse(evaluation, expression, Some(Cause::Unknown), SUMMARY, "The \"count\" value depends on resource attributes that cannot be determined until apply, so Terraform cannot predict how many instances will be created. To work around this, use the -target argument to first apply only the resources that the count depends on.".into());
+        let detail = "The \"count\" value depends on resource attributes that cannot be \
+             determined until apply, so Terraform cannot predict how many instances will be \
+             created. To work around this, use the -target argument to first apply only the \
+             resources that the count depends on.";
+        refuse(evaluation, expression, Some(Cause::Unknown), SUMMARY, detail.into());
         return None;
     };
     if n.is_negative() {
-        refuse(evaluation, expression, None, SUMMARY, "The given \"count\" argument value is unsuitable: must be greater than or equal to zero.".into());
+        let detail = "The given \"count\" argument value is unsuitable: must be greater than or \
+             equal to zero.";
+        refuse(evaluation, expression, None, SUMMARY, detail.into());
         return None;
     }
     match n.to_u64() {
@@ -382,16 +388,24 @@ fn for_each(
 ) -> Option<Expansion> {
     const SUMMARY: &str = "Invalid for_each argument";
     if value.marks().is_sensitive() {
-        refuse(evaluation, expression, Some(Cause::Sensitive), SUMMARY, "Sensitive values, or values derived from sensitive values, cannot be used as for_each arguments. If used, the sensitive value could be exposed as a resource instance key.".into());
+        let detail = "Sensitive values, or values derived from sensitive values, cannot be used \
+             as for_each arguments. If used, the sensitive value could be exposed as a resource \
+             instance key.";
+        refuse(evaluation, expression, Some(Cause::Sensitive), SUMMARY, detail.into());
         return None;
     }
     if value.marks().is_ephemeral() {
-        refuse(evaluation, expression, Some(Cause::Ephemeral), SUMMARY, "The given \"for_each\" value is derived from an ephemeral value, which means that Terraform cannot persist it between plan/apply rounds. Use only non-ephemeral values to specify a resource's instance keys.".into());
+        let detail = "The given \"for_each\" value is derived from an ephemeral value, which \
+             means that Terraform cannot persist it between plan/apply rounds. Use only \
+             non-ephemeral values to specify a resource's instance keys.";
+        refuse(evaluation, expression, Some(Cause::Ephemeral), SUMMARY, detail.into());
         return None;
     }
     let ty = value.ty();
     if value.is_null() {
-        refuse(evaluation, expression, None, SUMMARY, "The given \"for_each\" argument value is unsuitable: the given \"for_each\" argument value is null. A map, or set of strings is allowed.".into());
+        let detail = "The given \"for_each\" argument value is unsuitable: the given \
+             \"for_each\" argument value is null. A map, or set of strings is allowed.";
+        refuse(evaluation, expression, None, SUMMARY, detail.into());
         return None;
     }
     const UNKNOWN_MAP: &str = "The \"for_each\" map includes keys derived from resource attributes that cannot be determined until apply, and so Terraform cannot determine the full set of keys that will identify the instances of this resource.\n\nWhen working with unknown values in for_each, it's better to define the map keys statically in your configuration and place apply-time results only in the map values.\n\nAlternatively, you could use the -target planning option to first apply only the resources that the for_each value depends on, and then apply a second time to fully converge.";
@@ -439,7 +453,15 @@ fn for_each(
             let mut map = BTreeMap::new();
             for item in items.iter() {
                 let Kind::String(key) = item.kind() else {
-                    refuse(evaluation, expression, None, "Invalid for_each set argument", "The given \"for_each\" argument value is unsuitable: \"for_each\" sets must not contain null values.".into());
+                    let detail = "The given \"for_each\" argument value is unsuitable: \
+                         \"for_each\" sets must not contain null values.";
+                    refuse(
+                        evaluation,
+                        expression,
+                        None,
+                        "Invalid for_each set argument",
+                        detail.into(),
+                    );
                     return None;
                 };
                 map.insert(key.clone(), each_value(item));

@@ -78,8 +78,12 @@ impl EvalContext {
         let validating = self.operation == Operation::Validate;
         let site = Site::Expansion(module, &vertex);
         let data = RepetitionData::default();
-        let (expansion, reads) = self.evaluate_at(site, module, &data, |e| {
-            evaluate_expansion_in_parts(e, repetition, validating || self.deferrals.are_allowed())
+        let (expansion, reads) = self.evaluate_at(site, module, &data, |evaluation| {
+            evaluate_expansion_in_parts(
+                evaluation,
+                repetition,
+                validating || self.deferrals.are_allowed(),
+            )
         })?;
         self.keep_reads(reader, reads);
         match expansion? {

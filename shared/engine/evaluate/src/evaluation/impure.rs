@@ -102,7 +102,9 @@ impl Random for SiteValues<'_> {
             let number = self.blocks_drawn.fetch_add(1, Ordering::Relaxed);
             let hash = Sha256::new().chain_update(&seed).chain_update(number.to_be_bytes());
             let block = hash.chain_update(&site).finalize();
-            chunk.iter_mut().zip(block).for_each(|(byte, drawn)| *byte = drawn);
+            for (byte, drawn) in chunk.iter_mut().zip(block) {
+                *byte = drawn;
+            }
         }
     }
 }

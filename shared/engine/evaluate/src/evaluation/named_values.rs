@@ -24,7 +24,7 @@ pub(super) fn outcome(ok: bool) -> Walked {
 }
 
 pub(crate) fn variable(context: &EvalContext, path: &ModulePath, name: &Arc<str>) -> Walked {
-    let Some(variable) = context.node(path).and_then(|n| n.module.variables.get(name)) else {
+    let Some(variable) = context.node(path).and_then(|node| node.module.variables.get(name)) else {
         return Walked::Failed;
     };
     let mut ok = true;
@@ -47,7 +47,7 @@ pub(crate) fn variable(context: &EvalContext, path: &ModulePath, name: &Arc<str>
 }
 
 pub(crate) fn validation(context: &EvalContext, path: &ModulePath, name: &Arc<str>) -> Walked {
-    let Some(variable) = context.node(path).and_then(|n| n.module.variables.get(name)) else {
+    let Some(variable) = context.node(path).and_then(|node| node.module.variables.get(name)) else {
         return Walked::Failed;
     };
     let mut ok = true;
@@ -77,19 +77,19 @@ fn any_value(variable: &Variable) -> Value {
 }
 
 fn root_variable(context: &EvalContext, variable: &Variable) -> Option<Value> {
-    let given = context.variables.get(&variable.name).cloned();
+    let input = context.variables.get(&variable.name).cloned();
     let unasked = match context.operation {
         Operation::Validate => true,
         Operation::Inspect => variable.default.is_none(),
         _ => false,
     };
-    if given.is_none() && unasked {
+    if input.is_none() && unasked {
         return Some(any_value(variable));
     }
-    if let Some(input) = &given {
+    if let Some(input) = &input {
         deprecations::check_given(context, variable, &input.value, None);
     }
-    match final_value(variable, given.as_ref(), &context.configuration.sources) {
+    match final_value(variable, input.as_ref(), &context.configuration.sources) {
         Ok(value) => Some(value),
         Err(diagnostic) => {
             context.report([*diagnostic]);
@@ -206,15 +206,16 @@ fn marks(variable: &Variable) -> Marks {
 }
 
 pub(crate) fn local(context: &EvalContext, path: &ModulePath, name: &Arc<str>) -> Walked {
-    let Some(local) = context.node(path).and_then(|n| n.module.locals.get(name)) else {
+    let Some(local) = context.node(path).and_then(|node| node.module.locals.get(name)) else {
         return Walked::Failed;
     };
     let mut ok = true;
     for module in context.working.module_instances(path).iter() {
         let data = RepetitionData::default();
-        let evaluated = context.evaluate_at(Site::Local(module, name), module, &data, |e| {
-            e.expression_in_parts(&local.expression)
-        });
+        let evaluated =
+            context.evaluate_at(Site::Local(module, name), module, &data, |evaluation| {
+                evaluation.expression_in_parts(&local.expression)
+            });
         match evaluated {
             Some((value, reads)) => {
                 let named = Named::Local(name.clone());
@@ -228,7 +229,7 @@ pub(crate) fn local(context: &EvalContext, path: &ModulePath, name: &Arc<str>) -
 }
 
 pub(crate) fn output(context: &EvalContext, path: &ModulePath, name: &Arc<str>) -> Walked {
-    let Some(output) = context.node(path).and_then(|n| n.module.outputs.get(name)) else {
+    let Some(output) = context.node(path).and_then(|node| node.module.outputs.get(name)) else {
         return Walked::Failed;
     };
     let kept = context.kept_outputs.get(&Vertex::Output(path.clone(), name.clone()));
@@ -252,9 +253,10 @@ pub(crate) fn output(context: &EvalContext, path: &ModulePath, name: &Arc<str>) 
             context.working.set_named(module, Named::Output(name.clone()), planned.clone());
             continue;
         }
-        let evaluated = context.evaluate_at(Site::Output(module, name), module, &data, |e| {
-            e.expression_in_parts(&output.expression)
-        });
+        let evaluated =
+            context.evaluate_at(Site::Output(module, name), module, &data, |evaluation| {
+                evaluation.expression_in_parts(&output.expression)
+            });
         let evaluated = evaluated.and_then(|evaluated| typed_output(context, output, evaluated));
         let Some((mut value, reads)) = evaluated else {
             ok = false;
@@ -354,7 +356,7 @@ pub(crate) fn module(context: &EvalContext, path: &ModulePath) -> Walked {
     let (Some(parent_path), Some(name)) = (path.parent(), path.name()) else {
         return Walked::Done;
     };
-    let Some(call) = context.node(&parent_path).and_then(|n| n.module.module_calls.get(name))
+    let Some(call) = context.node(&parent_path).and_then(|node| node.module.module_calls.get(name))
     else {
         return Walked::Failed;
     };
@@ -380,7 +382,7 @@ pub(crate) fn module(context: &EvalContext, path: &ModulePath) -> Walked {
 /// Sets a module instance's outputs from a test's override, and returns whether there is one.
 /// Outputs that the override omits are null.
 fn override_outputs(context: &EvalContext, module: &ModuleInstance) -> bool {
-    let Some(overrides) = context.pool.doubles.of_module(module) else { return false };
+    let Some(overrides) = context.pool.doubles.for_module(module) else { return false };
     for name in context.node(&module.path()).iter().flat_map(|node| node.module.outputs.keys()) {
         let value = overrides.attribute(name).unwrap_or_else(Value::dynamic_null);
         context.working.set_named(module, Named::Output(name.clone()), value);

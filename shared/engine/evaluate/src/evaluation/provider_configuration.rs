@@ -41,8 +41,9 @@ pub fn instance_arguments(context: &EvalContext, address: &ProviderConfigAddress
     let mut data = RepetitionData::default();
     if let Some(for_each) = &block.for_each {
         let repetition = Repetition::ForEach(for_each.clone());
-        let expansion = context
-            .evaluate(&module, &data, None, |e| evaluate_expansion(e, &repetition, false))??;
+        let expansion = context.evaluate(&module, &data, None, |evaluation| {
+            evaluate_expansion(evaluation, &repetition, false)
+        })??;
         let is_own = |key: &InstanceKey| match key {
             InstanceKey::String(key) => address.without_key().with_key(key.clone()) == *address,
             _ => false,
@@ -50,8 +51,8 @@ pub fn instance_arguments(context: &EvalContext, address: &ProviderConfigAddress
         data = expansion.data(&expansion.keys().into_iter().find(is_own)?);
     }
     let schema = context.pool.schema(&address.provider)?;
-    context.evaluate_at(Site::Provider(address), &module, &data, |e| {
-        e.body(&block.config, &schema.provider.block)
+    context.evaluate_at(Site::Provider(address), &module, &data, |evaluation| {
+        evaluation.body(&block.config, &schema.provider.block)
     })
 }
 
@@ -81,17 +82,18 @@ pub(super) async fn configure_provider(
     }
     let block = context.configuration.provider_config(address);
     // An empty block may only say that a module expects a configuration from its caller.
-    let is_empty =
-        block.is_none_or(|b| b.config.attributes.is_empty() && b.config.blocks.is_empty());
+    let is_empty = block
+        .is_none_or(|block| block.config.attributes.is_empty() && block.config.blocks.is_empty());
     if context.operation == Operation::Validate && is_empty {
         return Walked::Done;
     }
     let config = match block {
-        Some(block) => {
-            context.evaluate_at(Site::Provider(address), &module_of_provider(address), data, |e| {
-                e.body(&block.config, &schema.provider.block)
-            })
-        }
+        Some(block) => context.evaluate_at(
+            Site::Provider(address),
+            &module_of_provider(address),
+            data,
+            |evaluation| evaluation.body(&block.config, &schema.provider.block),
+        ),
         None => Some(schema.provider.block.empty_value()),
     };
     let Some(config) = config.map(|config| adjust(address, config)) else { return Walked::Failed };
@@ -100,21 +102,26 @@ pub(super) async fn configure_provider(
     {
         fingerprints.configured(address, &package, &config, schema.provider.ty());
     }
-    let body = block.map(|b| &*b.config);
-    let span = block.map(|b| b.span);
+    let body = block.map(|block| &*block.config);
+    let span = block.map(|block| block.span);
     let shown = address.to_string();
-    let placed = |d| crate::provider::diagnostics::in_body(d, body, span, &shown);
-    context.pool.note_configuration(address, config.clone());
+    let placed = |reported| crate::provider::diagnostics::in_body(reported, body, span, &shown);
+    context.pool.record_configuration(address, config.clone());
     let config = config.unmark_deep();
     // A provider with required arguments needs a provider block.
-    let missing = schema.provider.block.attributes.values().any(|a| a.required);
+    let missing = schema.provider.block.attributes.values().any(|attribute| attribute.required);
     if context.operation == Operation::Validate && !config.is_wholly_known() {
         return Walked::Done;
     }
     if block.is_none() && missing {
         context.report([Diagnostic::error(
             "Invalid provider configuration",
-            format!("Provider {:?} requires explicit configuration. Add a provider block to the root module and configure the provider's required arguments as described in the provider documentation.\n", address.provider.to_string()),
+            format!(
+                "Provider {:?} requires explicit configuration. Add a provider block \
+                 to the root module and configure the provider's required arguments as described \
+                 in the provider documentation.\n",
+                address.provider.to_string()
+            ),
         )]);
         return Walked::Failed;
     }
@@ -157,10 +164,12 @@ pub(super) async fn configure(
 ) -> Walked {
     let validating = context.operation == Operation::Validate;
     let repetition = Repetition::ForEach(for_each.clone());
-    let expansion =
-        context.evaluate(&module_of_provider(block), &RepetitionData::default(), None, |e| {
-            evaluate_expansion(e, &repetition, validating)
-        });
+    let expansion = context.evaluate(
+        &module_of_provider(block),
+        &RepetitionData::default(),
+        None,
+        |evaluation| evaluate_expansion(evaluation, &repetition, validating),
+    );
     let Some(expansion) = expansion.flatten() else { return Walked::Failed };
     if validating {
         let unknown_data = super::Expansion::unknown(&repetition).data(&InstanceKey::None);

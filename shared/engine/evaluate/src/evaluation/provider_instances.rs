@@ -28,9 +28,10 @@ pub(super) fn select(
             (Reader::ProviderKeys(called), data)
         }
     };
-    let value = context.evaluate_for(&reader, &module_of_provider(block), &data, None, |e| {
-        e.expression(expression)
-    })?;
+    let value =
+        context.evaluate_for(&reader, &module_of_provider(block), &data, None, |evaluation| {
+            evaluation.expression(expression)
+        })?;
     let error = match key(&value).map(|key| block.with_key(key)) {
         Ok(instance) if context.pool.running(&instance).is_some() => return Some(instance),
         Ok(instance) => Diagnostic::error(

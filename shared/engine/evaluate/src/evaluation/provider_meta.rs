@@ -52,15 +52,16 @@ pub fn unwanted(
 ) -> Option<Diagnostic> {
     let meta = declared(context, &resource.module, provider)?;
     let schemas = context.pool.schema(provider)?;
-    schemas.provider_meta.is_none().then(|| {
-        Diagnostic::error(
+    if schemas.provider_meta.is_some() {
+        return None;
+    }
+    Some(Diagnostic::error(
             format!("Provider {provider} doesn't support provider_meta"),
             format!(
                 "The resource {resource} belongs to a provider that doesn't support provider_meta blocks"
             ),
         )
-        .at(meta.span)
-    })
+        .at(meta.span))
 }
 
 fn declared<'c>(
@@ -92,7 +93,7 @@ pub fn evaluate_meta(
     // `provider_meta` contains only constants, so any scope will do.
     let scope = ModuleInstance::root();
     let data = RepetitionData::default();
-    context.evaluate(&scope, &data, None, |e| e.body(&meta.config, &schema.block))
+    context.evaluate(&scope, &data, None, |evaluation| evaluation.body(&meta.config, &schema.block))
 }
 
 /// A provider wrapper that adds one module's `provider_meta` to requests.
@@ -103,8 +104,8 @@ struct WithMeta {
 
 impl WithMeta {
     /// The module's `provider_meta`, overridden by the attributes that a request already has.
-    fn with(&self, own: Option<Value>) -> Option<Value> {
-        let Some(module_meta) = own else { return Some(self.meta.clone()) };
+    fn with(&self, module_meta: Option<Value>) -> Option<Value> {
+        let Some(module_meta) = module_meta else { return Some(self.meta.clone()) };
         let mut attributes: BTreeMap<Arc<str>, Value> =
             self.meta.as_map().cloned().unwrap_or_default();
         let non_null =

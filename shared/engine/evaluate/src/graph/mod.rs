@@ -105,7 +105,9 @@ impl<V: Clone + Eq + Hash> Graph<V> {
         // Only edges that lie in a cycle need a reachability search each.
         let mut cycle_of = vec![None; self.len()];
         for (number, cycle) in self.cycles().iter().enumerate() {
-            cycle.iter().for_each(|id| cycle_of[id.index()] = Some(number));
+            for id in cycle {
+                cycle_of[id.index()] = Some(number);
+            }
         }
         let within = edges.iter().filter(|(from, on)| {
             cycle_of[from.index()].is_some() && cycle_of[from.index()] == cycle_of[on.index()]
@@ -204,7 +206,7 @@ impl<V: Clone + Eq + Hash> Graph<V> {
             if std::mem::replace(&mut seen[id.index()], true) {
                 continue;
             }
-            pending.extend(self.dependencies(id).filter(|d| !seen[d.index()]));
+            pending.extend(self.dependencies(id).filter(|dependency| !seen[dependency.index()]));
         }
         seen
     }

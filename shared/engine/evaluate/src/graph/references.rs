@@ -17,14 +17,15 @@ pub fn references_in_body(body: &Body) -> Vec<Reference> {
 /// The references in creation-time provisioners and their connections. Destroy-time provisioners
 /// may reference only their own instance.
 pub fn references_in_provisioners(block: &ResourceBlock) -> Vec<Reference> {
-    let created = block.provisioners.iter().filter(|p| p.when == ProvisionerWhen::Create);
+    let created =
+        block.provisioners.iter().filter(|provisioner| provisioner.when == ProvisionerWhen::Create);
     let connections = created
         .clone()
-        .filter_map(|p| p.connection.as_ref())
+        .filter_map(|provisioner| provisioner.connection.as_ref())
         .chain(&block.connection)
-        .map(|c| &c.config);
+        .map(|connection| &connection.config);
     connections
-        .chain(created.map(|p| &p.config))
+        .chain(created.map(|provisioner| &provisioner.config))
         .flat_map(|body| references_in_body(body))
         .collect()
 }

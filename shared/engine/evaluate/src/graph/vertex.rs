@@ -252,7 +252,9 @@ impl ConfigurationEdges<'_> {
         let (Some(parent), Some(call)) = (node.path.parent(), node.path.name()) else { return };
         let Some(parent) = self.configuration.get(&parent).cloned() else { return };
         let Some(call) = parent.module.module_calls.get(call) else { return };
-        if let Some(argument) = call.config.attributes.iter().find(|a| a.name == *name) {
+        if let Some(argument) =
+            call.config.attributes.iter().find(|attribute| attribute.name == *name)
+        {
             self.refer(id, &parent, &argument.expression);
         }
     }
@@ -292,8 +294,8 @@ impl ConfigurationEdges<'_> {
 
     /// The vertices that a `depends_on` names. For a module, this includes its ephemeral resources.
     pub fn depended(&self, node: &ModuleNode, depends: &[Arc<Traversal>]) -> Vec<Vertex> {
-        let mut vertices =
-            self.targets(node, depends.iter().filter_map(|t| Reference::parse(t).ok()));
+        let mut vertices = self
+            .targets(node, depends.iter().filter_map(|traversal| Reference::parse(traversal).ok()));
         let opened: Vec<Vertex> = vertices
             .iter()
             .filter_map(|vertex| match vertex {
@@ -350,11 +352,13 @@ impl ConfigurationEdges<'_> {
         let module = |path: &ModulePath| self.configuration.get(path).map(|node| &node.module);
         match target {
             Vertex::Variable(path, name) => {
-                module(path).is_some_and(|m| m.variables.contains_key(name))
+                module(path).is_some_and(|module| module.variables.contains_key(name))
             }
-            Vertex::Local(path, name) => module(path).is_some_and(|m| m.locals.contains_key(name)),
+            Vertex::Local(path, name) => {
+                module(path).is_some_and(|module| module.locals.contains_key(name))
+            }
             Vertex::Resource(r) => {
-                module(&r.module).is_some_and(|m| m.resources.contains_key(&r.resource))
+                module(&r.module).is_some_and(|module| module.resources.contains_key(&r.resource))
             }
             _ => true,
         }
@@ -448,7 +452,9 @@ impl ConfigurationEdges<'_> {
             self.refer_body(id, &node, &block.config);
         }
         let provider = self.configuration.provider_for_action(address);
-        if let Some(provider) = provider.filter(|p| provider_exists(self.configuration, p)) {
+        if let Some(provider) =
+            provider.filter(|provider| provider_exists(self.configuration, provider))
+        {
             let provider = self.add_provider(&provider);
             self.graph.connect(id, provider);
         }

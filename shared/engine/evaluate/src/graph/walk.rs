@@ -140,7 +140,9 @@ impl<'g, V: Clone + Eq + Hash> Schedule<'g, V> {
             slots: roles.contains(&Role::FreesSlot).then(slots),
             roles,
         };
-        graph.ids().for_each(|id| schedule.consider(id));
+        for id in graph.ids() {
+            schedule.consider(id);
+        }
         schedule
     }
 
@@ -150,7 +152,9 @@ impl<'g, V: Clone + Eq + Hash> Schedule<'g, V> {
             (0, Role::TakesSlot, Some(slots)) => slots.queued.push_back(id),
             (0, ..) => self.ready.push_back(id),
             (1, _, Some(slots)) => {
-                self.graph.dependencies(id).for_each(|on| slots.needed[on.index()] = true)
+                for on in self.graph.dependencies(id) {
+                    slots.needed[on.index()] = true;
+                }
             }
             _ => {}
         }

@@ -79,7 +79,8 @@ impl Inspection {
         }
         let data = RepetitionData::default();
         let root = ModuleInstance::root();
-        let result = self.context.evaluate(&root, &data, None, |e| e.console(&expression));
+        let result =
+            self.context.evaluate(&root, &data, None, |evaluation| evaluation.console(&expression));
         diagnostics.extend(self.context.take_diagnostics());
         (result.flatten(), diagnostics)
     }
@@ -111,7 +112,11 @@ fn unconfigured(provider: values::address::ProviderAddress) -> ProviderConfigAdd
 
 fn declared_resources(configuration: &Configuration) -> Vec<ConfigResource> {
     let nodes = configuration.modules();
-    nodes.flat_map(|node| node.module.resources.keys().map(|r| r.in_module(&node.path))).collect()
+    nodes
+        .flat_map(|node| {
+            node.module.resources.keys().map(|resource| resource.in_module(&node.path))
+        })
+        .collect()
 }
 
 /// The recorded objects. Those that are no longer declared are skipped, since no expression can
@@ -187,7 +192,7 @@ fn visit(context: &EvalContext, vertex: &Vertex) -> Walked {
 /// Gives a resource that is configured with no instances an empty value instead of an unknown one.
 fn expand(context: &EvalContext, resource: &ConfigResource) -> Walked {
     let block = context.configuration.resource(resource);
-    let Some(block) = block.filter(|b| b.repetition.expression().is_some()) else {
+    let Some(block) = block.filter(|block| block.repetition.expression().is_some()) else {
         return Walked::Done;
     };
     for module in context.working.module_instances(&resource.module).iter() {
@@ -197,7 +202,9 @@ fn expand(context: &EvalContext, resource: &ConfigResource) -> Walked {
         }
         let data = RepetitionData::default();
         let expansion = context
-            .evaluate(module, &data, None, |e| evaluate_expansion(e, &block.repetition, true))
+            .evaluate(module, &data, None, |evaluation| {
+                evaluate_expansion(evaluation, &block.repetition, true)
+            })
             .flatten();
         if let Some(expansion) = expansion.filter(|expansion| expansion.keys().is_empty()) {
             context.working.set_expansion(absolute.clone(), expansion);

@@ -106,10 +106,14 @@ fn remove_undeclared(json: &mut serde_json::Value, ty: &Type) -> bool {
     let mut removed = false;
     match (json, ty) {
         (Array(items), Type::List(ty) | Type::Set(ty)) => {
-            items.iter_mut().for_each(|item| removed |= remove_undeclared(item, ty))
+            for item in items {
+                removed |= remove_undeclared(item, ty);
+            }
         }
         (Object(items), Type::Map(ty)) => {
-            items.values_mut().for_each(|item| removed |= remove_undeclared(item, ty))
+            for item in items.values_mut() {
+                removed |= remove_undeclared(item, ty);
+            }
         }
         (Object(items), Type::Object(object)) => items.retain(|name, item| {
             let ty = object.attributes.get(name.as_str());

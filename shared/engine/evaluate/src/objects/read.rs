@@ -21,10 +21,10 @@ pub async fn read_object(
     object: &HookObject<'_>,
     prior: &Object,
 ) -> ReadResult {
-    context.environment.hook(|h| h.pre_refresh(object, &prior.value));
+    context.environment.hook(|hook| hook.pre_refresh(object, &prior.value));
     let (now, warnings) = read_unobserved(context, provider, schema, object.address, prior).await?;
     let after = now.as_ref().map_or_else(|| schema.null(), |now| now.value.clone());
-    context.environment.hook(|h| h.post_refresh(object, &prior.value, &after));
+    context.environment.hook(|hook| hook.post_refresh(object, &prior.value, &after));
     Ok((now, warnings))
 }
 

@@ -17,19 +17,19 @@ pub fn in_body(
 ) -> Vec<Diagnostic> {
     diagnostics
         .into_iter()
-        .map(|d| {
-            let mut diagnostic = if d.is_error() {
-                Diagnostic::error(d.summary, d.detail)
+        .map(|reported| {
+            let mut diagnostic = if reported.is_error() {
+                Diagnostic::error(reported.summary, reported.detail)
             } else {
-                Diagnostic::warning(d.summary, d.detail)
+                Diagnostic::warning(reported.summary, reported.detail)
             };
-            let place = match (body, &d.attribute) {
+            let span = match (body, &reported.attribute) {
                 (Some(body), Some(attribute)) => {
                     Some(locate(body, attribute).unwrap_or(body.end_span))
                 }
                 _ => block,
             };
-            if let Some(span) = place {
+            if let Some(span) = span {
                 diagnostic = diagnostic.at(span);
             }
             diagnostic.for_address(address)
@@ -129,7 +129,7 @@ pub(crate) fn without_repeated_crashes(diagnostics: Diagnostics) -> Diagnostics 
 }
 
 /// The diagnostic for a crash, a transport error or a protocol error.
-pub fn failed_call(error: &ProviderError, place: Option<Span>, address: &str) -> Diagnostic {
+pub fn failed_call(error: &ProviderError, span: Option<Span>, address: &str) -> Diagnostic {
     let summary = match error {
         ProviderError::Died { .. } | ProviderError::Transport { .. } => NO_RESPONSE,
         ProviderError::Protocol { .. } => "Provider produced invalid object",
@@ -144,7 +144,7 @@ pub fn failed_call(error: &ProviderError, place: Option<Span>, address: &str) ->
         _ => error.to_string(),
     };
     let diagnostic = Diagnostic::error(summary, detail.trim_end()).for_address(address);
-    match place {
+    match span {
         Some(span) => diagnostic.at(span),
         None => diagnostic,
     }
@@ -160,10 +160,10 @@ fn with_indented_trace(report: &str) -> String {
 pub fn locate(body: &Body, path: &Path) -> Option<Span> {
     let (first, rest) = path.0.split_first()?;
     let PathStep::Attribute(name) = first else { return None };
-    if let Some(attribute) = body.attributes.iter().find(|a| a.name == *name) {
+    if let Some(attribute) = body.attributes.iter().find(|attribute| attribute.name == *name) {
         return Some(attribute.expression.span);
     }
-    let mut blocks = body.blocks.iter().filter(|b| *b.type_name == **name);
+    let mut blocks = body.blocks.iter().filter(|block| *block.type_name == **name);
     let (block, rest) = match rest.split_first() {
         Some((PathStep::Index(i), rest)) => (blocks.nth(*i)?, rest),
         Some((PathStep::Key(_) | PathStep::Element(_), rest)) => (blocks.next()?, rest),

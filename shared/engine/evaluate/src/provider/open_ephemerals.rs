@@ -186,12 +186,12 @@ impl Renewal {
                 () = sleep_until(&*self.environment.clock, at) => {}
             }
             let step = EphemeralStep::Renew;
-            self.environment.hook(|h| h.pre_ephemeral(&self.address, step));
+            self.environment.hook(|hook| hook.pre_ephemeral(&self.address, step));
             // A renewal in progress is not cancelled, so that the object is not closed during it.
             let renewed = self.renew(kept.private.clone()).await;
             let error_summary = renewed.as_ref().err().map(CallFailure::summary);
             self.environment
-                .hook(|h| h.post_ephemeral(&self.address, step, error_summary.as_deref()));
+                .hook(|hook| hook.post_ephemeral(&self.address, step, error_summary.as_deref()));
             match renewed {
                 Ok((answer, warnings)) => {
                     kept.private = answer.private;

@@ -110,7 +110,7 @@ impl ProviderPool {
             let (schema, _) = answer.into_result().map_err(|reported| {
                 reported
                     .into_iter()
-                    .map(|d| Diagnostic::error(d.summary, d.detail))
+                    .map(|diagnostic| Diagnostic::error(diagnostic.summary, diagnostic.detail))
                     .collect::<Vec<_>>()
             })?;
             write(&self.schemas).insert(address.clone(), schema);
@@ -125,7 +125,7 @@ impl ProviderPool {
         real: Arc<dyn Provider>,
     ) -> Arc<dyn Provider> {
         match self.schema(&address.provider) {
-            Some(schemas) => self.doubles.of_provider(address, real, schemas),
+            Some(schemas) => self.doubles.for_provider(address, real, schemas),
             None => real,
         }
     }
@@ -182,7 +182,7 @@ impl ProviderPool {
         instance: &ResourceInstance,
     ) -> Arc<dyn Provider> {
         match self.schema(&address.provider) {
-            Some(schemas) => self.doubles.of_instance(address, running, &schemas, instance),
+            Some(schemas) => self.doubles.for_instance(address, running, &schemas, instance),
             None => running.clone(),
         }
     }
@@ -214,7 +214,7 @@ impl ProviderPool {
         read(&self.configurations).get(address).cloned()
     }
 
-    pub(crate) fn note_configuration(&self, address: &ProviderConfigAddress, config: Value) {
+    pub(crate) fn record_configuration(&self, address: &ProviderConfigAddress, config: Value) {
         write(&self.configurations).insert(address.clone(), config);
     }
 

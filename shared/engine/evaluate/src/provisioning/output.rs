@@ -41,7 +41,7 @@ impl Concealment {
             return show(text);
         }
         let mut has_lines = false;
-        for line in written.split(['\r', '\n']).map(str::trim_end).filter(|l| !l.is_empty()) {
+        for line in written.split(['\r', '\n']).map(str::trim_end).filter(|line| !line.is_empty()) {
             show(line);
             has_lines = true;
         }

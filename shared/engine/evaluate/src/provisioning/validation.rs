@@ -15,8 +15,10 @@ pub fn unavailable(configuration: &Configuration) -> Diagnostics {
         .modules()
         .flat_map(|node| node.module.resources.values())
         .flat_map(|block| &block.provisioners);
-    let missing: BTreeSet<&str> =
-        provisioners.map(|p| &*p.kind).filter(|kind| schema(kind).is_none()).collect();
+    let missing: BTreeSet<&str> = provisioners
+        .map(|provisioner| &*provisioner.kind)
+        .filter(|kind| schema(kind).is_none())
+        .collect();
     missing.into_iter().map(not_available).collect()
 }
 
@@ -33,9 +35,9 @@ fn not_available(kind: &str) -> Diagnostic {
 /// planning, because skipping one would produce a different object than the configuration
 /// describes.
 pub fn unsupported(configuration: &Configuration, mode: PlanMode) -> Diagnostics {
-    let may_run = |p: &&Provisioner| match mode {
+    let may_run = |provisioner: &&Provisioner| match mode {
         PlanMode::Normal => true,
-        PlanMode::Destroy => p.when == ProvisionerWhen::Destroy,
+        PlanMode::Destroy => provisioner.when == ProvisionerWhen::Destroy,
         PlanMode::RefreshOnly => false,
     };
     let mut refused = Diagnostics::new();
@@ -45,11 +47,16 @@ pub fn unsupported(configuration: &Configuration, mode: PlanMode) -> Diagnostics
         let remote = declared
             .chain(removed.clone())
             .filter(may_run)
-            .filter(|p| matches!(&*p.kind, FILE | REMOTE_EXEC));
-        refused.extend(remote.map(|p| not_supported(&p.kind).at(p.kind_span)));
+            .filter(|provisioner| matches!(&*provisioner.kind, FILE | REMOTE_EXEC));
+        refused.extend(
+            remote.map(|provisioner| not_supported(&provisioner.kind).at(provisioner.kind_span)),
+        );
         // Validation has already reported unknown provisioners in resource blocks.
-        let unknown = removed.filter(may_run).filter(|p| schema(&p.kind).is_none());
-        refused.extend(unknown.map(|p| not_available(&p.kind).at(p.kind_span)));
+        let unknown =
+            removed.filter(may_run).filter(|provisioner| schema(&provisioner.kind).is_none());
+        refused.extend(
+            unknown.map(|provisioner| not_available(&provisioner.kind).at(provisioner.kind_span)),
+        );
     }
     refused
 }

@@ -163,10 +163,9 @@ pub fn blocks_with_rules(configuration: &Configuration) -> BTreeMap<CheckedBlock
     let mut blocks = BTreeMap::new();
     for node in configuration.modules() {
         let module = &node.module;
-        let variables = module
-            .variables
-            .iter()
-            .map(|(name, v)| (CheckedName::Variable(name.clone()), v.validations.len()));
+        let variables = module.variables.iter().map(|(name, variable)| {
+            (CheckedName::Variable(name.clone()), variable.validations.len())
+        });
         let resources = module.resources.iter().map(|(resource, block)| {
             let lifecycle = &block.lifecycle;
             let rules = lifecycle.preconditions.len() + lifecycle.postconditions.len();
@@ -175,14 +174,15 @@ pub fn blocks_with_rules(configuration: &Configuration) -> BTreeMap<CheckedBlock
         let outputs = module
             .outputs
             .iter()
-            .map(|(name, o)| (CheckedName::Output(name.clone()), o.preconditions.len()));
+            .map(|(name, output)| (CheckedName::Output(name.clone()), output.preconditions.len()));
         let checks = module
             .checks
             .iter()
             .map(|(name, c)| (CheckedName::Check(name.clone()), c.asserts.len()));
-        let all = variables.chain(resources).chain(outputs).chain(checks);
+        let checkables = variables.chain(resources).chain(outputs).chain(checks);
         blocks.extend(
-            all.filter(|(_, rules)| *rules > 0)
+            checkables
+                .filter(|(_, rules)| *rules > 0)
                 .map(|(name, rules)| (CheckedBlock { module: node.path.clone(), name }, rules)),
         );
     }

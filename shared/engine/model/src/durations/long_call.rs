@@ -53,17 +53,21 @@ impl LongCall {
     }
 
     /// A read that did not succeed.
-    pub(super) fn of_read(address: &ResourceInstance) -> LongCall {
+    pub(super) fn for_read(address: &ResourceInstance) -> LongCall {
         let ty = address.resource.ty.to_string();
         let address = address.to_string();
         LongCall { address, ty, needs: SLOW, subject: Subject::Read, among: None }
     }
 
     /// Stands for the changes that could not start, if none of them can be named.
-    pub(super) fn of_preparation() -> LongCall {
-        let address = String::new();
-        let ty = String::new();
-        LongCall { address, ty, needs: SLOW, subject: Subject::Preparation, among: None }
+    pub(super) fn for_preparation() -> LongCall {
+        LongCall {
+            address: String::new(),
+            ty: String::new(),
+            needs: SLOW,
+            subject: Subject::Preparation,
+            among: None,
+        }
     }
 
     /// Whether `[durations]` can set its estimate.
@@ -134,7 +138,7 @@ impl fmt::Display for LongCall {
             Source::DeclaredTimeout => "the provider's default timeout",
             Source::Unknown => "no duration is known for this type yet",
         };
-        let mut own = self.needs;
+        let mut call_duration = self.needs;
         if let Some(Among { bond, own_duration, is_limited }) = &self.among {
             let total = format(self.needs);
             match bond {
@@ -145,11 +149,11 @@ impl fmt::Display for LongCall {
                 f.write_str(" under the [[limits]] in plumb.toml")?;
             }
             f.write_str("; among these calls, ")?;
-            own = *own_duration;
+            call_duration = *own_duration;
         }
         let address = &self.address;
         let verb = kind.as_str();
-        let own = format(own);
-        write!(f, "{address} may take {own} to {verb} ({source})")
+        let call_duration = format(call_duration);
+        write!(f, "{address} may take {call_duration} to {verb} ({source})")
     }
 }

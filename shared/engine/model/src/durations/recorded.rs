@@ -82,7 +82,7 @@ impl RecordedDurations {
         History {
             longest: longest(attribute_samples().flatten()),
             is_complete: attribute_samples()
-                .all(|sample| sample.is_some_and(|s| !s.is_interrupted())),
+                .all(|sample| sample.is_some_and(|sample| !sample.is_interrupted())),
         }
     }
 

@@ -104,9 +104,9 @@ impl CallSchedule {
             return sorted(state.declined.iter());
         }
         if state.unrecorded_reads.is_empty() {
-            vec![LongCall::of_preparation()]
+            vec![LongCall::for_preparation()]
         } else {
-            state.unrecorded_reads.iter().map(LongCall::of_read).collect()
+            state.unrecorded_reads.iter().map(LongCall::for_read).collect()
         }
     }
 

@@ -33,8 +33,8 @@ const MAX_SLEEP: Duration = Duration::from_secs(1);
 /// Returns when the wall clock has reached a moment.
 pub async fn sleep_until(clock: &dyn Clock, moment: Timestamp) {
     loop {
-        let left = moment.duration_since(clock.now());
-        match Duration::try_from(left) {
+        let remaining = moment.duration_since(clock.now());
+        match Duration::try_from(remaining) {
             Ok(remaining) if !remaining.is_zero() => clock.sleep(remaining.min(MAX_SLEEP)).await,
             _ => return,
         }

@@ -201,8 +201,10 @@ impl Changes {
     /// Whether applying would do nothing at all: no instance and no output changes, and no action
     /// is invoked.
     pub fn is_empty(&self) -> bool {
-        self.resources.iter().all(|c| c.action == Action::NoOp && c.previous_address.is_none())
-            && self.outputs.values().all(|o| o.action == Action::NoOp)
+        self.resources
+            .iter()
+            .all(|change| change.action == Action::NoOp && change.previous_address.is_none())
+            && self.outputs.values().all(|output| output.action == Action::NoOp)
             && self.actions.all.is_empty()
     }
 }

@@ -46,8 +46,8 @@ pub fn moved_state(previous: &Arc<State>, moves: &MovedInstances) -> Arc<State> 
             .current
             .iter()
             .chain(instance.deposed.values())
-            .flat_map(|o| o.dependencies.iter())
-            .any(|d| renamed.contains_key(d));
+            .flat_map(|object| object.dependencies.iter())
+            .any(|dependency| renamed.contains_key(dependency));
         if !concerned {
             continue;
         }
@@ -56,9 +56,9 @@ pub fn moved_state(previous: &Arc<State>, moves: &MovedInstances) -> Arc<State> 
             let names: BTreeSet<ConfigResource> = object
                 .dependencies
                 .iter()
-                .flat_map(|d| match renamed.get(d) {
+                .flat_map(|dependency| match renamed.get(dependency) {
                     Some(names) => names.iter().cloned().collect(),
-                    None => vec![d.clone()],
+                    None => vec![dependency.clone()],
                 })
                 .collect();
             object.dependencies = names.into_iter().collect();
@@ -82,7 +82,7 @@ fn renamed_resources(
     }
     if !renamed.is_empty() {
         // If some instances did not move, dependents keep the old name as well.
-        for address in moved.instances.keys().filter(|a| !moves.contains_key(*a)) {
+        for address in moved.instances.keys().filter(|address| !moves.contains_key(*address)) {
             let name = address.config();
             if let Some(names) = renamed.get_mut(&name) {
                 names.insert(name);

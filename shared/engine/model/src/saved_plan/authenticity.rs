@@ -77,11 +77,14 @@ fn reject(message: impl Into<String>) -> Verdict {
 const COMPATIBLE_ENGINES: [&str; 2] = ["0.1.0", "0.1.3"];
 
 fn engine(plan: &SavedPlan, facts: &AuthenticityFacts<'_>) -> Option<Verdict> {
-    (*plan.engine != *facts.engine && !COMPATIBLE_ENGINES.contains(&&*plan.engine)).then(|| {
+    if *plan.engine == *facts.engine || COMPATIBLE_ENGINES.contains(&&*plan.engine) {
+        return None;
+    }
+    Some(
         reject("the plan was made by a different version of Plumbline")
             .compared(&plan.engine, facts.engine)
-            .remedy(format!("apply it with version {}, or {PLAN_AGAIN}", plan.engine))
-    })
+            .remedy(format!("apply it with version {}, or {PLAN_AGAIN}", plan.engine)),
+    )
 }
 
 fn expiry(plan: &SavedPlan, facts: &AuthenticityFacts<'_>) -> Option<Verdict> {
@@ -134,11 +137,14 @@ fn single_use(plan: &SavedPlan, facts: &AuthenticityFacts<'_>) -> Option<Verdict
 fn bundle(plan: &SavedPlan, facts: &AuthenticityFacts<'_>) -> Option<Verdict> {
     let planned = plan.bundle.digest();
     let actual = facts.bundle_digest?;
-    (planned != actual).then(|| {
+    if planned == actual {
+        return None;
+    }
+    Some(
         reject("the configuration has changed since the plan was made")
             .compared(planned, actual)
-            .remedy(format!("check out the planned configuration, or {PLAN_AGAIN}"))
-    })
+            .remedy(format!("check out the planned configuration, or {PLAN_AGAIN}")),
+    )
 }
 
 fn providers(plan: &SavedPlan, facts: &AuthenticityFacts<'_>) -> Vec<Verdict> {
@@ -165,13 +171,14 @@ fn providers(plan: &SavedPlan, facts: &AuthenticityFacts<'_>) -> Vec<Verdict> {
         // Lock files gain checksums over time; one in common proves the same package.
         let common = planned.hashes.intersection(&actual.hashes).next().is_some();
         let unchecked = planned.hashes.is_empty() && actual.hashes.is_empty();
-        (!common && !unchecked).then(|| {
-            let message = format!(
-                "the package of provider {name} {} differs from the one that the plan used",
-                planned.version
-            );
-            reject(message).remedy(install)
-        })
+        if common || unchecked {
+            return None;
+        }
+        let message = format!(
+            "the package of provider {name} {} differs from the one that the plan used",
+            planned.version
+        );
+        Some(reject(message).remedy(install))
     };
     plan.providers.iter().filter_map(mismatch).collect()
 }

@@ -118,7 +118,11 @@ impl Encoder {
             Kind::List(_, items) | Kind::Set(_, items) | Kind::Tuple(items) => {
                 self.text("sequence");
                 self.length(items.len());
-                deep(|| items.iter().for_each(|item| self.value(item)));
+                deep(|| {
+                    for item in items.iter() {
+                        self.value(item);
+                    }
+                });
             }
             Kind::Map(_, members) => self.members("map", members),
             Kind::Object(members) => self.members("object", members),

@@ -94,8 +94,8 @@ impl SavedPlan {
             .changes
             .resources
             .iter()
-            .filter(|c| c.action == Action::Forget)
-            .map(|c| &c.address)
+            .filter(|change| change.action == Action::Forget)
+            .map(|change| &change.address)
             .collect()
     }
 

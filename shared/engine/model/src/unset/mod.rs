@@ -75,14 +75,18 @@ impl Arguments {
     /// Top-level attributes that are set as a whole.
     pub fn named(names: Vec<Arc<str>>) -> Arguments {
         let mut arguments = Arguments::default();
-        names.into_iter().for_each(|name| arguments.set.insert(&[PathStep::Attribute(name)]));
+        for name in names {
+            arguments.set.insert(&[PathStep::Attribute(name)]);
+        }
         arguments
     }
 
     /// Adds the paths of `ignore_changes`.
     #[must_use]
     pub fn ignoring(mut self, ignored: &[Path]) -> Arguments {
-        ignored.iter().for_each(|path| self.ignored.insert(&path.0));
+        for path in ignored {
+            self.ignored.insert(&path.0);
+        }
         self
     }
 

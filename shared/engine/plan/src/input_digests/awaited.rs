@@ -33,7 +33,9 @@ pub(super) fn waiters(configuration: &Configuration) -> Waiters {
                 let edge = (graph.vertex(id).clone(), graph.vertex(on).clone());
                 let waits = waits || explicit.contains(&edge);
                 if let Vertex::Resource(block) = edge.0 {
-                    blocks.extend(waits.then_some(block));
+                    if waits {
+                        blocks.insert(block);
+                    }
                 } else if seen.insert((id, waits)) {
                     pending.push((id, waits));
                 }

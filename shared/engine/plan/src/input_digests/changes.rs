@@ -27,7 +27,7 @@ pub(crate) struct ChangeInputs {
 }
 
 /// The inputs of changes that `context` has just planned. `plan` supplies the schemas.
-pub(crate) fn of_changes<'c>(
+pub(crate) fn digest_changes<'c>(
     context: &EvalContext,
     plan: &Plan,
     changes: impl IntoIterator<Item = &'c ResourceInstanceChange>,
@@ -36,7 +36,7 @@ pub(crate) fn of_changes<'c>(
     let tracer = &Tracer::new(context, Secrets::Included);
     let removed = RemovedProvisioners::find(&context.configuration);
     let changes = changes.into_iter().map(|change| {
-        let mut parts = of_block(tracer, plan, change).unwrap_or_default();
+        let mut parts = digest_block(tracer, plan, change).unwrap_or_default();
         if (change.action == Action::Delete || change.action.is_replace())
             && let Some((module, all)) =
                 removed.before_destroy(&context.configuration, &change.address)
@@ -51,14 +51,14 @@ pub(crate) fn of_changes<'c>(
         (ChangeKey::from_change(change).to_string(), parts)
     });
     let invocations = invocations.iter().map(|invocation| {
-        (invocation.id(), of_invocation(tracer, plan, invocation).unwrap_or_default())
+        (invocation.id(), digest_invocation(tracer, plan, invocation).unwrap_or_default())
     });
     let parts = changes.chain(invocations).filter(|(_, parts)| !parts.is_empty()).collect();
     ChangeInputs { parts, reads_unknown_file: tracer.reads_unknown_file.get() }
 }
 
 /// The root outputs that a plan has evaluated, as `context` has them.
-pub(crate) fn of_outputs(context: &EvalContext, plan: &Plan) -> Parts {
+pub(crate) fn digest_outputs(context: &EvalContext, plan: &Plan) -> Parts {
     let tracer = Tracer::new(context, Secrets::Included);
     let digests =
         plan.changes.outputs.iter().filter(|(_, change)| change.action != Action::Delete).map(
@@ -102,7 +102,11 @@ pub(super) fn provisioner_arguments(
     by_instance
 }
 
-fn of_block(tracer: &Tracer<'_>, plan: &Plan, change: &ResourceInstanceChange) -> Option<Parts> {
+fn digest_block(
+    tracer: &Tracer<'_>,
+    plan: &Plan,
+    change: &ResourceInstanceChange,
+) -> Option<Parts> {
     if matches!(change.action, Action::NoOp | Action::Delete | Action::Forget) {
         return None;
     }
@@ -125,7 +129,11 @@ fn of_block(tracer: &Tracer<'_>, plan: &Plan, change: &ResourceInstanceChange) -
     Some(parts)
 }
 
-fn of_invocation(tracer: &Tracer<'_>, plan: &Plan, invocation: &ActionInvocation) -> Option<Parts> {
+fn digest_invocation(
+    tracer: &Tracer<'_>,
+    plan: &Plan,
+    invocation: &ActionInvocation,
+) -> Option<Parts> {
     let context = tracer.context;
     let address = &invocation.address;
     let block = context.configuration.action(&address.config())?;

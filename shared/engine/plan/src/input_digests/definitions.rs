@@ -29,7 +29,10 @@ use values::address::{InstanceKey, ModuleInstance, Resource, ResourceMode};
 use values::{Type, Value};
 
 /// The planned definitions of the outputs that a plan has evaluated or removes.
-pub(super) fn of_outputs(context: &EvalContext, plan: &Plan) -> BTreeMap<String, OutputDefinition> {
+pub(super) fn output_definitions(
+    context: &EvalContext,
+    plan: &Plan,
+) -> BTreeMap<String, OutputDefinition> {
     let [without_data, with_data] =
         [DataSources::ByAddress, DataSources::WithArguments].map(|data_sources| Definitions {
             context,

@@ -8,7 +8,7 @@ pub(crate) mod programs;
 pub(crate) mod provider_arguments;
 mod tracer;
 
-use changes::{of_changes, of_outputs};
+use changes::{digest_changes, digest_outputs};
 use engine_evaluate::evaluation::EvalContext;
 use engine_model::locking::{read, write};
 use engine_model::plan::Plan;
@@ -41,7 +41,7 @@ pub(crate) fn record(context: &EvalContext, plan: &Plan, assumptions: Assumption
     };
     (inputs.written, inputs.named) = written.find();
     inputs.leased = leased(plan);
-    let outputs = definitions::of_outputs(context, plan);
+    let outputs = definitions::output_definitions(context, plan);
     inputs.assumptions = Some(Assumptions { outputs, ..assumptions });
     *write(&recording.result) = Some(inputs);
 }
@@ -54,12 +54,12 @@ fn digests(context: &EvalContext, plan: &Plan) -> PlanInputs {
         .chain(invocations.iter().map(|invocation| &invocation.provider))
         .collect();
     let directories = context.inputs.directories();
-    let changes = of_changes(context, plan, plan.effective_changes(), invocations);
+    let changes = digest_changes(context, plan, plan.effective_changes(), invocations);
     PlanInputs {
         directories,
         changes: changes.parts,
         has_unknown_files: changes.reads_unknown_file || writes_during_apply(plan),
-        outputs: of_outputs(context, plan),
+        outputs: digest_outputs(context, plan),
         providers: with_credential_sources(context, &used),
         accounts: accounts::recorded(context, &used),
         has_credential_lists: true,

@@ -26,7 +26,7 @@ pub(crate) fn listed(context: &EvalContext, block: &ProviderConfigAddress) -> Op
 }
 
 /// The arguments of all instances of a provider block, whose references `context` has evaluated.
-pub(crate) fn of_provider(context: &EvalContext, block: &ProviderConfigAddress) -> Providers {
+pub(crate) fn digest_provider(context: &EvalContext, block: &ProviderConfigAddress) -> Providers {
     let secrets = listed(context, block).map_or(Secrets::Ignored, |_| Secrets::Included);
     let tracer = Tracer::new(context, secrets);
     let provider_instances = instances(&tracer, block).unwrap_or_default();

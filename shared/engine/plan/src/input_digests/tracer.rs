@@ -276,7 +276,7 @@ impl<'a> Tracer<'a> {
             .module
             .outputs
             .keys()
-            .filter(|output| selected.as_ref().is_none_or(|s| s == *output))
+            .filter(|output| selected.as_ref().is_none_or(|selected| selected == *output))
             .collect();
         let outputs = |key: InstanceKey| self.outputs(&parent.child(name.clone(), key), &names);
         if self.is_source() {

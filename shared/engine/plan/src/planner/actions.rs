@@ -124,9 +124,9 @@ async fn invoke(
         .collect();
     if chosen.is_empty() {
         let detail = format!("The action {requested} has no such instance.");
-        let place = declared.block().map(|block| block.span);
+        let span = declared.block().map(|block| block.span);
         let error = Diagnostic::error("Invalid action", detail);
-        walk.context.report([match place {
+        walk.context.report([match span {
             Some(span) => error.at(span),
             None => error,
         }]);
@@ -208,7 +208,7 @@ async fn holds(
         let reader = Reader::Instance(address.clone());
         let value = walk
             .context
-            .evaluate_for(&reader, &address.module, &data, None, |e| e.expression(&condition))?;
+            .evaluate_for(&reader, &address.module, &data, None, |evaluation| evaluation.expression(&condition))?;
         let refuse = |summary: &str, detail: String| {
             walk.fail(&address, Diagnostic::error(summary, detail).at(condition.span));
             None
@@ -272,7 +272,7 @@ async fn key_of(
         let reader = Reader::Instance(resource.clone());
         let value = walk
             .context
-            .evaluate_for(&reader, &resource.module, &data, None, |e| e.expression(&key))?;
+            .evaluate_for(&reader, &resource.module, &data, None, |evaluation| evaluation.expression(&key))?;
         let value = value.unmark();
         let number = value.as_number().and_then(|n| n.to_u64()).map(InstanceKey::Int);
         let instance_key = number.or_else(|| value.as_str().map(|key| InstanceKey::String(key.into())));
@@ -315,8 +315,8 @@ async fn validate(
     }
 }
 
-fn placed(error: Diagnostic, place: Option<Span>, address: &ActionInstance) -> Diagnostic {
-    let error = match place {
+fn placed(error: Diagnostic, span: Option<Span>, address: &ActionInstance) -> Diagnostic {
+    let error = match span {
         Some(span) => error.at(span),
         None => error,
     };

@@ -21,8 +21,8 @@ pub(crate) fn configuration(
 ) -> Option<Value> {
     let block = declared.block()?;
     let reader = Reader::Instance(address.clone());
-    let config = walk.context.evaluate_for(&reader, &address.module, data, None, |e| {
-        e.body(&block.config, &declared.schema.block)
+    let config = walk.context.evaluate_for(&reader, &address.module, data, None, |evaluation| {
+        evaluation.body(&block.config, &declared.schema.block)
     })?;
     // An ephemeral resource is never stored, so its arguments may be ephemeral.
     let storable = address.resource.mode == ResourceMode::Ephemeral

@@ -81,7 +81,7 @@ fn plan_read(
         dependencies: super::dependencies::to_record(walk, &declared.resource),
         create_before_destroy: false,
     };
-    walk.context.environment.hook(|h| h.post_diff(&change));
+    walk.context.environment.hook(|hook| hook.post_diff(&change));
     walk.outcome.change(change);
 }
 
@@ -136,9 +136,9 @@ async fn read_now(
     config: &Value,
 ) -> bool {
     let hooks = &walk.context.environment;
-    hooks.hook(|h| h.pre_read(address));
-    let span = declared.block().map(|b| b.span);
-    let body = declared.block().map(|b| &*b.config);
+    hooks.hook(|hook| hook.pre_read(address));
+    let span = declared.block().map(|block| block.span);
+    let body = declared.block().map(|block| &*block.config);
     let provider = declared.provider_of(&walk.context, address);
     let deferrals = &walk.context.deferrals;
     let schema = &declared.schema;
@@ -158,12 +158,12 @@ async fn read_now(
             object
         }
         Err(failure) => {
-            hooks.hook(|h| h.post_read(address, Err(&failure.summary())));
+            hooks.hook(|hook| hook.post_read(address, Err(&failure.summary())));
             if walk.context.deferrals.grant(address, &failure) {
                 return false;
             }
             let diagnostics = failure.into_diagnostics(body, span, &address.to_string());
-            let Some(check) = declared.block().and_then(|b| b.check.as_ref()) else {
+            let Some(check) = declared.block().and_then(|block| block.check.as_ref()) else {
                 if upstream::defers_failed_read(walk, address) {
                     walk.context.report(diagnostics.into_iter().map(Diagnostic::as_warning));
                 } else {
@@ -187,7 +187,7 @@ async fn read_now(
         }
     };
     let value = object.value.clone();
-    hooks.hook(|h| h.post_read(address, Ok(&value)));
+    hooks.hook(|hook| hook.post_read(address, Ok(&value)));
     if may_be_planned {
         if upstream::defers_result(walk, address, config) {
             return false;
@@ -197,7 +197,7 @@ async fn read_now(
     }
     walk.context.working.set_instance(address, value.clone());
     keep_read(walk, declared, address, object, config);
-    if declared.block().is_some_and(|b| b.check.is_some()) {
+    if declared.block().is_some_and(|block| block.check.is_some()) {
         // The data source of a check block is read again at the end of the apply.
         let reason = ActionReason::ReadBecauseCheckNested;
         plan_read(walk, declared, address, value.clone(), reason);

@@ -1,6 +1,6 @@
 //! Plans the deletion of deposed objects and of instances that are no longer declared.
 
-use super::refresh::{self, Refreshed, note_drift, refresh};
+use super::refresh::{self, Refreshed, record_drift, refresh};
 use super::{PlanWalk, needed_reads, removal, type_change};
 use crate::planner::removal::provider_of;
 use engine_evaluate::evaluation::declared::{Declared, provider_is_configured};
@@ -31,7 +31,7 @@ pub(crate) async fn plan(
     if address.resource.mode == ResourceMode::Data {
         // A data source has no remote object. Its record is removed at commit.
         if walk.options.is_targeted() {
-            note_data_source(walk, address, &stored, true);
+            record_data_source(walk, address, &stored, true);
         }
         return true;
     }
@@ -53,7 +53,8 @@ pub(crate) async fn plan(
         let Some(declared) = Declared::look_up(&walk.context, &address.config()) else {
             return false;
         };
-        let converted = type_change::of_own_type(walk, &declared, address, (*stored).clone());
+        let converted =
+            type_change::convert_to_own_type(walk, &declared, address, (*stored).clone());
         let Some(converted) = Box::pin(converted).await else { return false };
         stored = Arc::new(converted);
     } else if let Some(origin) = origin.filter(|origin| origin.resource.ty != address.resource.ty) {
@@ -75,7 +76,7 @@ pub(crate) async fn plan(
         let Some(refreshed) = target.find(walk, address, None, object).await else {
             return false;
         };
-        note_drift(walk, &target.address, &target.schema, address, &refreshed);
+        record_drift(walk, &target.address, &target.schema, address, &refreshed);
         now = refreshed.now;
         if now.is_none() && is_destroyed_as_recorded(walk, address) {
             now = Some(refreshed.recorded);
@@ -118,14 +119,14 @@ pub(super) fn drop_data_sources(walk: &PlanWalk) {
         if address.resource.mode == ResourceMode::Data {
             let is_gone = walk.plan_graph.targeting.names(address)
                 && walk.context.working.instance(address).is_none();
-            note_data_source(walk, address, instance, is_gone);
+            record_data_source(walk, address, instance, is_gone);
         }
     }
 }
 
 /// Adds the schema of a data source that is not read. A partial plan keeps the record unless it is
 /// marked as gone.
-fn note_data_source(
+fn record_data_source(
     walk: &PlanWalk,
     address: &ResourceInstance,
     instance: &InstanceState,
@@ -289,16 +290,16 @@ impl Target {
             create_before_destroy: object.create_before_destroy || deposed.is_some(),
         };
         // If the block was deleted, the recorded `prevent_destroy` still applies.
-        let prevented =
-            block.map_or(object.prevent_destroy, |b| b.lifecycle.prevent_destroy == Some(true));
+        let prevented = block
+            .map_or(object.prevent_destroy, |block| block.lifecycle.prevent_destroy == Some(true));
         // A test destroys everything that it created.
         let is_cleanup =
             walk.options.mode == PlanMode::Destroy && walk.context.pool.doubles.is_test();
         if prevented && !is_cleanup && deposed.is_none() && action == Action::Delete {
-            refuse_prevented(walk, change, block.map(|b| b.span));
+            refuse_prevented(walk, change, block.map(|block| block.span));
             return false;
         }
-        walk.context.environment.hook(|h| h.pre_diff(&HookObject { address, deposed }));
+        walk.context.environment.hook(|hook| hook.pre_diff(&HookObject { address, deposed }));
         if self.plan_destroy && action == Action::Delete {
             let null = self.schema.null();
             let request = PlanResourceRequest {
@@ -328,7 +329,7 @@ impl Target {
             let Some(planned) = refresh::answered(walk, address, answer) else { return false };
             change.private = planned;
         }
-        walk.context.environment.hook(|h| h.post_diff(&change));
+        walk.context.environment.hook(|hook| hook.post_diff(&change));
         walk.outcome.change(change);
         true
     }

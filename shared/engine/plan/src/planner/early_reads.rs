@@ -133,7 +133,9 @@ impl EarlyReads {
                 let mut state = self.shared.state();
                 state.unconfigured.clear();
                 state.held.clear();
-                state.queues.values_mut().for_each(VecDeque::clear);
+                for queue in state.queues.values_mut() {
+                    queue.clear();
+                }
             }
             Vertex::Provider(address) => {
                 let mut state = self.shared.state();
@@ -154,7 +156,9 @@ impl EarlyReads {
             }
             _ => {}
         }
-        ready.into_iter().for_each(|refresh| self.start(refresh));
+        for refresh in ready {
+            self.start(refresh);
+        }
     }
 
     /// Queues a refresh whose provider is configured, unless it was queued before.
@@ -300,7 +304,7 @@ impl Refresh {
         let schema = resource_schema(&schemas, ResourceMode::Managed, &address.resource.ty)?;
         let provider = running_at(context, provider, address)?;
         let mut responses = Responses::default();
-        let known = match start {
+        let prior = match start {
             Start::Seen(object) => Some(&**object),
             Start::Recorded(instance) => {
                 let upgraded =
@@ -308,7 +312,7 @@ impl Refresh {
                 responses.upgraded.insert(upgraded).as_ref().ok().map(|(object, _)| object)
             }
         };
-        let Some(prior) = known else { return Some(responses) };
+        let Some(prior) = prior else { return Some(responses) };
         let object = HookObject { address, deposed: None };
         let read = read_object(context, &*provider, schema, &object, prior).await;
         if matches!(read, Ok((Some(_), _))) {

@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 use values::address::{InstanceKey, ModuleInstance, ResourceInstance, ResourceMode};
 
 /// The footprints of the plan's changes by address, without their keys.
-pub(super) fn of_changes(
+pub(super) fn for_changes(
     context: &EvalContext,
     plan: &Plan,
     mentions: &Mentions<'_>,

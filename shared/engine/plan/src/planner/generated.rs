@@ -84,7 +84,10 @@ async fn read(walk: &Arc<PlanWalk>, import: Import) -> Option<GeneratedResource>
     let evaluated = evaluating(move || {
         let root = ModuleInstance::root();
         let data = RepetitionData::default();
-        shared_walk.context.evaluate(&root, &data, None, |e| target(e, &block)).flatten()
+        shared_walk
+            .context
+            .evaluate(&root, &data, None, |evaluation| target(evaluation, &block))
+            .flatten()
     });
     let (address, key) = evaluated.await?;
     if walk.prior.instances.contains_key(&address) {

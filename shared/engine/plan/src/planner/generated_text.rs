@@ -33,11 +33,11 @@ pub(super) fn resource_block(
     let is_id = |name: &str, attribute: &Attribute| {
         name == "id" && attribute.optional && attribute.computed
     };
-    schema
-        .attributes
-        .iter()
-        .filter(|(name, attribute)| !is_id(name, attribute))
-        .for_each(|(name, attribute)| writer.attribute(name, attribute, object));
+    for (name, attribute) in &schema.attributes {
+        if !is_id(name, attribute) {
+            writer.attribute(name, attribute, object);
+        }
+    }
     writer.blocks(&schema.blocks, object);
     text.push('}');
     laid_out(text)
@@ -114,7 +114,9 @@ impl Writer<'_> {
     }
 
     fn attributes(&mut self, attributes: &BTreeMap<Arc<str>, Attribute>, of: &Value) {
-        attributes.iter().for_each(|(name, attribute)| self.attribute(name, attribute, of));
+        for (name, attribute) in attributes {
+            self.attribute(name, attribute, of);
+        }
     }
 
     fn attribute(&mut self, name: &str, attribute: &Attribute, of: &Value) {
@@ -200,7 +202,9 @@ impl Writer<'_> {
             Nesting::Single | Nesting::Group => self.block(name, &block.block, value),
             Nesting::List | Nesting::Set => {
                 let elements = value.as_slice().unwrap_or_default();
-                elements.iter().for_each(|element| self.block(name, &block.block, element));
+                for element in elements {
+                    self.block(name, &block.block, element);
+                }
             }
             Nesting::Map => {
                 for (key, element) in value.as_map().into_iter().flat_map(|map| map.iter()) {

@@ -74,7 +74,9 @@ pub fn build(
     }
     let declared: Vec<ConfigResource> = configuration
         .modules()
-        .flat_map(|node| node.module.resources.keys().map(|r| r.in_module(&node.path)))
+        .flat_map(|node| {
+            node.module.resources.keys().map(|resource| resource.in_module(&node.path))
+        })
         .collect();
     let destroying = mode == PlanMode::Destroy;
     let mut edges = ConfigurationEdges { configuration, graph: &mut graph };
@@ -249,9 +251,9 @@ fn create_before_destroy(
         .iter()
         .filter(|resource| {
             let block = context.configuration.resource(resource);
-            block.is_some_and(|b| b.lifecycle.create_before_destroy == Some(true))
+            block.is_some_and(|block| block.lifecycle.create_before_destroy == Some(true))
         })
-        .filter_map(|r| graph.id(&Vertex::Resource(r.clone())))
+        .filter_map(|resource| graph.id(&Vertex::Resource(resource.clone())))
         .collect();
     graph
         .reached(explicit_ids)
@@ -269,7 +271,8 @@ fn data_depends_on(
 ) -> HashMap<ConfigResource, BTreeSet<ConfigResource>> {
     let configuration = &*context.configuration;
     let mut by_data_source = HashMap::default();
-    for resource in declared.iter().filter(|r| r.resource.mode == ResourceMode::Data) {
+    for resource in declared.iter().filter(|resource| resource.resource.mode == ResourceMode::Data)
+    {
         let Some(node) = configuration.get(&resource.module) else { continue };
         let Some(block) = node.module.resources.get(&resource.resource) else { continue };
         let edges = ConfigurationEdges { configuration, graph };
@@ -314,7 +317,7 @@ fn data_depends_on(
             _ => None,
         });
         direct.extend(reached);
-        direct.retain(|r| r.resource.mode == ResourceMode::Managed);
+        direct.retain(|resource| resource.resource.mode == ResourceMode::Managed);
         if !direct.is_empty() {
             by_data_source.insert(resource.clone(), direct);
         }

@@ -113,13 +113,16 @@ fn validate_block(walk: &PlanWalk, import: &Import) -> Option<()> {
     }
     let data = RepetitionData::default();
     if let Some(for_each) = &import.for_each
-        && !context.evaluate(&root, &data, None, |e| e.expression(for_each))?.is_wholly_known()
+        && !context
+            .evaluate(&root, &data, None, |evaluation| evaluation.expression(for_each))?
+            .is_wholly_known()
     {
         return Some(());
     }
     repetitions(walk, import)?.0.iter().try_for_each(|data| {
         check_element(walk, import, data)?;
-        context.evaluate(&root, data, None, |e| import_key::validate(e, &import.by))
+        context
+            .evaluate(&root, data, None, |evaluation| import_key::validate(evaluation, &import.by))
     })
 }
 
@@ -339,8 +342,8 @@ pub(super) async fn read(
     };
     let (id, identity) = match key {
         ImportKey::Id(id) | ImportKey::SensitiveId(id) => (id.clone(), None),
-        ImportKey::Identity(given) => {
-            match import_key::conforming(&given.unmark_deep(), &declared.schema) {
+        ImportKey::Identity(raw_identity) => {
+            match import_key::conforming(&raw_identity.unmark_deep(), &declared.schema) {
                 Ok(identity) => (Arc::default(), Some(identity)),
                 Err(problem) => return fail(import_key::INVALID_IDENTITY, problem),
             }
@@ -352,7 +355,7 @@ pub(super) async fn read(
         identity,
         deferral_allowed: walk.context.deferrals.are_allowed(),
     };
-    walk.context.environment.hook(|h| h.pre_import(address, key));
+    walk.context.environment.hook(|hook| hook.pre_import(address, key));
     let provider = declared.provider_of(&walk.context, address);
     let answer = provider.import_resource(request).await;
     let answer =

@@ -110,10 +110,11 @@ fn self_reference(import: &Import) -> Option<Diagnostic> {
         return Some(Diagnostic::error("Invalid for_each argument", detail).at(for_each.span));
     }
     let ImportBy::Id(id) = &import.by else { return None };
-    names_it(id).then(|| {
-        let detail = "The import ID cannot reference the resource being imported.";
-        Diagnostic::error(INVALID_ID, detail).at(id.span)
-    })
+    if !names_it(id) {
+        return None;
+    }
+    let detail = "The import ID cannot reference the resource being imported.";
+    Some(Diagnostic::error(INVALID_ID, detail).at(id.span))
 }
 
 fn unsuitable_target(
@@ -151,13 +152,13 @@ fn unsuitable_target(
 
 fn last_key(to: &Expression) -> LastKey {
     match &to.kind {
-        ExpressionKind::ScopeTraversal(traversal) => of_steps(&traversal.steps),
-        ExpressionKind::RelativeTraversal(traversal) => of_steps(&traversal.steps),
+        ExpressionKind::ScopeTraversal(traversal) => last_key_in_steps(&traversal.steps),
+        ExpressionKind::RelativeTraversal(traversal) => last_key_in_steps(&traversal.steps),
         _ => LastKey::Computed,
     }
 }
 
-fn of_steps(steps: &[TraversalStep]) -> LastKey {
+fn last_key_in_steps(steps: &[TraversalStep]) -> LastKey {
     match steps.last() {
         None | Some(TraversalStep::Attribute { .. }) => LastKey::None,
         Some(TraversalStep::Index { key: IndexKey::Number(_), .. }) => LastKey::Number,

@@ -112,9 +112,9 @@ impl List {
                 provider.for_display(),
                 &**ty
             );
-            let place = declared.block().map(|block| block.type_span);
+            let span = declared.block().map(|block| block.type_span);
             let error = Diagnostic::error("Invalid list resource", detail);
-            walk.context.report([place.map_or(error.clone(), |span| error.at(span))]);
+            walk.context.report([span.map_or(error.clone(), |span| error.at(span))]);
             return None;
         };
         Some(List {
@@ -152,7 +152,7 @@ impl Instance {
             return false;
         }
         let instance = self.clone();
-        let Some(query) = evaluating(move || instance.asked()).await else { return false };
+        let Some(query) = evaluating(move || instance.evaluate_query()).await else { return false };
         if !self.validate(&query).await {
             return false;
         }
@@ -167,24 +167,25 @@ impl Instance {
         }
     }
 
-    fn asked(&self) -> Option<ListQuery> {
+    fn evaluate_query(&self) -> Option<ListQuery> {
         let walk = &self.list.walk;
         let declared = &self.list.declared;
         let block = declared.block()?;
         let arguments = block.list.as_ref()?;
         let validating = walk.validating();
-        let query = walk.context.evaluate(&self.address.module, &self.data, None, |e| {
-            let config = e.body(&block.config, &declared.schema.block);
-            let include_resource = match &arguments.include_resource {
-                None => Some(false),
-                Some(argument) => include_resource(e, argument, validating)?,
-            };
-            let limit = match &arguments.limit {
-                None => Some(USUAL_LIMIT),
-                Some(argument) => limit(e, argument, validating)?,
-            };
-            Some(ListQuery { config, include_resource, limit })
-        })??;
+        let query =
+            walk.context.evaluate(&self.address.module, &self.data, None, |evaluation| {
+                let config = evaluation.body(&block.config, &declared.schema.block);
+                let include_resource = match &arguments.include_resource {
+                    None => Some(false),
+                    Some(argument) => include_resource(evaluation, argument, validating)?,
+                };
+                let limit = match &arguments.limit {
+                    None => Some(USUAL_LIMIT),
+                    Some(argument) => limit(evaluation, argument, validating)?,
+                };
+                Some(ListQuery { config, include_resource, limit })
+            })??;
         if !validating && !query.config.is_wholly_known() {
             let detail = format!(
                 "The arguments of {} depend on values that are known only after apply, so the query cannot run.",
@@ -235,7 +236,8 @@ impl Instance {
         let List { walk, declared, identity, .. } = &*self.list;
         let hooks = &walk.context.environment;
         let config = mark_by_configuration(&declared.schema, &config, &config.unmark_deep());
-        hooks.hook(|h| h.pre_list(&ListRequested { address: &self.address, config: &config }));
+        hooks
+            .hook(|hook| hook.pre_list(&ListRequested { address: &self.address, config: &config }));
         let generate = walk.options.query.is_some_and(|query| query.generate);
         let needs_objects = include_resource || generate;
         let Some(listed_objects) = self.found(&config, needs_objects, limit).await else {
@@ -268,7 +270,7 @@ impl Instance {
         walk.context.working.set_instance(&self.address, value);
         let listing =
             Listing { address: self.address.clone(), identity_version: identity.version, results };
-        hooks.hook(|h| h.post_list(&listing));
+        hooks.hook(|hook| hook.post_list(&listing));
         walk.outcome.listed(listing);
         true
     }

@@ -3,7 +3,7 @@
 use super::arguments::{configure as evaluate, validate_configuration};
 use super::ignored::ignored_paths;
 use super::import::{self, ImportedObjects};
-use super::refresh::{self, Refreshed, note_drift, refresh};
+use super::refresh::{self, Refreshed, record_drift, refresh};
 use super::{AbsentInstances, PlanWalk, deletion, needed_reads, replace_triggers, type_change};
 use crate::planner::deletion::DeposedObjects;
 use engine_evaluate::change_rules::{changes_at, same_marks};
@@ -55,13 +55,15 @@ pub(crate) async fn plan(
     let has_import = imports.contains_key(address);
     let turn = needed_reads::turn(walk, address, &declared.provider_address, has_import).await;
     let Some(_permit) = turn else { return false };
-    let recorded = walk.prior.instances.get(address).map(|s| (**s).clone()).unwrap_or_default();
-    let Some(stored) = type_change::of_own_type(walk, declared, address, recorded).await else {
+    let recorded =
+        walk.prior.instances.get(address).map(|instance| (**instance).clone()).unwrap_or_default();
+    let Some(stored) = type_change::convert_to_own_type(walk, declared, address, recorded).await
+    else {
         return false;
     };
     let mut current = None;
     if let Some(stored) = &stored.current {
-        let found = refresh(
+        let refreshed = refresh(
             walk,
             &*declared.provider_of(&walk.context, address),
             &declared.schema,
@@ -70,8 +72,8 @@ pub(crate) async fn plan(
             stored,
         )
         .await;
-        let Some(refreshed) = found else { return false };
-        note_drift(walk, &declared.provider_address, &declared.schema, address, &refreshed);
+        let Some(refreshed) = refreshed else { return false };
+        record_drift(walk, &declared.provider_address, &declared.schema, address, &refreshed);
         current = Some(refreshed);
     } else if !walk.rehearsed.is_under_way
         && let Some(key) = imports.get(address)
@@ -88,7 +90,7 @@ pub(crate) async fn plan(
     else {
         return false;
     };
-    let mut now = current.as_ref().and_then(|c| c.now.clone());
+    let mut now = current.as_ref().and_then(|refreshed| refreshed.now.clone());
     // Other plans record this setting through the instance's change.
     if walk.options.mode == PlanMode::RefreshOnly
         && let Some(object) = &mut now
@@ -183,7 +185,7 @@ async fn conclude(
     now: Option<Object>,
 ) -> bool {
     let after = change.after.clone();
-    walk.context.environment.hook(|h| h.post_diff(&change));
+    walk.context.environment.hook(|hook| hook.post_diff(&change));
     walk.context.working.set_instance(address, after.clone());
     let kept = match change.action {
         // Nothing changes: postconditions see the object as it is.
@@ -254,7 +256,9 @@ fn log_provisioner_reads(
     block: &ResourceBlock,
     this: &Value,
 ) {
-    for provisioner in block.provisioners.iter().filter(|p| p.when == ProvisionerWhen::Create) {
+    for provisioner in
+        block.provisioners.iter().filter(|provisioner| provisioner.when == ProvisionerWhen::Create)
+    {
         let Some(schema) = provisioning::schema(&provisioner.kind) else { continue };
         context.log_reads_for(reader, &address.module, data, Some(this.clone()), |evaluation| {
             evaluation.body(&provisioner.config, schema);
@@ -299,13 +303,15 @@ async fn plan_change(
     let ignored = ignored_paths(&block.lifecycle.ignore_changes, &schema.block, &prior);
     let request = Request { walk, declared, address };
     let hooks = &walk.context.environment;
-    hooks.hooks.iter().for_each(|h| h.configured(address, &schema.block, config, &ignored));
-    hooks.hook(|h| h.pre_diff(&HookObject { address, deposed: None }));
+    for hook in hooks.hooks.iter() {
+        hook.configured(address, &schema.block, config, &ignored);
+    }
+    hooks.hook(|hook| hook.pre_diff(&HookObject { address, deposed: None }));
     let untainted = now.filter(|object| object.status != ObjectStatus::Tainted);
     let private = untainted.map(|object| object.private.clone()).unwrap_or_default();
     let identity = untainted.and_then(|object| object.identity_value(schema));
     let (mut answer, mut planned) =
-        request.ask(&prior, config, private, identity, &ignored).await?;
+        request.plan_from_prior(&prior, config, private, identity, &ignored).await?;
     let requires_replace = request.requires_replace(&prior, &planned, &answer)?;
     let triggered = is_triggered(walk, declared, address, data).await?;
     let create_before_destroy = walk.plan_graph.create_before_destroy.contains(&declared.resource);
@@ -331,7 +337,8 @@ async fn plan_change(
         // Plan the replacement from a null prior state, so that computed attributes become unknown
         // again. `ignore_changes` applies only to an existing object.
         let private = answer.planned_private.clone();
-        (answer, planned) = request.ask(&schema.null(), config, private, None, &[]).await?;
+        (answer, planned) =
+            request.plan_from_prior(&schema.null(), config, private, None, &[]).await?;
     }
     if let (Action::Create, Some(object)) = (action, tainted) {
         action = replace;
@@ -398,7 +405,7 @@ struct Request<'a> {
 impl Request<'_> {
     /// Has the provider plan the change from `prior` to `config`, and checks the response. The
     /// planned value gets the marks of the configuration and of the schema.
-    async fn ask(
+    async fn plan_from_prior(
         &self,
         prior: &Value,
         config: &Value,

@@ -164,23 +164,27 @@ impl PlanOptions {
             return Some(Diagnostic::error("Invalid arguments", detail));
         }
         // Only no-ops and updates can become replacements, and other modes plan neither.
-        (self.mode != PlanMode::Normal && !self.replace.is_empty()).then(|| {
-            Diagnostic::error(
-                "Unsupported plan mode",
-                "Forcing resource instance replacement (with -replace=...) is allowed only in normal planning mode.",
-            )
-        })
+        if self.mode == PlanMode::Normal || self.replace.is_empty() {
+            return None;
+        }
+        Some(Diagnostic::error(
+            "Unsupported plan mode",
+            "Forcing resource instance replacement (with -replace=...) is allowed only in normal planning mode.",
+        ))
     }
 
     /// An error if the action to invoke is not declared.
     fn undeclared_action(&self, configuration: &Configuration) -> Option<Diagnostic> {
         let invoke = self.invoke.as_ref()?;
-        configuration.action(&invoke.config()).is_none().then(|| {
-            Diagnostic::error(
-                "No such action",
-                format!("The action {invoke} is not declared in the configuration, so it cannot be invoked."),
-            )
-        })
+        if configuration.action(&invoke.config()).is_some() {
+            return None;
+        }
+        Some(Diagnostic::error(
+            "No such action",
+            format!(
+                "The action {invoke} is not declared in the configuration, so it cannot be invoked."
+            ),
+        ))
     }
 }
 
@@ -242,7 +246,7 @@ pub async fn plan(
 ) -> (Plan, Diagnostics) {
     let started = context.plan_timestamp.unwrap_or_else(|| context.environment.clock.now());
     let variables =
-        context.variables.iter().map(|(name, v)| (name.clone(), v.value.clone())).collect();
+        context.variables.iter().map(|(name, input)| (name.clone(), input.value.clone())).collect();
     let mode = options.mode;
     let Planning { walk: walk_state, errored, behind } =
         walked(context, options, previous.clone(), rehearsed, clean, end_after_use).await;
@@ -445,7 +449,7 @@ fn output_changes(walk: &PlanWalk) -> BTreeMap<Arc<str>, OutputChange> {
     let mut changes = BTreeMap::new();
     let destroying = walk.options.mode == PlanMode::Destroy;
     for (name, output) in &root.outputs {
-        let before = walk.prior.outputs.get(name).map(|o| o.value.clone());
+        let before = walk.prior.outputs.get(name).map(|output| output.value.clone());
         if destroying {
             continue;
         }
@@ -453,8 +457,8 @@ fn output_changes(walk: &PlanWalk) -> BTreeMap<Arc<str>, OutputChange> {
         let Some(after) = walk.context.working.named(&module, Named::Output(name.clone())) else {
             continue;
         };
-        let sensitive =
-            output.sensitive || before.as_ref().is_some_and(|b| b.deep_marks().is_sensitive());
+        let sensitive = output.sensitive
+            || before.as_ref().is_some_and(|before| before.deep_marks().is_sensitive());
         changes.insert(name.clone(), output_change(before, after, sensitive));
     }
     // A targeted plan deletes no outputs, because it has not evaluated them all.

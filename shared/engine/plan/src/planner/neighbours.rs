@@ -79,7 +79,7 @@ impl Writes {
         Writes { sum: digest.first_chunk().copied().map_or(0, u128::from_be_bytes), unsettled: 0 }
     }
 
-    fn of_record(address: &ResourceInstance, record: &RecordFacts) -> Writes {
+    fn from_record(address: &ResourceInstance, record: &RecordFacts) -> Writes {
         // A claim stays in its record until the next claim replaces it, so the claim and the
         // revision together show every provider call, even a failed one. The record's version would
         // not do: it also changes when an apply only records what it has read.
@@ -148,7 +148,7 @@ impl Neighbours {
             .map(|(id, on)| (component[id.index()], component[on.index()]));
         let upwards: BTreeSet<_> = edges.filter(|(from, to)| from != to).collect();
         let downwards = upwards.iter().map(|&(from, to)| (to, from)).collect();
-        let mut writes = of_siblings(&graph, &records);
+        let mut writes = sibling_writes(&graph, &records);
         for edges in [upwards, downwards] {
             let reached = spread(&own_writes, &component, &edges);
             for (at, writes) in writes.iter_mut().enumerate() {
@@ -182,7 +182,7 @@ fn records_by_group(reading: &EstateReading) -> HashMap<Group, Records<'_>> {
     }
     for (address, record) in reading.records.iter().filter(|(address, _)| is_managed(address)) {
         let group = groups.entry(Group::for_instance(address)).or_default();
-        group.writes += Writes::of_record(address, record);
+        group.writes += Writes::from_record(address, record);
         group.named_dependencies.extend(record.claim.iter().flat_map(|claim| &claim.dependencies));
         group.named_dependencies.extend(record.doubt.iter().flat_map(|doubt| &doubt.dependencies));
     }
@@ -227,7 +227,9 @@ fn connect(records: &HashMap<Group, Records<'_>>, plan_graph: &PlanGraph) -> Gra
         {
             let on = graph.add(group.dependency(on, plan_graph));
             graph.connect(id, on);
-            pending.extend(seen.insert(on).then_some(on));
+            if seen.insert(on) {
+                pending.push(on);
+            }
         }
     }
     graph
@@ -238,7 +240,9 @@ fn connect(records: &HashMap<Group, Records<'_>>, plan_graph: &PlanGraph) -> Gra
 fn components(graph: &Graph<Group>) -> Vec<usize> {
     let mut component = Vec::from_iter(0..graph.len());
     for cycle in graph.cycles() {
-        cycle.iter().for_each(|id| component[id.index()] = cycle[0].index());
+        for id in &cycle {
+            component[id.index()] = cycle[0].index();
+        }
     }
     component
 }
@@ -250,23 +254,29 @@ fn spread(
     edges: &BTreeSet<(usize, usize)>,
 ) -> Vec<Writes> {
     let mut reached = vec![Writes::default(); own_writes.len()];
-    own_writes.iter().zip(component).for_each(|(writes, at)| reached[*at] += *writes);
+    for (writes, at) in own_writes.iter().zip(component) {
+        reached[*at] += *writes;
+    }
     let mut waiting = vec![0_usize; own_writes.len()];
-    edges.iter().for_each(|(_, to)| waiting[*to] += 1);
+    for (_, to) in edges {
+        waiting[*to] += 1;
+    }
     let mut ready = Vec::from_iter((0..own_writes.len()).filter(|at| waiting[*at] == 0));
     while let Some(from) = ready.pop() {
         let passed = reached[from].sealed();
         for &(_, to) in edges.range((from, 0)..(from + 1, 0)) {
             reached[to] += passed;
             waiting[to] -= 1;
-            ready.extend((waiting[to] == 0).then_some(to));
+            if waiting[to] == 0 {
+                ready.push(to);
+            }
         }
     }
     reached
 }
 
 /// For each vertex, the writes of those that share a direct dependency with it.
-fn of_siblings(graph: &Graph<Group>, records: &[&Records<'_>]) -> Vec<Writes> {
+fn sibling_writes(graph: &Graph<Group>, records: &[&Records<'_>]) -> Vec<Writes> {
     let mut writes = vec![Writes::default(); graph.len()];
     for (parent, mut siblings) in graph.ids().zip(graph.dependents()) {
         let instances: usize = siblings.iter().map(|id| records[id.index()].instances).sum();
@@ -275,7 +285,9 @@ fn of_siblings(graph: &Graph<Group>, records: &[&Records<'_>]) -> Vec<Writes> {
             siblings.retain(|id| graph.vertex(*id).is_part_of(graph.vertex(parent)));
         }
         let mut total = Writes::default();
-        siblings.iter().for_each(|id| total += records[id.index()].writes);
+        for id in &siblings {
+            total += records[id.index()].writes;
+        }
         for at in siblings.into_iter().map(VertexId::index) {
             writes[at] +=
                 if is_shared { total.without(records[at].writes) } else { total }.sealed();

@@ -91,9 +91,9 @@ pub(crate) async fn refresh(
         };
         let hooks = &walk.context.environment;
         let object = HookObject { address, deposed };
-        hooks.hook(|h| h.pre_refresh(&object, &recorded.value));
+        hooks.hook(|hook| hook.pre_refresh(&object, &recorded.value));
         let after = now.as_ref().map_or_else(|| schema.null(), |object| object.value.clone());
-        hooks.hook(|h| h.post_refresh(&object, &recorded.value, &after));
+        hooks.hook(|hook| hook.post_refresh(&object, &recorded.value, &after));
         return Some(Refreshed { recorded, now });
     }
     let mut refreshed = read_object(walk, provider, schema, address, deposed, recorded).await?;
@@ -154,7 +154,7 @@ pub(crate) async fn read_object(
 }
 
 /// Records drift if the object differs from its record or has moved.
-pub(crate) fn note_drift(
+pub(crate) fn record_drift(
     walk: &PlanWalk,
     provider: &ProviderConfigAddress,
     schema: &TypedSchema,

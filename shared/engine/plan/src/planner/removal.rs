@@ -54,7 +54,7 @@ pub(crate) fn still_declared(configuration: &Configuration) -> Diagnostics {
     for node in configuration.modules() {
         for removed in &node.module.removed {
             let subject = subject(&node.path, &removed.from);
-            let (noun, name, place) = match &subject {
+            let (noun, name, declaration) = match &subject {
                 RemovedSubject::Resource(resource) => {
                     let block = configuration.resource(resource);
                     ("resource", resource.to_string(), block.map(|block| block.span))
@@ -64,7 +64,7 @@ pub(crate) fn still_declared(configuration: &Configuration) -> Diagnostics {
                     ("module", module.to_string(), node.and_then(|node| node.call_span))
                 }
             };
-            if let Some(declaration) = place {
+            if let Some(declaration) = declaration {
                 let detail = format!(
                     "This statement declares that {name} was removed, but it is still declared in configuration."
                 );
@@ -90,18 +90,19 @@ pub(crate) fn warning(changes: &[ResourceInstanceChange], dialect: Dialect) -> O
         })
         .collect();
     names.sort();
-    (!names.is_empty()).then(|| {
-        Diagnostic::warning(
-            match dialect {
-                Dialect::Terraform => "Some objects will no longer be managed by Plumbline",
-                Dialect::OpenTofu => "Resource going to be removed from the state",
-            },
-            format!(
-                "If you apply this plan, Plumbline will discard its tracking information for the following objects, but it will not delete them:{}\n\nAfter applying this plan, Plumbline will no longer manage these objects. You will need to import them into Plumbline to manage them again.",
-                names.concat()
-            ),
-        )
-    })
+    if names.is_empty() {
+        return None;
+    }
+    Some(Diagnostic::warning(
+        match dialect {
+            Dialect::Terraform => "Some objects will no longer be managed by Plumbline",
+            Dialect::OpenTofu => "Resource going to be removed from the state",
+        },
+        format!(
+            "If you apply this plan, Plumbline will discard its tracking information for the following objects, but it will not delete them:{}\n\nAfter applying this plan, Plumbline will no longer manage these objects. You will need to import them into Plumbline to manage them again.",
+            names.concat()
+        ),
+    ))
 }
 
 /// The provider that deletes an object. A declared resource uses its current provider

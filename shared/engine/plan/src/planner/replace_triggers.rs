@@ -62,10 +62,13 @@ impl Trigger<'_> {
                 Step::Written(steps) => path.extend(steps.iter().filter_map(written)),
                 Step::Computed(key) => {
                     let reader = Reader::Instance(address.clone());
-                    let value =
-                        walk.context.evaluate_for(&reader, &address.module, data, None, |e| {
-                            e.expression(key)
-                        })?;
+                    let value = walk.context.evaluate_for(
+                        &reader,
+                        &address.module,
+                        data,
+                        None,
+                        |evaluation| evaluation.expression(key),
+                    )?;
                     let index = value
                         .as_number()
                         .and_then(|n| usize::try_from(n.to_u64()?).ok())

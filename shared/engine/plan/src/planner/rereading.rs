@@ -78,20 +78,19 @@ pub async fn read_world(
     let parallelism = reading.walk.context.environment.parallelism.max(1);
     let unread: Vec<_> =
         addresses.iter().filter(|address| !reading.found().contains_key(*address)).collect();
-    unread
-        .iter()
-        .filter_map(|address| refresh_of(plan, address))
-        .for_each(|refresh| reading.walk.early.start(refresh));
+    for refresh in unread.iter().filter_map(|address| refresh_of(plan, address)) {
+        reading.walk.early.start(refresh);
+    }
     let read = stream::iter(unread).map(|address| {
         let reading = &reading;
         async move { (address.clone(), reading.read(plan, address).await) }
     });
-    let found: RefreshedInstances = read.buffer_unordered(parallelism).collect().await;
+    let read_now: RefreshedInstances = read.buffer_unordered(parallelism).collect().await;
     ephemeral::close_all(&reading.walk.context).await;
     let before = std::mem::take(&mut *reading.found());
     let refreshed = before
         .into_iter()
-        .chain(found)
+        .chain(read_now)
         .filter(|(address, _)| addresses.contains(address))
         .filter_map(|(address, instance)| Some((address, instance?)))
         .collect();
@@ -108,8 +107,10 @@ pub async fn with_providers(
 ) -> Arc<Reading> {
     let options = PlanOptions { mode: PlanMode::RefreshOnly, ..PlanOptions::default() };
     let (plan_graph, graph) = graph::build(&context, &options, &plan.prior, &Rehearsed::default());
-    let roots: Vec<_> =
-        providers.iter().filter_map(|p| graph.id(&Vertex::Provider(p.without_key()))).collect();
+    let roots: Vec<_> = providers
+        .iter()
+        .filter_map(|provider| graph.id(&Vertex::Provider(provider.without_key())))
+        .collect();
     let keep = graph.reachable(roots);
     let graph = graph.retain(&keep);
     let context = Arc::new(context);
@@ -161,7 +162,9 @@ pub async fn with_providers(
         }
     }
     let working = &walk_state.context.working;
-    values.iter().for_each(|(address, value)| working.set_instance(address, (*value).clone()));
+    for (address, value) in &values {
+        working.set_instance(address, (*value).clone());
+    }
     working.finish_instances(values.into_keys());
     let reading = Arc::new(Reading { walk: walk_state, configuring, found: Mutex::default() });
     walk(graph, &reading, reading.walk.context.width(), Reading::visit, Vertex::role).await;

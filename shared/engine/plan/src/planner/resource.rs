@@ -113,7 +113,7 @@ async fn plan_block(
     declared_instances.retain(|(address, _)| walk.plan_graph.targeting.includes(address));
     if ok {
         ok = plan_instances(&walk, &declared, declared_instances, imports).await;
-        let gone = recorded.into_iter().filter(|a| !is_wanted(&walk, a)).collect();
+        let gone = recorded.into_iter().filter(|address| !is_wanted(&walk, address)).collect();
         ok &= delete_all(&walk, gone).await == Walked::Done;
         ok &= keep_recorded(&walk, &declared, untargeted).await;
     }
@@ -189,11 +189,13 @@ fn warn_of_incomplete_requests(
     declared_instances: &[(ResourceInstance, RepetitionData)],
 ) {
     let requests = walk.options.replace.iter();
-    for request in requests.filter(|r| r.key == InstanceKey::None && r.containing() == *resource) {
+    for request in requests
+        .filter(|request| request.key == InstanceKey::None && request.containing() == *resource)
+    {
         let instances: Vec<&ResourceInstance> = declared_instances
             .iter()
-            .map(|(a, _)| a)
-            .filter(|a| a.containing() == *resource)
+            .map(|(address, _)| address)
+            .filter(|address| address.containing() == *resource)
             .collect();
         if matches!(*instances, [only] if only.key == InstanceKey::None) {
             continue;

@@ -48,7 +48,9 @@ async fn repetition(walk: &Arc<PlanWalk>, resource: &ConfigResource) -> bool {
         let Some(block) = context.configuration.resource(&resource) else { return false };
         walk.modules(&resource.module).iter().all(|module| {
             context
-                .evaluate(module, &data, None, |e| evaluate_expansion(e, &block.repetition, true))
+                .evaluate(module, &data, None, |evaluation| {
+                    evaluate_expansion(evaluation, &block.repetition, true)
+                })
                 .is_some()
         })
     })

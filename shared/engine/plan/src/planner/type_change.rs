@@ -14,7 +14,7 @@ use std::sync::Arc;
 use values::address::ResourceInstance;
 
 /// The instance's record, with its objects converted to the instance's type. `None` after an error.
-pub(super) async fn of_own_type(
+pub(super) async fn convert_to_own_type(
     walk: &PlanWalk,
     declared: &Declared,
     address: &ResourceInstance,
@@ -83,10 +83,18 @@ async fn converted(
     let answer = declared.provider.move_resource(request).await;
     let answer = answered(walk, address, accepted(answer))?;
     if answer.state.is_null() {
-        walk.fail(address, Diagnostic::error(
-            "Provider returned invalid value",
-            format!("The provider {:?} returned a null value for the object that moves from {origin} to {address}.\n\nThis is a bug in the provider, which should be reported in the provider's own issue tracker.", provider.to_string()),
-        ));
+        walk.fail(
+            address,
+            Diagnostic::error(
+                "Provider returned invalid value",
+                format!(
+                    "The provider {:?} returned a null value for the object that moves \
+                 from {origin} to {address}.\n\nThis is a bug in the provider, which should be \
+                 reported in the provider's own issue tracker.",
+                    provider.to_string()
+                ),
+            ),
+        );
         return None;
     }
     let object = Object {

@@ -50,7 +50,9 @@ fn altered(saved: &CanonicalChange, now: &CanonicalChange) -> Option<ChangeDiffe
     // List unknown values last. They are the provider's reaction to another difference, which is
     // more informative.
     after.sort_by_key(|path| {
-        [saved, now].iter().any(|change| path.get(&change.after).is_some_and(|v| !v.is_known()))
+        [saved, now]
+            .iter()
+            .any(|change| path.get(&change.after).is_some_and(|value| !value.is_known()))
     });
     let names: BTreeSet<_> = saved.inputs.keys().chain(now.inputs.keys()).collect();
     let inputs = names.into_iter().filter(|name| saved.inputs.get(*name) != now.inputs.get(*name));

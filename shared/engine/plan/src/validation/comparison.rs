@@ -298,7 +298,10 @@ impl<'a> Subject<'a> {
         let text = path.map(ToString::to_string).unwrap_or_default();
         let finding = format!("{}{text}", self.address);
         if waivable && let Some(waiver) = self.waiver(path) {
-            let by = waiver.principal.as_ref().map_or_else(String::new, |p| format!(" of {p}"));
+            let by = waiver
+                .principal
+                .as_ref()
+                .map_or_else(String::new, |principal| format!(" of {principal}"));
             let message = format!("{message}; accepted by -accept-drift='{finding}'{by}");
             let mut verdict = Verdict::new(self.stage, Outcome::Warn, message).on(self.address);
             verdict.waived_by = waiver.principal.clone();

@@ -239,7 +239,9 @@ impl Validation<'_> {
         let effects = self.effects(&fresh, baseline.as_ref());
         let mut findings =
             Vec::from_iter(providers.volatile.iter().map(unexplained::volatile_input));
-        if let Some(Compared { pass, differences }) = baseline.as_ref().filter(|b| !b.holds()) {
+        if let Some(Compared { pass, differences }) =
+            baseline.as_ref().filter(|baseline| !baseline.holds())
+        {
             let saved = &*self.saved;
             let planned = &self.planned;
             let verdicts = if providers.changed.is_empty() {
@@ -249,7 +251,10 @@ impl Validation<'_> {
             };
             findings.extend(verdicts);
         }
-        let failed = [Some(&fresh), baseline.as_ref()].into_iter().flatten().find(|c| !c.holds());
+        let failed = [Some(&fresh), baseline.as_ref()]
+            .into_iter()
+            .flatten()
+            .find(|compared| !compared.holds());
         let fallback =
             failed.map(|failed| unexplained::fallback(&failed.pass, &failed.differences));
         let mut errors = fresh.pass.errors;
@@ -360,7 +365,9 @@ impl Validation<'_> {
     /// That reads their data sources a second time, which shows the ones that differ on every read.
     async fn find_provider_causes(&mut self, fresh: &Compared) -> ProviderCauses {
         let mut first = self.inputs.take_changed();
-        first.retain(|(at, path), _| !self.waivers.iter().any(|w| w.accepts(at, Some(path))));
+        first.retain(|(at, path), _| {
+            !self.waivers.iter().any(|waiver| waiver.accepts(at, Some(path)))
+        });
         if first.is_empty() {
             return ProviderCauses::default();
         }

@@ -30,8 +30,8 @@ pub fn check_resources(
     let changes = &plan.plan.changes.resources;
     let deleted: BTreeSet<&ResourceInstance> = changes
         .iter()
-        .filter(|c| c.action == Action::Delete || c.action.is_replace())
-        .map(|c| &c.address)
+        .filter(|change| change.action == Action::Delete || change.action.is_replace())
+        .map(|change| &change.address)
         .collect();
     let destroys_targets = plan.plan.targeted && plan.plan.mode == PlanMode::Destroy;
     let forgotten = plan.forgotten();

@@ -78,10 +78,12 @@ pub fn compare_snapshot(before: &EstateReading, after: &EstateReading) -> Vec<Ve
         if version == now || planned == actual {
             continue;
         }
-        let by = after.records.get(address).map_or_else(
-            || "by an unknown run".to_owned(),
-            |f| format!("by run {} ({})", f.written_by.run, f.written_by.principal),
-        );
+        let by = match after.records.get(address) {
+            Some(facts) => {
+                format!("by run {} ({})", facts.written_by.run, facts.written_by.principal)
+            }
+            None => "by an unknown run".to_owned(),
+        };
         let event = if planned.0.is_empty() {
             "the record was created during planning"
         } else if actual.0.is_empty() {

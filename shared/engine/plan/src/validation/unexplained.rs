@@ -54,11 +54,13 @@ pub(super) fn changes(
             value_differences
                 .find(|value_difference| difference.after().first() == Some(&value_difference.path))
         });
-        let place = difference.after().first().and_then(|path| location(configuration, key, path));
+        let source_location =
+            difference.after().first().and_then(|path| location(configuration, key, path));
         let message = format!(
             "{}: a file, a path or a provider setting that it uses{} has changed since the plan was made",
             difference.describe(key, false),
-            place.map_or_else(String::new, |source_location| format!(" ({source_location})"))
+            source_location
+                .map_or_else(String::new, |source_location| format!(" ({source_location})"))
         );
         let remedy = format!("restore it, or {PLAN_AGAIN}");
         let verdict = on_change(refusal(message), key).remedy(remedy);

@@ -98,8 +98,16 @@ async fn carry_out(
             return recorder.write_moved(address, to, &state, Step::Done).await;
         }
         Edit::Forget => state = InstanceState::default(),
-        Edit::Taint => state.current.iter_mut().for_each(|o| mark(o, ObjectStatus::Tainted)),
-        Edit::Untaint => state.current.iter_mut().for_each(|o| mark(o, ObjectStatus::Ready)),
+        Edit::Taint => {
+            if let Some(object) = &mut state.current {
+                mark(object, ObjectStatus::Tainted);
+            }
+        }
+        Edit::Untaint => {
+            if let Some(object) = &mut state.current {
+                mark(object, ObjectStatus::Ready);
+            }
+        }
         Edit::ReplaceProvider { from, to } => {
             for object in state.current.iter_mut().chain(state.deposed.values_mut()) {
                 if object.provider.provider == *from {

@@ -12,7 +12,7 @@ use values::address::ResourceInstance;
 /// If the instance has no current object.
 pub fn taint(state: &State, address: &ResourceInstance) -> Result<Edits, EditError> {
     Ok(match current(state, address)?.status {
-        ObjectStatus::Ready => Edits::of_one(address.clone(), Edit::Taint),
+        ObjectStatus::Ready => Edits::single(address.clone(), Edit::Taint),
         ObjectStatus::Tainted | ObjectStatus::Incomplete => Edits::default(),
     })
 }
@@ -23,7 +23,7 @@ pub fn taint(state: &State, address: &ResourceInstance) -> Result<Edits, EditErr
 /// If the instance has no current object, or that object is not tainted.
 pub fn untaint(state: &State, address: &ResourceInstance) -> Result<Edits, EditError> {
     match current(state, address)?.status {
-        ObjectStatus::Tainted => Ok(Edits::of_one(address.clone(), Edit::Untaint)),
+        ObjectStatus::Tainted => Ok(Edits::single(address.clone(), Edit::Untaint)),
         ObjectStatus::Ready => Err(EditError::NotTainted(Box::new(address.clone()))),
         ObjectStatus::Incomplete => Err(EditError::Incomplete(Box::new(address.clone()))),
     }

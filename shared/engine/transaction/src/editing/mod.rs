@@ -69,7 +69,7 @@ impl Edits {
         self.by_instance.insert(address, edit);
     }
 
-    fn of_one(address: ResourceInstance, edit: Edit) -> Edits {
+    fn single(address: ResourceInstance, edit: Edit) -> Edits {
         Edits { by_instance: [(address, edit)].into(), ..Edits::default() }
     }
 }

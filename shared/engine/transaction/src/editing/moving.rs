@@ -104,7 +104,10 @@ impl Records<'_> {
             let in_module = |address: &ResourceInstance, module: &ModuleInstance| {
                 address.resource.absolute(module).instance(address.key.clone())
             };
-            if self.instances_in(&now).any(|a| !self.came_from(a, &in_module(a, module))) {
+            if self
+                .instances_in(&now)
+                .any(|address| !self.came_from(address, &in_module(address, module)))
+            {
                 return Err(EditError::ModuleExists(now));
             }
             for address in self.instances_in(module) {
@@ -167,7 +170,7 @@ impl Records<'_> {
             return Err(EditError::NotRecorded(Box::new(from.clone())));
         }
         let relocations = vec![Relocation::new(from, &to)];
-        Ok((relocations, Edits::of_one(from.clone(), Edit::Move(to))))
+        Ok((relocations, Edits::single(from.clone(), Edit::Move(to))))
     }
 }
 

@@ -17,5 +17,5 @@ pub fn record_import(
     if state.instances.contains_key(address) {
         return Err(EditError::AlreadyManaged(Box::new(address.clone())));
     }
-    Ok(Edits::of_one(address.clone(), Edit::Import(Box::new(object.clone()))))
+    Ok(Edits::single(address.clone(), Edit::Import(Box::new(object.clone()))))
 }

@@ -87,15 +87,17 @@ pub fn restore(
             (None, Some(_), None) => describe(subject, ChangeKind::Added, Vec::new()),
             (None, Some(_), Some(names)) => describe(subject, ChangeKind::Changed, names),
         }
-        restoration
-            .instances
-            .insert(address, past_instance.map(|w| (**w).clone()).unwrap_or_default());
+        restoration.instances.insert(
+            address,
+            past_instance.map(|instance| (**instance).clone()).unwrap_or_default(),
+        );
     }
     let names: BTreeSet<&Arc<str>> = now.outputs.keys().chain(past.outputs.keys()).collect();
     for name in names {
         let subject = Subject::Output(name.clone());
-        let [present, wanted] = [now, past].map(|state| state.outputs.get(name).map(|o| &o.value));
-        let kind = match (present, wanted) {
+        let [present, past_value] =
+            [now, past].map(|state| state.outputs.get(name).map(|output| &output.value));
+        let kind = match (present, past_value) {
             _ if !selection.includes(&subject) => continue,
             (Some(present), Some(past_value)) if same_output(present, past_value) => continue,
             (Some(_), Some(_)) => ChangeKind::Changed,
@@ -106,7 +108,7 @@ pub fn restore(
         let outputs = restoration.outputs.get_or_insert_with(|| {
             now.outputs.iter().map(|(name, output)| (name.clone(), output.value.clone())).collect()
         });
-        match wanted {
+        match past_value {
             Some(value) => outputs.insert(name.clone(), value.clone()),
             None => outputs.remove(name),
         };
@@ -214,7 +216,8 @@ impl Restoration {
                 ClaimedAction::Import
             };
             let mut member = Member::new(reading.version_and_revision(address).1, action);
-            let dependencies = instance.current.iter().flat_map(|o| o.dependencies.iter());
+            let dependencies =
+                instance.current.iter().flat_map(|object| object.dependencies.iter());
             member.dependencies = dependencies.map(ToString::to_string).collect();
             members.insert(address.clone(), member);
         }

@@ -285,7 +285,7 @@ impl Estate {
         }
         let mut dismissed = 0;
         if let Some(mut body) = doubted {
-            let run = self.note(address, Decided::DismissDoubt, by).await?;
+            let run = self.record_decision(address, Decided::DismissDoubt, by).await?;
             let author = self.by(run, by);
             // Nothing was created, so the object that was deposed for the replacement becomes
             // current again.
@@ -305,7 +305,8 @@ impl Estate {
             dismissed += 1;
         }
         for stray in strays {
-            self.note(address, Decided::DismissStray(stray.body.written_by.run), by).await?;
+            self.record_decision(address, Decided::DismissStray(stray.body.written_by.run), by)
+                .await?;
             self.store.delete(&stray.key, &stray.version).await?;
             dismissed += 1;
         }
@@ -441,15 +442,18 @@ impl Estate {
         Box::pin(self.check_unrecorded(address, &existing.key, &body)).await?;
         let settles = body.written_by.transaction.clone();
         let is_object = matches!(decision, Decided::AdoptObject(_));
-        let run = self.note(address, decision, by).await?;
+        let run = self.record_decision(address, decision, by).await?;
         let live = body.object.is_some() || !body.deposed.is_empty();
         let before = existing.body;
-        let replaced = before.as_ref().filter(|b| b.object.is_some()).map(|b| b.written_by.clone());
+        let replaced = before
+            .as_ref()
+            .filter(|previous| previous.object.is_some())
+            .map(|previous| previous.written_by.clone());
         // A result resolves the doubt of its own transaction, but not that of another.
         let doubt = before
             .as_ref()
-            .and_then(|b| b.doubt.clone())
-            .filter(|d| !is_object && settles.as_ref() != Some(&d.transaction));
+            .and_then(|previous| previous.doubt.clone())
+            .filter(|doubt| !is_object && settles.as_ref() != Some(&doubt.transaction));
         let mut adopted = InstanceBody {
             kind: if live { RecordKind::Live } else { RecordKind::Tombstone },
             revision: if live { hexadecimal(&*self.random) } else { String::new() },
@@ -458,7 +462,7 @@ impl Estate {
             written_by: self.by(run.clone(), by),
             claim: None,
             doubt,
-            moved_from: body.moved_from.clone().or(before.and_then(|b| b.moved_from)),
+            moved_from: body.moved_from.clone().or(before.and_then(|previous| previous.moved_from)),
             ..body
         };
         if adopted.doubt.is_none() {
@@ -482,7 +486,7 @@ impl Estate {
             return Err(EstateError::Contended { key: key.clone(), attempts: 1 });
         }
         let history = self.record_end(Some(history), &Checkpoint::for_writer(by)).await?;
-        self.change_header(self.read_header().await?, |header| history.note_in(header)).await?;
+        self.change_header(self.read_header().await?, |header| history.record_in(header)).await?;
         Ok(())
     }
 
@@ -490,7 +494,7 @@ impl Estate {
         WrittenBy { transaction: None, run, principal: principal.clone() }
     }
 
-    async fn note(
+    async fn record_decision(
         &self,
         address: &ResourceInstance,
         decision: Decided,

@@ -43,7 +43,8 @@ impl Estate {
         state: &InstanceState,
     ) -> Result<(), BodyError> {
         let object = |object| ObjectBody::from_object(key, object);
-        let deposed = state.deposed.iter().map(|(key, o)| Ok((key.to_string(), object(o)?)));
+        let deposed =
+            state.deposed.iter().map(|(key, stored)| Ok((key.to_string(), object(stored)?)));
         body.object = state.current.as_ref().map(object).transpose()?;
         body.deposed = deposed.collect::<Result<_, BodyError>>()?;
         let live = body.object.is_some() || !body.deposed.is_empty();

@@ -55,12 +55,13 @@ async fn swap_by(
             Err(error) if error.is_conflict() || error.leaves_doubt() => error,
             Err(error) => return Err(error),
         };
-        let Ok(found) = store.get(key).await else { return Err(error) };
-        match found {
+        let Ok(stored) = store.get(key).await else { return Err(error) };
+        match stored {
             Some(record) if record.body == body => return Ok(Swapped::Written(record.version)),
             stored if error.is_conflict() => return Ok(Swapped::Lost(stored)),
             stored => {
-                let present = stored.as_ref().map_or_else(Version::absent, |r| r.version.clone());
+                let present =
+                    stored.as_ref().map_or_else(Version::absent, |record| record.version.clone());
                 if present != *expected {
                     return Ok(Swapped::Lost(stored));
                 }

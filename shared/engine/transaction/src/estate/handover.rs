@@ -105,7 +105,7 @@ impl Estate {
         if header.serial != serial || !header.under_way.is_empty() {
             return Ok(false);
         }
-        self.note_retirement().await?;
+        self.record_retirement().await?;
         self.set_seal(header, Some(Seal::Removing)).await?;
         self.finish_retiring().await
     }

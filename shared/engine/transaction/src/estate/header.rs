@@ -169,7 +169,8 @@ impl Estate {
     pub async fn forget_other_backend(&self) -> Result<(), EstateError> {
         let Err(EstateError::OtherBackend { .. }) = self.read_header().await else { return Ok(()) };
         let header = Estate { backend: None, ..self.clone() }.read_header().await?;
-        if let Some(header) = header.filter(|h| h.serial == 0 && h.under_way.is_empty())
+        if let Some(header) =
+            header.filter(|header| header.serial == 0 && header.under_way.is_empty())
             && self.store.list(&self.keys.records()).await?.is_empty()
         {
             self.store.delete(&self.keys.estate()?, &header.version).await?;

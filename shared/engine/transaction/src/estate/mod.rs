@@ -173,12 +173,10 @@ impl Estate {
         random: Arc<dyn Random>,
     ) -> Result<Estate, StoreError> {
         let keys = EstateKeys::new(prefix, &name)?;
-        let liveness_check = Arc::default();
-        let journals = Journals::Records;
         Ok(Estate {
             store,
             artifacts: None,
-            journals,
+            journals: Journals::Records,
             keys,
             name,
             backend: None,
@@ -189,7 +187,7 @@ impl Estate {
             takes_turns: false,
             clock,
             random,
-            liveness_check,
+            liveness_check: Arc::default(),
         })
     }
     /// Sets the store for the estate's artifacts. Their keys have the same prefix as the records.

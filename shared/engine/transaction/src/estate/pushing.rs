@@ -157,7 +157,7 @@ impl Estate {
             return Ok(0);
         }
         let history = self.record_start(Some(&recorded.reading), &written_by).await?;
-        self.note_push(&run, from, by).await?;
+        self.record_push(&run, from, by).await?;
         let header = if header.sealed.as_ref() == Some(&seal) {
             header
         } else {
@@ -182,7 +182,7 @@ impl Estate {
             ..Checkpoint::for_writer(&written_by)
         };
         let history = self.record_end(Some(history), &end).await?;
-        history.note_in(&mut header);
+        history.record_in(&mut header);
         self.set_seal(header, None).await?;
         self.write_snapshots(history.number()).await;
         Ok(writes.len())
@@ -208,15 +208,15 @@ impl Estate {
     ) -> Result<Vec<Write>, PushError> {
         let mut writes = Vec::new();
         let gone = InstanceState::default();
-        let known = recorded
+        let dropped = recorded
             .reading
             .records
             .keys()
             .filter(|address| !state.instances.contains_key(*address));
         // This also clears records that still hold an object that was moved away.
-        let dropped = known.map(|address| (address, &gone));
-        let wanted = state.instances.iter().map(|(address, instance)| (address, &**instance));
-        for (address, pushed) in wanted.chain(dropped) {
+        let dropped = dropped.map(|address| (address, &gone));
+        let instances = state.instances.iter().map(|(address, instance)| (address, &**instance));
+        for (address, pushed) in instances.chain(dropped) {
             writes.extend(self.instance_write(address, pushed, recorded, by)?);
         }
         for (name, output) in &state.outputs {
@@ -251,13 +251,13 @@ impl Estate {
     fn instance_write(
         &self,
         address: &ResourceInstance,
-        wanted: &InstanceState,
+        pushed: &InstanceState,
         recorded: &Recorded,
         by: &WrittenBy,
     ) -> Result<Option<Write>, PushError> {
         let key = self.keys.instance(address)?;
         let before = recorded.reading.state.instances.get(address);
-        let pushed = protected(wanted, before);
+        let pushed = protected(pushed, before);
         let facts = recorded.reading.records.get(address);
         let is_void = facts.is_some_and(|facts| facts.is_void());
         let absent = Arc::new(InstanceState::default());
@@ -297,7 +297,7 @@ impl Estate {
         }
     }
 
-    async fn note_push(&self, run: &RunId, from: &str, by: &Principal) -> Result<(), PushError> {
+    async fn record_push(&self, run: &RunId, from: &str, by: &Principal) -> Result<(), PushError> {
         let key = self.keys.journal(run, 1)?;
         let body = DecisionBody {
             format: FORMAT,
@@ -330,8 +330,8 @@ impl Recorded {
 
 /// The same objects with the recorded facts that a state file cannot hold: `prevent_destroy` and
 /// concealed paths.
-fn protected(wanted: &InstanceState, before: Option<&Arc<InstanceState>>) -> InstanceState {
-    let mut pushed = wanted.clone();
+fn protected(pushed: &InstanceState, before: Option<&Arc<InstanceState>>) -> InstanceState {
+    let mut pushed = pushed.clone();
     let Some(before) = before else { return pushed };
     let current = pushed.current.as_mut().zip(before.current.as_ref());
     let deposed = pushed

@@ -162,10 +162,10 @@ impl EstateReading {
     /// The version and revision of an instance's record, or an absent version and an empty revision
     /// if there is none.
     pub fn version_and_revision(&self, address: &ResourceInstance) -> (Version, Revision) {
-        self.records.get(address).map_or_else(
-            || (Version::absent(), Revision::default()),
-            |facts| (facts.version.clone(), facts.revision.clone()),
-        )
+        match self.records.get(address) {
+            Some(facts) => (facts.version.clone(), facts.revision.clone()),
+            None => (Version::absent(), Revision::default()),
+        }
     }
 }
 
@@ -192,8 +192,8 @@ impl Estate {
         let mut shared = SharedAddresses::default();
         let mut reading = EstateReading::default();
         let mut state = State {
-            lineage: header.as_ref().map(|h| h.lineage.clone()),
-            serial: header.as_ref().map_or(0, |h| h.serial),
+            lineage: header.as_ref().map(|header| header.lineage.clone()),
+            serial: header.as_ref().map_or(0, |header| header.serial),
             ..State::default()
         };
         reading.header = header;

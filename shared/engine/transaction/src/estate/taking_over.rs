@@ -163,14 +163,14 @@ impl Estate {
 
     async fn verify_taken_over(&self, bodies: &BTreeMap<Key, Bytes>) -> Result<(), TakeOverError> {
         let records = self.store.get_all(&self.keys.records()).await?;
-        let mut found: BTreeMap<Key, Bytes> =
+        let mut stored_bodies: BTreeMap<Key, Bytes> =
             records.into_iter().map(|(key, record)| (key, record.body)).collect();
         for (key, body) in bodies {
-            if found.remove(key).as_ref() != Some(body) {
+            if stored_bodies.remove(key).as_ref() != Some(body) {
                 return Err(self.not_as_written(key));
             }
         }
-        match found.into_keys().next() {
+        match stored_bodies.into_keys().next() {
             None => Ok(()),
             Some(key) => Err(self.not_as_written(&key)),
         }

@@ -37,7 +37,7 @@ impl Estate {
         Ok(self.store.get(&self.keys.workspace(DEFAULT_WORKSPACE)?).await?.is_some())
     }
 
-    pub(super) async fn note_retirement(&self) -> Result<(), EstateError> {
+    pub(super) async fn record_retirement(&self) -> Result<(), EstateError> {
         self.note_workspace(DEFAULT_WORKSPACE).await.map(drop)
     }
 

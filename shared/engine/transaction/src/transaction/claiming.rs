@@ -76,8 +76,11 @@ impl Transaction {
     ) -> Result<Vec<Verdict>, TransactionError> {
         self.members = Arc::new(members);
         let body = self.lease.body().await;
-        let mut pending: Vec<(ResourceInstance, Member)> =
-            self.members.iter().map(|(a, m)| (a.clone(), m.clone())).collect();
+        let mut pending: Vec<(ResourceInstance, Member)> = self
+            .members
+            .iter()
+            .map(|(address, member)| (address.clone(), member.clone()))
+            .collect();
         let mut verdicts = Vec::new();
         let mut doubts = Vec::new();
         let mut reading: Option<EstateReading> = None;
@@ -100,7 +103,7 @@ impl Transaction {
             let mut dead = Vec::new();
             let mut needs_records = false;
             for outcome in outcomes {
-                let (address, outcome) = outcome?;
+                let (entry, outcome) = outcome?;
                 match outcome {
                     Outcome::Claimed => continue,
                     Outcome::Refused(verdict) => {
@@ -108,7 +111,7 @@ impl Transaction {
                         continue;
                     }
                     Outcome::InDoubt(doubt) => {
-                        doubts.push((address.0, doubt));
+                        doubts.push((entry.0, doubt));
                         continue;
                     }
                     Outcome::NeedsRecords => needs_records = true,
@@ -116,7 +119,7 @@ impl Transaction {
                     Outcome::Dead(plan) if dead.contains(&plan) => {}
                     Outcome::Dead(plan) => dead.push(plan),
                 }
-                pending.push(address);
+                pending.push(entry);
             }
             // A takeover may leave a doubt and record other creates. Those are not listed as stale,
             // because planning again would not help.
@@ -184,7 +187,8 @@ impl Transaction {
                 RecordKind::Shell | RecordKind::Tombstone => "",
             };
             if revision != &*member.revision.0 {
-                let void = reading.is_some_and(|r| r.version_and_revision(address).1.0.is_empty());
+                let void = reading
+                    .is_some_and(|reading| reading.version_and_revision(address).1.0.is_empty());
                 let verdict = moved(
                     address,
                     &member.revision.0,
@@ -199,7 +203,8 @@ impl Transaction {
                     _ => {}
                 }
             }
-            if let Some(own_claim) = body.claim.as_ref().filter(|c| c.transaction == ours.plan)
+            if let Some(own_claim) =
+                body.claim.as_ref().filter(|claim| claim.transaction == ours.plan)
                 && own_claim.attempt == ours.attempt
             {
                 return Ok(Outcome::Claimed);
@@ -267,10 +272,9 @@ impl Transaction {
                 let stripped = self
                     .estate
                     .amend(&address, |body| {
-                        let ours = body
-                            .claim
-                            .as_ref()
-                            .is_some_and(|c| c.transaction == *plan && c.attempt <= attempt);
+                        let ours = body.claim.as_ref().is_some_and(|claim| {
+                            claim.transaction == *plan && claim.attempt <= attempt
+                        });
                         ours.then(|| body.claim = None).is_some()
                     })
                     .await;

@@ -24,7 +24,7 @@ pub struct CutOffInvocation {
 pub struct CutOffInvocations(Arc<Mutex<Vec<CutOffInvocation>>>);
 
 impl CutOffInvocations {
-    pub(super) fn note(&self, body: &TransactionBody) {
+    pub(super) fn record(&self, body: &TransactionBody) {
         let doubtful = in_doubt(body, None);
         for invocation in &doubtful {
             tracing::warn!(

@@ -227,7 +227,7 @@ impl Lease {
         };
         let stored = shared.estate.store.get(&shared.key).await.ok().flatten();
         let ours = stored
-            .and_then(|r| decode::<TransactionBody>(&shared.key, &r.body).ok())
+            .and_then(|record| decode::<TransactionBody>(&shared.key, &record.body).ok())
             .is_some_and(|body| (body.attempt, body.phase) == (attempt, phase));
         if !ours {
             shared.lost.store(true, Ordering::Release);
@@ -332,19 +332,19 @@ async fn hold(
             Hold::Taken => estate.clock.sleep(LOCK_RETRY_DELAY).await,
         }
     }
-    let found = match estate.store.get(key).await? {
+    let stored = match estate.store.get(key).await? {
         None => None,
         Some(record) => Some(decode::<TransactionBody>(key, &record.body)?),
     };
-    if let Some(stored) = &found
+    if let Some(stored) = &stored
         && stored.phase.is_ended()
     {
         return Err(used(stored));
     }
     Err(TransactionError::Busy {
         plan: request.plan.clone(),
-        holder: found.as_ref().map_or(Holder::Process, Holder::from_transaction),
-        until: found.map_or(estate.clock.seconds() + request.terms.lease, |f| f.lease_until),
+        holder: stored.as_ref().map_or(Holder::Process, Holder::from_transaction),
+        until: stored.map_or(estate.clock.seconds() + request.terms.lease, |body| body.lease_until),
     })
 }
 

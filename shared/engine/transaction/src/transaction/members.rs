@@ -59,7 +59,7 @@ pub fn members(plan: &SavedPlan) -> BTreeMap<ResourceInstance, Member> {
     // Deposed objects come first, so that a change to the current object overrides them in the
     // claim.
     let (deposed, current): (Vec<_>, Vec<_>) =
-        plan.plan.changes.resources.iter().partition(|c| c.deposed.is_some());
+        plan.plan.changes.resources.iter().partition(|change| change.deposed.is_some());
     let mut dependencies = Dependencies::from_plan(&plan.plan);
     for change in deposed.into_iter().chain(current) {
         let Some(member) = members.get_mut(&change.address) else { continue };

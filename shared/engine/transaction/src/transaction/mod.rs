@@ -296,7 +296,7 @@ impl Transaction {
             if header.under_way.contains(&plan) {
                 header.add_durations(&self.observed);
                 if let Some(history) = history {
-                    history.note_in(header);
+                    history.record_in(header);
                 }
                 let before = header.under_way.len();
                 header.under_way.retain(|other| *other != plan && !finished.contains(other));

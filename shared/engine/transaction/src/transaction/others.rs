@@ -49,7 +49,7 @@ impl Others {
             .records
             .values()
             .filter_map(|f| f.claim.as_ref())
-            .map(|c| &c.transaction)
+            .map(|claim| &claim.transaction)
             .collect();
         let under_way: Vec<PlanId> =
             header.under_way.iter().filter(|plan| claiming.contains(plan)).cloned().collect();

@@ -62,7 +62,8 @@ impl Committed {
         let mut progress = Progress::default();
         let mut in_doubt = Vec::new();
         for (address, facts) in &reading.records {
-            if let Some(claim) = facts.claim.as_ref().filter(|c| c.transaction == transaction.plan)
+            if let Some(claim) =
+                facts.claim.as_ref().filter(|claim| claim.transaction == transaction.plan)
             {
                 let state = reading.state.instances.get(address).cloned().unwrap_or_default();
                 let member =

@@ -94,7 +94,7 @@ impl Transaction {
             }
             Phase::Done | Phase::Rejected | Phase::Waiting => return Ok(Unsettled::default()),
         }
-        self.cut_off.note(&body);
+        self.cut_off.record(&body);
         self.release_claims(&key, &body, settler).await
     }
 
@@ -235,7 +235,7 @@ impl Transaction {
         let Some(body) = fenced else {
             return Err(EstateError::Contended { key, attempts: ROUNDS }.into());
         };
-        self.cut_off.note(&body);
+        self.cut_off.record(&body);
         self.outlast_calls(&body).await?;
         self.release_claims(&key, &body, None).await?.check(|_| true)?;
         let reading = estate.read().await?;
@@ -347,7 +347,7 @@ impl Transaction {
         let written = swap(&*estate.store, &key, encode(&key, &body)?, &record.version).await?;
         let buried = matches!(written, Swapped::Written(_));
         if buried {
-            self.cut_off.note(&body);
+            self.cut_off.record(&body);
         }
         Ok(buried)
     }
@@ -370,7 +370,7 @@ impl Transaction {
             let in_flight = InFlight {
                 address: address.clone(),
                 claim: claim.clone(),
-                recorded: recorded.map(|s| (**s).clone()).unwrap_or_default(),
+                recorded: recorded.map(|state| (**state).clone()).unwrap_or_default(),
                 quiet: dead.quiet_from.get(&claim.attempt).copied().unwrap_or_default(),
             };
             let reservation =
@@ -510,7 +510,7 @@ fn may_change_an_object(claim: &Claim) -> bool {
 fn open_claims(reading: &EstateReading, dead: &PlanId) -> Vec<ResourceInstance> {
     let open = |facts: &RecordFacts| {
         let claim = facts.claim.as_ref();
-        claim.is_some_and(|c| c.transaction == *dead && c.state != ClaimState::Done)
+        claim.is_some_and(|claim| claim.transaction == *dead && claim.state != ClaimState::Done)
     };
     reading
         .records

@@ -76,20 +76,20 @@ impl<'a> Composition<'a> {
         &mut self,
         schemas: &BTreeMap<Arc<str>, Attribute>,
         object: &Value,
-        given: Option<&Value>,
+        overrides: Option<&Value>,
     ) -> BTreeMap<Arc<str>, Value> {
         let mut attributes = BTreeMap::new();
         for (name, schema) in schemas {
             let value = object.attribute(name);
             let value = value.unwrap_or_else(|| Value::null(schema.implied_type()));
-            let overrides = member(given, name);
+            let overrides = member(overrides, name);
             let value = self.within(name, |this| this.attribute(schema, value, overrides.as_ref()));
             attributes.insert(name.clone(), value);
         }
         attributes
     }
 
-    fn attribute(&mut self, schema: &Attribute, value: Value, given: Option<&Value>) -> Value {
+    fn attribute(&mut self, schema: &Attribute, value: Value, overrides: Option<&Value>) -> Value {
         if schema.write_only {
             return Value::null(schema.implied_type());
         }
@@ -98,7 +98,7 @@ impl<'a> Composition<'a> {
             Missing::Unknown => !value.is_known(),
         };
         if schema.computed && missing {
-            return match (self.known, given) {
+            return match (self.known, overrides) {
                 (false, _) => Value::unknown(schema.implied_type()),
                 (true, Some(overrides)) => self.filled(overrides, &schema.implied_type()),
                 (true, None) => self.generate_value(&schema.implied_type()),
@@ -106,7 +106,7 @@ impl<'a> Composition<'a> {
         }
         match &schema.ty {
             AttributeType::Plain(_) => value,
-            AttributeType::Nested(nested) => self.nested_attributes(nested, &value, given),
+            AttributeType::Nested(nested) => self.nested_attributes(nested, &value, overrides),
         }
     }
 
@@ -181,8 +181,8 @@ impl<'a> Composition<'a> {
     }
 
     /// Converts a given value to a type, and generates the attributes that its objects lack.
-    fn filled(&mut self, given: &Value, ty: &Type) -> Value {
-        if let (Type::Object(object), Some(map)) = (ty, given.as_map()) {
+    fn filled(&mut self, overrides: &Value, ty: &Type) -> Value {
+        if let (Type::Object(object), Some(map)) = (ty, overrides.as_map()) {
             let attributes = object.attributes.iter().map(|(name, ty)| {
                 let value = self.within(name, |this| match map.get(name) {
                     Some(overrides) => this.filled(overrides, ty),
@@ -197,7 +197,7 @@ impl<'a> Composition<'a> {
             _ => None,
         };
         if let Some(element) = element {
-            match (ty, given.as_slice(), given.as_map()) {
+            match (ty, overrides.as_slice(), overrides.as_map()) {
                 (Type::List(_), Some(items), _) => {
                     let items = items.iter().map(|item| self.filled(item, &element)).collect();
                     return Value::list((*element).clone(), items);
@@ -216,7 +216,7 @@ impl<'a> Composition<'a> {
                 _ => {}
             }
         }
-        match convert(given, ty) {
+        match convert(overrides, ty) {
             Ok(value) => value,
             Err(error) => {
                 let place = self.given.map(|double| double.place.clone()).unwrap_or_default();

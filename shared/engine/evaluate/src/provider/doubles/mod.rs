@@ -73,7 +73,7 @@ impl Doubles {
     }
 
     /// The overridden outputs of a module instance.
-    pub(crate) fn of_module(&self, module: &ModuleInstance) -> Option<&Value> {
+    pub(crate) fn for_module(&self, module: &ModuleInstance) -> Option<&Value> {
         if self.modules.is_empty() {
             return None;
         }
@@ -82,7 +82,7 @@ impl Doubles {
     }
 
     /// The mock of a provider configuration, or `real` if it is not mocked.
-    pub(crate) fn of_provider(
+    pub(crate) fn for_provider(
         &self,
         address: &ProviderConfigAddress,
         real: Arc<dyn Provider>,
@@ -103,7 +103,7 @@ impl Doubles {
     }
 
     /// The provider to call for one instance, with its mocks and overrides applied.
-    pub(crate) fn of_instance(
+    pub(crate) fn for_instance(
         &self,
         address: &ProviderConfigAddress,
         running: &Arc<dyn Provider>,

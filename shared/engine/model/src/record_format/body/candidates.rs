@@ -48,8 +48,8 @@ impl Claim {
     /// The `current` object as a candidate, if an earlier release
     /// [found it](Claim::holds_found_object).
     pub fn found_object(&self, current: Option<&StoredObject>) -> Option<Candidate> {
-        let found_object =
-            current.filter(|o| self.holds_found_object(o.status == ObjectStatus::Tainted))?;
+        let found_object = current
+            .filter(|object| self.holds_found_object(object.status == ObjectStatus::Tainted))?;
         Some(Candidate::recorded_by_name(
             &found_object.attributes,
             !found_object.sensitive_paths.is_empty(),
@@ -68,10 +68,10 @@ impl InstanceBody {
     /// Turns an object that an earlier release [found](Claim::holds_found_object) into a doubt.
     /// Returns whether there was one.
     pub fn doubt_found_object(&mut self, claim: &Claim, since: i64) -> bool {
-        let found = self
+        let found_object = self
             .object
-            .take_if(|o| claim.holds_found_object(o.status == ObjectStatusBody::Tainted));
-        let Some(found_object) = found else { return false };
+            .take_if(|object| claim.holds_found_object(object.status == ObjectStatusBody::Tainted));
+        let Some(found_object) = found_object else { return false };
         if self.deposed.is_empty() {
             self.kind = RecordKind::Tombstone;
             self.revision = String::new();

@@ -297,7 +297,11 @@ impl InstanceBody {
     pub fn minimal(&self) -> InstanceBody {
         InstanceBody {
             object: self.object.as_ref().map(ObjectBody::minimal),
-            deposed: self.deposed.iter().map(|(k, o)| (k.clone(), o.minimal())).collect(),
+            deposed: self
+                .deposed
+                .iter()
+                .map(|(key, object)| (key.clone(), object.minimal()))
+                .collect(),
             ..self.clone()
         }
     }

@@ -130,7 +130,8 @@ impl PlanForm {
             };
             Some((provider.to_string(), mode, ty.clone(), SchemaForm::from(&**schema)))
         });
-        let providers = saved.providers.iter().map(|(a, p)| (a.to_string(), p.clone()));
+        let providers =
+            saved.providers.iter().map(|(address, locked)| (address.to_string(), locked.clone()));
         let imports = plan.imports.iter().map(|(address, key)| {
             Ok::<_, SavedPlanError>((address.to_string(), ImportForm::from_key(address, key)?))
         });
@@ -141,9 +142,12 @@ impl PlanForm {
             expires: saved.expires,
             engine: saved.engine.clone(),
             estate: saved.estate.to_string(),
-            lineage: saved.lineage.as_ref().map(|l| l.0.clone()),
+            lineage: saved.lineage.as_ref().map(|lineage| lineage.0.clone()),
             serial: saved.serial,
-            files: files.iter().map(|(p, c)| (p.clone(), ByteBuf::from(c.to_vec()))).collect(),
+            files: files
+                .iter()
+                .map(|(path, content)| (path.clone(), ByteBuf::from(content.to_vec())))
+                .collect(),
             providers: providers.collect(),
             write_set: from_set(&saved.write_set)?,
             read_set: from_set(&saved.read_set)?,
@@ -198,8 +202,10 @@ impl PlanForm {
             let paths = paths.into_iter().map(PathForm::into_path).collect::<Result<_, _>>()?;
             Ok::<_, SavedPlanError>((instance(&address)?, paths))
         });
-        let providers =
-            self.providers.into_iter().map(|(a, p)| Ok::<_, SavedPlanError>((provider(&a)?, p)));
+        let providers = self
+            .providers
+            .into_iter()
+            .map(|(address, locked)| Ok::<_, SavedPlanError>((provider(&address)?, locked)));
         let variables = self
             .variables
             .into_iter()
@@ -276,7 +282,8 @@ impl PlanForm {
         };
         let snapshot: Vec<Verdict> =
             serde_json::from_slice(&self.snapshot).map_err(|_| damaged("a verdict"))?;
-        let files = self.files.into_iter().map(|(p, c)| (p, Bytes::from(c.into_vec())));
+        let files =
+            self.files.into_iter().map(|(path, content)| (path, Bytes::from(content.into_vec())));
         Ok(SavedPlan {
             id: self.id,
             created: self.created,

@@ -88,8 +88,16 @@ impl From<SchemaForm> for Schema {
 impl From<&Block> for BlockForm {
     fn from(block: &Block) -> BlockForm {
         BlockForm {
-            attributes: block.attributes.iter().map(|(k, a)| (k.clone(), a.into())).collect(),
-            blocks: block.blocks.iter().map(|(k, b)| (k.clone(), b.into())).collect(),
+            attributes: block
+                .attributes
+                .iter()
+                .map(|(name, attribute)| (name.clone(), attribute.into()))
+                .collect(),
+            blocks: block
+                .blocks
+                .iter()
+                .map(|(name, nested)| (name.clone(), nested.into()))
+                .collect(),
             description: block.description.as_ref().map(Into::into),
             deprecated: block.deprecated,
         }
@@ -98,8 +106,12 @@ impl From<&Block> for BlockForm {
 impl From<BlockForm> for Block {
     fn from(form: BlockForm) -> Block {
         Block {
-            attributes: form.attributes.into_iter().map(|(k, a)| (k, a.into())).collect(),
-            blocks: form.blocks.into_iter().map(|(k, b)| (k, b.into())).collect(),
+            attributes: form
+                .attributes
+                .into_iter()
+                .map(|(name, attribute)| (name, attribute.into()))
+                .collect(),
+            blocks: form.blocks.into_iter().map(|(name, nested)| (name, nested.into())).collect(),
             description: form.description.map(Into::into),
             deprecated: form.deprecated,
         }
@@ -130,7 +142,11 @@ impl From<&Attribute> for AttributeForm {
                 AttributeType::Plain(ty) => AttributeTypeForm::Plain(ty.into()),
                 AttributeType::Nested(nested) => AttributeTypeForm::Nested(
                     nested.nesting.into(),
-                    nested.attributes.iter().map(|(k, a)| (k.clone(), a.into())).collect(),
+                    nested
+                        .attributes
+                        .iter()
+                        .map(|(name, attribute)| (name.clone(), attribute.into()))
+                        .collect(),
                 ),
             },
             required: attribute.required,
@@ -151,7 +167,10 @@ impl From<AttributeForm> for Attribute {
                 AttributeTypeForm::Nested(nesting, attributes) => {
                     AttributeType::Nested(NestedAttributes {
                         nesting: nesting.into(),
-                        attributes: attributes.into_iter().map(|(k, a)| (k, a.into())).collect(),
+                        attributes: attributes
+                            .into_iter()
+                            .map(|(name, attribute)| (name, attribute.into()))
+                            .collect(),
                     })
                 }
             },
@@ -222,7 +241,7 @@ impl From<&Type> for TypeForm {
             Type::Map(t) => TypeForm::Map(Box::new((&**t).into())),
             Type::Tuple(ts) => TypeForm::Tuple(ts.iter().map(Into::into).collect()),
             Type::Object(o) => TypeForm::Object(
-                o.attributes.iter().map(|(k, t)| (k.clone(), t.into())).collect(),
+                o.attributes.iter().map(|(name, ty)| (name.clone(), ty.into())).collect(),
                 o.optional.clone(),
             ),
         }
@@ -240,7 +259,7 @@ impl From<TypeForm> for Type {
             TypeForm::Map(t) => Type::map((*t).into()),
             TypeForm::Tuple(ts) => Type::tuple(ts.into_iter().map(Into::into).collect::<Vec<_>>()),
             TypeForm::Object(attributes, optional) => Type::Object(Arc::new(values::ObjectType {
-                attributes: attributes.into_iter().map(|(k, t)| (k, t.into())).collect(),
+                attributes: attributes.into_iter().map(|(name, ty)| (name, ty.into())).collect(),
                 optional,
             })),
         }

@@ -79,7 +79,7 @@ impl StateForm {
             Ok::<_, SavedPlanError>((name.clone(), form))
         });
         Ok(StateForm {
-            lineage: state.lineage.as_ref().map(|l| l.0.clone()),
+            lineage: state.lineage.as_ref().map(|lineage| lineage.0.clone()),
             serial: state.serial,
             instances: instances.collect::<Result<_, _>>()?,
             outputs: outputs.collect::<Result<_, _>>()?,

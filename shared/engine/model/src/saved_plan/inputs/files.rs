@@ -36,9 +36,9 @@ impl FileDigests {
                 .collect::<Vec<_>>()
         };
         [
-            changed(&self.contents, &|path| of_content(&files.read(path))),
-            changed(&self.listings, &|path| of_listing(&files.read_directory(path))),
-            changed(&self.kinds, &|path| of_kind(&files.kind(path))),
+            changed(&self.contents, &|path| digest_content(&files.read(path))),
+            changed(&self.listings, &|path| digest_listing(&files.read_directory(path))),
+            changed(&self.kinds, &|path| digest_kind(&files.kind(path))),
         ]
         .concat()
     }
@@ -69,26 +69,26 @@ fn failure() -> InputDigest {
     InputDigest(String::new())
 }
 
-pub(super) fn of_bytes(bytes: &[u8]) -> InputDigest {
+pub(super) fn digest_bytes(bytes: &[u8]) -> InputDigest {
     InputDigest(hex::encode(Sha256::digest(bytes)))
 }
 
-fn of_content(content: &io::Result<Vec<u8>>) -> InputDigest {
-    content.as_deref().map_or_else(|_| failure(), of_bytes)
+fn digest_content(content: &io::Result<Vec<u8>>) -> InputDigest {
+    content.as_deref().map_or_else(|_| failure(), digest_bytes)
 }
 
-fn of_listing(entries: &io::Result<Vec<DirectoryEntry>>) -> InputDigest {
+fn digest_listing(entries: &io::Result<Vec<DirectoryEntry>>) -> InputDigest {
     let Ok(entries) = entries else { return failure() };
     let mut bytes = Vec::new();
     for entry in entries {
         bytes.extend_from_slice(entry.name.as_encoded_bytes());
         bytes.extend([0, entry.kind as u8]);
     }
-    of_bytes(&bytes)
+    digest_bytes(&bytes)
 }
 
-fn of_kind(kind: &io::Result<FileKind>) -> InputDigest {
-    kind.as_ref().map_or_else(|_| failure(), |kind| of_bytes(&[*kind as u8]))
+fn digest_kind(kind: &io::Result<FileKind>) -> InputDigest {
+    kind.as_ref().map_or_else(|_| failure(), |kind| digest_bytes(&[*kind as u8]))
 }
 
 /// Identifies a function call and the path that it reads.
@@ -125,11 +125,17 @@ impl RecordedFiles<'_> {
 
 impl FileSystem for RecordedFiles<'_> {
     fn read(&self, path: &Path) -> io::Result<Vec<u8>> {
-        let content =
-            self.keep(|digests| &mut digests.contents, path, self.files.read(path), of_content)?;
+        let content = self.keep(
+            |digests| &mut digests.contents,
+            path,
+            self.files.read(path),
+            digest_content,
+        )?;
         let mut digests = write(self.digests);
         digests.calls.insert(call_key(&self.site, &key(path)));
-        digests.repeated.extend(self.is_repeated.then(|| key(path)));
+        if self.is_repeated {
+            digests.repeated.insert(key(path));
+        }
         Ok(content)
     }
 
@@ -138,12 +144,12 @@ impl FileSystem for RecordedFiles<'_> {
             |digests| &mut digests.listings,
             path,
             self.files.read_directory(path),
-            of_listing,
+            digest_listing,
         )
     }
 
     fn kind(&self, path: &Path) -> io::Result<FileKind> {
-        self.keep(|digests| &mut digests.kinds, path, self.files.kind(path), of_kind)
+        self.keep(|digests| &mut digests.kinds, path, self.files.kind(path), digest_kind)
     }
 }
 
@@ -164,7 +170,7 @@ impl FileSystem for GuardedFiles<'_> {
         let is_guarded = self.planned.calls.contains(&call_key(&self.site, &path))
             && !self.exempt.contains(&path);
         match self.planned.contents.get(&path) {
-            Some(planned) if is_guarded && *planned != of_bytes(&content) => {
+            Some(planned) if is_guarded && *planned != digest_bytes(&content) => {
                 let problem = format!(
                     "the file has changed since the plan was made; run `{PLUMB} plan` again to use its new content"
                 );

@@ -6,7 +6,7 @@ pub use super::named_files::is_temporary;
 use super::PlanInputs;
 use super::effects::{may_write_files, path_argument, runs_program};
 use super::file_users::FileUsers;
-use super::files::of_bytes;
+use super::files::digest_bytes;
 use super::named_files::{Named, NamedFiles, disk_with};
 use crate::plan::Plan;
 use crate::plan::changes::Action;
@@ -120,8 +120,8 @@ impl WrittenFile {
 fn content_digest(files: &dyn FileSystem, path: &str) -> Option<(InputDigest, bool)> {
     let files = disk_with(files, Path::new(path));
     match files.kind(Path::new(path)).ok()? {
-        FileKind::File => Some((of_bytes(&files.read(Path::new(path)).ok()?), false)),
-        FileKind::Directory => Some((of_bytes(&[]), true)),
+        FileKind::File => Some((digest_bytes(&files.read(Path::new(path)).ok()?), false)),
+        FileKind::Directory => Some((digest_bytes(&[]), true)),
         FileKind::Other => None,
     }
 }
@@ -172,16 +172,16 @@ impl WrittenFiles<'_> {
         };
         for address in self.plan.refreshed.keys() {
             if self.configuration.resource(&address.config()).is_some_and(runs_program) {
-                let files = self.of_program(address, &usage).filter(|files| !files.is_empty());
+                let files = self.program_files(address, &usage).filter(|files| !files.is_empty());
                 programs.extend(files.map(|files| (address.to_string(), files)));
-            } else if let Some(file) = self.of_archive(address, &usage) {
+            } else if let Some(file) = self.archive_file(address, &usage) {
                 archives.insert(address.to_string(), file);
             }
         }
         (archives, programs)
     }
 
-    fn of_archive(&self, address: &ResourceInstance, usage: &Usage<'_>) -> Option<WrittenFile> {
+    fn archive_file(&self, address: &ResourceInstance, usage: &Usage<'_>) -> Option<WrittenFile> {
         let argument_path = values::Path::attribute(path_argument(&address.resource)?);
         let arguments = self.plan.refreshed.get(address)?.configuration.as_ref()?;
         let value = archive_path(&address.resource, arguments)?;
@@ -204,7 +204,7 @@ impl WrittenFiles<'_> {
         self.file(path, value.marks().is_secret(), is_used)
     }
 
-    fn of_program(
+    fn program_files(
         &self,
         address: &ResourceInstance,
         usage: &Usage<'_>,

@@ -3,7 +3,7 @@
 //! the planned value, and validation refuses the plan.
 
 use super::{ChangedInputs, DataSources, FreshInputs, Scoped, VOLATILITY_PAUSE};
-use crate::input_digests::provider_arguments::{listed, member_path, of_provider};
+use crate::input_digests::provider_arguments::{digest_provider, listed, member_path};
 use engine_evaluate::evaluation::provider_configuration::{
     adjusted_provider, instance_arguments, provider,
 };
@@ -212,7 +212,7 @@ impl FreshInputs {
 async fn arguments(context: &Arc<EvalContext>, address: &ProviderConfigAddress) -> Providers {
     let context = context.clone();
     let address = address.clone();
-    evaluating(move || of_provider(&context, &address)).await
+    evaluating(move || digest_provider(&context, &address)).await
 }
 
 /// The values that differ from the plan in the same way in two reads. If there are none, a value

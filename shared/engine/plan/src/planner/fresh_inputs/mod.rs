@@ -139,10 +139,14 @@ impl FreshInputs {
         let mut edges = Vec::new();
         while let Some(id) = pending.pop() {
             let scope = self.scope_graph(graph.vertex(id));
-            for needed in scope.ids().map(|id| scope.vertex(id)).filter(|v| takes_inputs(v)) {
+            for needed in
+                scope.ids().map(|id| scope.vertex(id)).filter(|vertex| takes_inputs(vertex))
+            {
                 let is_new = graph.id(needed).is_none();
                 let needed = graph.add(needed.clone());
-                pending.extend(is_new.then_some(needed));
+                if is_new {
+                    pending.push(needed);
+                }
                 edges.push((id, needed));
             }
         }

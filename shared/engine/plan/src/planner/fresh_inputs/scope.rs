@@ -40,11 +40,13 @@ pub(super) fn value_graph(
         });
         for (vertex, depends_on, expressions) in outputs.chain(calls) {
             let id = edges.graph.add(vertex);
-            for named in edges.depended(node, depends_on) {
-                let dependency = edges.graph.add(named);
+            for dependency in edges.depended(node, depends_on) {
+                let dependency = edges.graph.add(dependency);
                 edges.graph.disconnect(id, dependency);
             }
-            expressions.into_iter().for_each(|expression| edges.refer(id, node, expression));
+            for expression in expressions {
+                edges.refer(id, node, expression);
+            }
         }
         for block in node.module.resources.values() {
             let resource = block.address.in_module(&node.path);
@@ -161,7 +163,7 @@ impl Scope {
             evaluating(move || {
                 let body = &declared.block()?.config;
                 let schema = &declared.schema.block;
-                context.evaluate(&module, &data, None, |e| e.body(body, schema))
+                context.evaluate(&module, &data, None, |evaluation| evaluation.body(body, schema))
             })
             .await?
         };

@@ -65,7 +65,7 @@ impl Endpoint {
 
     /// This endpoint made absolute within one instance of the declaring module.
     pub(super) fn within(&self, module: &ModuleInstance) -> Endpoint {
-        let inside = |rest: &ModuleInstance| joined(&module.0, &rest.0);
+        let inside = |rest: &ModuleInstance| join_steps(&module.0, &rest.0);
         match self {
             Endpoint::Call(caller, name) => Endpoint::Call(inside(caller), name.clone()),
             Endpoint::Module(rest) => Endpoint::Module(inside(rest)),
@@ -137,7 +137,7 @@ impl Endpoint {
     }
 }
 
-fn joined(before: &[ModuleStep], after: &[ModuleStep]) -> ModuleInstance {
+fn join_steps(before: &[ModuleStep], after: &[ModuleStep]) -> ModuleInstance {
     ModuleInstance(before.iter().chain(after).cloned().collect())
 }
 

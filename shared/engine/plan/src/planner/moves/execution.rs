@@ -27,7 +27,7 @@ impl Addresses {
             blocked: BTreeSet::new(),
         };
         let managed = previous.instances.keys();
-        for address in managed.filter(|a| a.resource.mode == ResourceMode::Managed) {
+        for address in managed.filter(|address| address.resource.mode == ResourceMode::Managed) {
             addresses.put(address.clone(), address.clone());
         }
         addresses
@@ -147,7 +147,9 @@ impl Addresses {
         let first = ConfigResource { module: path.clone(), resource: least_resource() };
         let mut by_module = BTreeMap::<ModuleInstance, Vec<ResourceInstance>>::new();
         let inside = self.by_resource.range(first..);
-        for (_, instances) in inside.take_while(|(r, _)| r.module.0.starts_with(&path.0)) {
+        for (_, instances) in
+            inside.take_while(|(resource, _)| resource.module.0.starts_with(&path.0))
+        {
             for instance in instances.iter().filter(|i| selects_prefix(&steps, &i.module.0)) {
                 by_module.entry(instance.module.clone()).or_default().push(instance.clone());
             }

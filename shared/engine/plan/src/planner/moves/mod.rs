@@ -91,7 +91,10 @@ impl Moves {
     /// The span of the statement that moves something to this address or to a module that contains
     /// it.
     pub(crate) fn statement_of(&self, address: &ResourceInstance) -> Option<Span> {
-        self.statements.iter().find(|s| s.leads_to(address)).map(|s| s.span)
+        self.statements
+            .iter()
+            .find(|statement| statement.leads_to(address))
+            .map(|statement| statement.span)
     }
 
     /// Validates the `moved` blocks. The configuration must already be expanded.
@@ -101,14 +104,15 @@ impl Moves {
 
     /// The warning about moves whose destination was occupied.
     pub(crate) fn blocked(&self) -> Option<Diagnostic> {
-        (!self.blocked.is_empty()).then(|| {
-            Diagnostic::warning(
-                "Unresolved resource instance address changes",
-                format!(
-                    "Plumbline tried to adjust resource instance addresses in the records based on change information recorded in the configuration, but some adjustments did not succeed due to existing objects already at the intended addresses:{}\n\nPlumbline has planned to destroy these objects. If Plumbline's proposed changes aren't appropriate, you must first resolve the conflicts and then create a new plan.",
-                    self.blocked.concat()
-                ),
-            )
-        })
+        if self.blocked.is_empty() {
+            return None;
+        }
+        Some(Diagnostic::warning(
+            "Unresolved resource instance address changes",
+            format!(
+                "Plumbline tried to adjust resource instance addresses in the records based on change information recorded in the configuration, but some adjustments did not succeed due to existing objects already at the intended addresses:{}\n\nPlumbline has planned to destroy these objects. If Plumbline's proposed changes aren't appropriate, you must first resolve the conflicts and then create a new plan.",
+                self.blocked.concat()
+            ),
+        ))
     }
 }

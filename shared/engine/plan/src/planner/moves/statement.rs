@@ -50,7 +50,9 @@ pub(super) fn implied(
     stated: &[Statement],
 ) -> Vec<(ResourceInstance, ResourceInstance)> {
     let mut statements = Vec::new();
-    for address in previous.instances.keys().filter(|a| a.resource.mode == ResourceMode::Managed) {
+    for address in
+        previous.instances.keys().filter(|address| address.resource.mode == ResourceMode::Managed)
+    {
         let module = implied_module(configuration, &address.module, stated);
         let mut key = implied_key(&address.key, || {
             configuration.resource(&address.config()).map(|block| &block.repetition)
@@ -193,7 +195,8 @@ impl Statement {
     /// Both ends for the message about cycles, where `[*]` stands for any key.
     pub(super) fn pattern(&self) -> String {
         let endpoint_pattern = |end: &Endpoint| {
-            let modules: String = self.module.0.iter().map(|n| format!("module.{n}[*].")).collect();
+            let modules: String =
+                self.module.0.iter().map(|name| format!("module.{name}[*].")).collect();
             let has_any_key = matches!(end, Endpoint::Call(..) | Endpoint::Resource(_));
             format!("{modules}{end}{}", if has_any_key { "[*]" } else { "" })
         };

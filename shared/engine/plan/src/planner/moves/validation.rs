@@ -36,7 +36,9 @@ pub(super) fn validate(
             let mut lines: Vec<String> = cycle
                 .iter()
                 .filter_map(|index| statements.get(*index))
-                .map(|s| format!("\n  - {}: {}", place(context, s.span), s.pattern()))
+                .map(|statement| {
+                    format!("\n  - {}: {}", place(context, statement.span), statement.pattern())
+                })
                 .collect();
             lines.sort();
             diagnostics.push(Diagnostic::error(

@@ -90,20 +90,26 @@ pub(super) fn reads(walk: &PlanWalk, plan: &Plan) -> (Reads, Assumptions) {
     let invocations = &plan.changes.actions.all;
     let logs = walk.context.logs.take();
     let mut search = Search::new(walk, &logs, Use::Planned);
-    plan.effective_changes().for_each(|change| search.arguments(change));
-    invocations.iter().for_each(|invocation| search.invocation(invocation));
+    for change in plan.effective_changes() {
+        search.arguments(change);
+    }
+    for invocation in invocations {
+        search.invocation(invocation);
+    }
     search.run();
     let mut assumptions = Assumptions::default();
     if walk.context.inputs.recording.is_some() {
         let mentions = &Mentions::new(&walk.context.configuration, plan);
-        assumptions.footprints = footprints::of_changes(&walk.context, plan, mentions);
+        assumptions.footprints = footprints::for_changes(&walk.context, plan, mentions);
         assumptions.output_uses = search.output_uses(plan, mentions);
         search.data_sources_of_outputs(plan);
     }
     // The sets that only a `for_each` reads are left out: another module instance changes none of
     // the instances that the plan has.
     assumptions.module_sets = std::mem::take(&mut search.module_sets);
-    plan.effective_changes().for_each(|change| search.change(change));
+    for change in plan.effective_changes() {
+        search.change(change);
+    }
     search.dependents(changes);
     search.run();
     search.purpose = Use::Configuring;
@@ -234,11 +240,11 @@ impl<'a> Search<'a> {
             Reader::Named(module, Named::Variable(name)) | Reader::Validation(module, name) => {
                 node(module)
                     .and_then(|node| node.module.variables.get(name))
-                    .is_some_and(|v| v.ephemeral)
+                    .is_some_and(|variable| variable.ephemeral)
             }
             Reader::Named(module, Named::Output(name)) => node(module)
                 .and_then(|node| node.module.outputs.get(name))
-                .is_some_and(|o| o.ephemeral),
+                .is_some_and(|output| output.ephemeral),
             _ => false,
         }
     }
@@ -271,12 +277,17 @@ impl<'a> Search<'a> {
         // The set of attributes is static, but their names may come from expressions.
         self.part(&reader, &log.common, &[], Extent::Value);
         if let Some(rest) = ReadStep::within_any_element(&path) {
-            return attributes.values().for_each(|part| self.part(&reader, part, rest, extent));
+            for part in attributes.values() {
+                self.part(&reader, part, rest, extent);
+            }
+            return;
         }
         match path.split_first() {
             None if extent == Extent::Keys => {}
             None => {
-                attributes.values().for_each(|part| self.part(&reader, part, &[], Extent::Value));
+                for part in attributes.values() {
+                    self.part(&reader, part, &[], Extent::Value);
+                }
             }
             Some((step, rest)) => {
                 if let Some(part) = attributes.get(&*name_of(step)) {

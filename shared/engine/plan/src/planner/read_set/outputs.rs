@@ -97,7 +97,9 @@ impl Search<'_> {
 
     fn separately(&self, readers: impl IntoIterator<Item = Reader>) -> Self {
         let mut search = Search::new(self.walk, self.logs, Use::Planned);
-        readers.into_iter().for_each(|reader| search.visit(reader, Steps::new(), Extent::Value));
+        for reader in readers {
+            search.visit(reader, Steps::new(), Extent::Value);
+        }
         search.run();
         search
     }

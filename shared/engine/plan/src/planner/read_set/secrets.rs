@@ -58,7 +58,11 @@ pub(super) fn mark(
                 let whole_object = ReadPath { path: Path::root(), planned: hidden(planned) };
                 *looked_at = LookedAt::Paths(vec![whole_object]);
             }
-            LookedAt::Paths(paths) => paths.iter_mut().for_each(|read| mark_path(read, &secrets)),
+            LookedAt::Paths(paths) => {
+                for read in paths {
+                    mark_path(read, &secrets);
+                }
+            }
             LookedAt::Configuring(_) => {}
         }
     }
@@ -78,7 +82,9 @@ fn is_declared_secret(walk: &PlanWalk, reader: &Reader) -> bool {
     let Reader::Named(module, named) = reader else { return false };
     let Some(node) = walk.context.node(&module.path()) else { return false };
     match named {
-        Named::Variable(name) => node.module.variables.get(name).is_some_and(|v| v.is_secret()),
+        Named::Variable(name) => {
+            node.module.variables.get(name).is_some_and(|variable| variable.is_secret())
+        }
         Named::Output(name) => {
             node.module.outputs.get(name).is_some_and(|output| output.sensitive || output.ephemeral)
         }

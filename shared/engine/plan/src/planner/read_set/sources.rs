@@ -14,7 +14,7 @@ pub(crate) struct Sources(pub(crate) Vec<(ResourceInstance, Path)>);
 
 impl Sources {
     /// The sources of an expression that was evaluated in `module`.
-    pub(crate) fn of_reads<'r>(
+    pub(crate) fn from_reads<'r>(
         walk: &PlanWalk,
         module: &ModuleInstance,
         reads: impl IntoIterator<Item = &'r Read>,
@@ -29,7 +29,7 @@ impl Sources {
     }
 
     /// The sources of an instance's arguments.
-    pub(crate) fn of_instance(walk: &PlanWalk, address: &ResourceInstance) -> Sources {
+    pub(crate) fn for_instance(walk: &PlanWalk, address: &ResourceInstance) -> Sources {
         Sources::search(walk, |search| {
             search.visit(Reader::Instance(address.clone()), Steps::new(), Extent::Value);
             search.visit(Reader::Expansion(address.containing()), Steps::new(), Extent::Keys);
@@ -37,14 +37,14 @@ impl Sources {
     }
 
     /// The sources of the ID or identity that an instance is imported by.
-    pub(crate) fn of_import(walk: &PlanWalk, address: &ResourceInstance) -> Sources {
+    pub(crate) fn for_import(walk: &PlanWalk, address: &ResourceInstance) -> Sources {
         Sources::search(walk, |search| {
             search.visit(Reader::Import(address.clone()), Steps::new(), Extent::Value);
         })
     }
 
     /// The sources of a resource's keys, and of the arguments of its instances that change.
-    pub(crate) fn of_resource(walk: &PlanWalk, resource: &ConfigResource) -> Sources {
+    pub(crate) fn for_resource(walk: &PlanWalk, resource: &ConfigResource) -> Sources {
         Sources::search(walk, |search| {
             for address in walk.plan_graph.recorded.get(resource).into_iter().flatten() {
                 search.existence_of(&address.module);

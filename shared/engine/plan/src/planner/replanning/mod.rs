@@ -12,7 +12,7 @@ mod unset;
 use super::early_reads::EarlyReads;
 use super::read_set::{Readers, readers};
 use super::{Forgotten, Outcome, PlanOptions, PlanWalk, Rehearsed, rereading};
-use crate::input_digests::changes::{of_changes, of_outputs};
+use crate::input_digests::changes::{digest_changes, digest_outputs};
 use crate::planner::fresh_inputs::FreshInputs;
 use crate::planner::moves::Moves;
 use engine_evaluate::evaluation::{EvalContext, Reader, evaluating};
@@ -182,13 +182,11 @@ impl Pass {
             rehearsed: Rehearsed::default(),
         });
         // `replace_triggered_by` and data sources ask what other resources will do.
-        saved
-            .plan
-            .changes
-            .resources
-            .iter()
-            .filter(|c| c.action != Action::Read)
-            .for_each(|change| plan.outcome.change(change.clone()));
+        for change in &saved.plan.changes.resources {
+            if change.action != Action::Read {
+                plan.outcome.change(change.clone());
+            }
+        }
         for (address, key) in &saved.plan.imports {
             plan.outcome.imported(address.clone(), key.clone());
         }
@@ -297,14 +295,14 @@ impl Walk {
         });
         let mut changes = saved.canonicalize(changes, &results.imports, &invocations);
         if context.inputs.planned.is_some() {
-            let inputs = of_changes(context, &saved.plan, &results.changes, &invocations);
+            let inputs = digest_changes(context, &saved.plan, &results.changes, &invocations);
             changes = with_inputs(changes, &inputs.parts);
         }
         Replanned {
             changes,
             outputs: match self.pass.goal {
                 Goal::Changes | Goal::Files => Parts::new(),
-                Goal::Outputs => of_outputs(context, &saved.plan),
+                Goal::Outputs => digest_outputs(context, &saved.plan),
             },
             skipped: skipped.cloned().collect(),
             readings: results.readings,

@@ -44,7 +44,9 @@ impl Walk {
                 return Walked::Failed;
             }
         }
-        expansions.iter().for_each(|absolute| context.working.finish_resource(absolute));
+        for absolute in &expansions {
+            context.working.finish_resource(absolute);
+        }
         Walked::Done
     }
 
@@ -162,8 +164,8 @@ impl Walk {
                     return false;
                 }
             }
-            let wanted = bound.as_ref().zip(data);
-            match (address.resource.mode, wanted) {
+            let declaration = bound.as_ref().zip(data);
+            match (address.resource.mode, declaration) {
                 _ if self.plan.context.stop.is_stopping() => false,
                 (ResourceMode::Managed, declaration) => {
                     self.managed(address, changes, declaration).await

@@ -12,7 +12,7 @@ pub(super) fn deleted_except(excludes: &[Target], prior: &State) -> HashSet<Reso
     let mut pending: Vec<&ResourceInstance> = prior
         .instances
         .keys()
-        .filter(|a| excludes.iter().any(|target| target.contains(a)))
+        .filter(|address| excludes.iter().any(|target| target.contains(address)))
         .collect();
     let mut kept = HashSet::default();
     while let Some(address) = pending.pop() {

@@ -236,12 +236,15 @@ impl Targeting {
             })
             .map(|(now, origin)| format!("\n  {origin} moves to {now}"))
             .collect();
-        (!list.is_empty()).then(|| {
-            Diagnostic::error(
-                "Moved resource instances excluded by targeting",
-                format!("A plan must include every move, but -exclude leaves these out:{list}\n\nRemove the -exclude options for them and for what they depend on."),
-            )
-        })
+        if list.is_empty() {
+            return None;
+        }
+        Some(Diagnostic::error(
+            "Moved resource instances excluded by targeting",
+            format!(
+                "A plan must include every move, but -exclude leaves these out:{list}\n\nRemove the -exclude options for them and for what they depend on."
+            ),
+        ))
     }
 }
 
@@ -318,13 +321,14 @@ pub(super) fn moves_excluded(targets: &[Target], moves: &MovedInstances) -> Opti
         .map(ResourceInstance::containing)
         .collect();
     let options: String =
-        excluded.iter().map(|r| format!("\n  -target={:?}", r.to_string())).collect();
-    (!excluded.is_empty()).then(|| {
-        Diagnostic::error(
-            "Moved resource instances excluded by targeting",
-            format!(
-                "Resource instances in your current state have moved to new addresses in the latest configuration. Plumbline must include those resource instances while planning in order to ensure a correct result, but your -target=... options do not fully cover all of those resource instances.\n\nTo create a valid plan, either remove your -target=... options altogether or add the following additional target options:{options}\n\nNote that adding these options may include further additional resource instances in your plan, in order to respect object dependencies."
-            ),
-        )
-    })
+        excluded.iter().map(|resource| format!("\n  -target={:?}", resource.to_string())).collect();
+    if excluded.is_empty() {
+        return None;
+    }
+    Some(Diagnostic::error(
+        "Moved resource instances excluded by targeting",
+        format!(
+            "Resource instances in your current state have moved to new addresses in the latest configuration. Plumbline must include those resource instances while planning in order to ensure a correct result, but your -target=... options do not fully cover all of those resource instances.\n\nTo create a valid plan, either remove your -target=... options altogether or add the following additional target options:{options}\n\nNote that adding these options may include further additional resource instances in your plan, in order to respect object dependencies."
+        ),
+    ))
 }

@@ -41,14 +41,14 @@ impl Influences {
         !read(&self.0).states.is_empty()
     }
 
-    pub(super) fn note_state(&self, address: &ResourceInstance, change: Arc<UpstreamChange>) {
+    pub(super) fn record_state(&self, address: &ResourceInstance, change: Arc<UpstreamChange>) {
         write(&self.0).states.insert(address.clone(), change);
     }
 
     /// Notes a resource after its visit, and so before that of any block that reads it.
-    pub(super) fn note_resource(&self, walk: &PlanWalk, resource: &ConfigResource) {
+    pub(super) fn record_resource(&self, walk: &PlanWalk, resource: &ConfigResource) {
         if resource.resource.mode == ResourceMode::Managed {
-            let influence = self.for_sources(walk, Sources::of_resource(walk, resource));
+            let influence = self.for_sources(walk, Sources::for_resource(walk, resource));
             write(&self.0).resources.insert(resource.clone(), influence);
         }
     }
@@ -68,7 +68,9 @@ impl Influences {
                 let output_read = name_at(&path, 1).zip(change.outputs.as_ref());
                 if output_read.is_none_or(|(name, changed)| changed.contains(name)) {
                     influence.changed.insert(change.estate.clone());
-                    influence.awaited.extend(is_unknown.then(|| change.estate.clone()));
+                    if is_unknown {
+                        influence.awaited.insert(change.estate.clone());
+                    }
                 }
             } else if let Some(earlier) = influences.resources.get(&address.config())
                 && let Some(change) = walk.outcome.planned(&address)

@@ -44,7 +44,7 @@ pub(super) async fn around(
     }
     let walked = visit.await;
     match &vertex {
-        Vertex::Resource(resource) => walk.influences.note_resource(&walk, resource),
+        Vertex::Resource(resource) => walk.influences.record_resource(&walk, resource),
         // The output may name a role or a server that does not exist yet.
         Vertex::Provider(address)
             if walked == Walked::Failed && !needs.influence.changed.is_empty() =>
@@ -69,7 +69,7 @@ pub(super) fn defers_result(walk: &PlanWalk, address: &ResourceInstance, config:
     });
     let Some(change) = change else { return false };
     if change.outputs.is_some() {
-        walk.influences.note_state(address, change);
+        walk.influences.record_state(address, change);
         return false;
     }
     defers_instance(walk, address, [change.estate.clone()].into())
@@ -86,7 +86,7 @@ pub(super) fn defer_failed_import(walk: &PlanWalk, address: &ResourceInstance) {
     if !walk.influences.has_any() {
         return;
     }
-    let influence = walk.influences.for_sources(walk, Sources::of_import(walk, address));
+    let influence = walk.influences.for_sources(walk, Sources::for_import(walk, address));
     if defers_instance(walk, address, influence.changed) {
         walk.influences.excuse(address);
     }
@@ -132,5 +132,5 @@ fn influence_on(walk: &PlanWalk, address: &ResourceInstance) -> Influence {
     if !walk.influences.has_any() {
         return Influence::default();
     }
-    walk.influences.for_sources(walk, Sources::of_instance(walk, address))
+    walk.influences.for_sources(walk, Sources::for_instance(walk, address))
 }

@@ -90,10 +90,13 @@ impl Needs {
     fn add_keys(&mut self, walk: &PlanWalk, path: &ModulePath, repetition: &Repetition) {
         let Some(keys) = repetition.expression() else { return };
         for module in walk.modules(path).iter() {
-            self.add(walk, module, &RepetitionData::default(), |e| {
+            self.add(walk, module, &RepetitionData::default(), |evaluation| {
                 // Only this evaluation leaves its reads in `e`.
-                e.expression(keys);
-                !matches!(evaluate_expansion(e, repetition, true), Some(Expansion::Unknown(_)))
+                evaluation.expression(keys);
+                !matches!(
+                    evaluate_expansion(evaluation, repetition, true),
+                    Some(Expansion::Unknown(_))
+                )
             });
         }
     }
@@ -102,8 +105,8 @@ impl Needs {
         for import in walk.plan_graph.imports(&walk.context.configuration, resource) {
             let data = any_instance(import.for_each.as_ref());
             for expression in import.for_each.iter().chain([import.by.expression()]) {
-                self.add(walk, &ModuleInstance::root(), &data, |e| {
-                    e.expression(expression).is_wholly_known()
+                self.add(walk, &ModuleInstance::root(), &data, |evaluation| {
+                    evaluation.expression(expression).is_wholly_known()
                 });
             }
         }
@@ -114,9 +117,9 @@ impl Needs {
         let Some(block) = walk.context.configuration.provider_config(address) else { return };
         let Some(schema) = walk.context.pool.schema(&address.provider) else { return };
         let data = any_instance(block.for_each.as_ref());
-        self.add(walk, &module_of_provider(address), &data, |e| {
-            block.for_each.iter().all(|for_each| e.expression(for_each).is_wholly_known())
-                && e.body(&block.config, &schema.provider.block).is_wholly_known()
+        self.add(walk, &module_of_provider(address), &data, |evaluation| {
+            block.for_each.iter().all(|for_each| evaluation.expression(for_each).is_wholly_known())
+                && evaluation.body(&block.config, &schema.provider.block).is_wholly_known()
         });
     }
 
@@ -132,7 +135,7 @@ impl Needs {
             trial(walk, module, data, is_known).filter(|trial| !trial.diagnostics.has_errors());
         let Some(Trial { result: is_known, reads, .. }) = clean_trial else { return };
         let influence =
-            walk.influences.for_sources(walk, Sources::of_reads(walk, module, reads.iter()));
+            walk.influences.for_sources(walk, Sources::from_reads(walk, module, reads.iter()));
         self.influence.changed.extend(influence.changed);
         if !is_known {
             self.influence.awaited.extend(influence.awaited);

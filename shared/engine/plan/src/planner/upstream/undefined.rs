@@ -31,8 +31,9 @@ pub(crate) fn report_undefined_outputs(walk: &PlanWalk, deferred: &[Vertex]) {
         let data = Expansion::unknown(&block.repetition).data(&InstanceKey::None);
         let keys = block.repetition.expression().map(Content::Expression);
         for module in walk.modules(&block.module).iter() {
-            let expansion =
-                trial(walk, module, &data, |e| evaluate_expansion(e, &block.repetition, true));
+            let expansion = trial(walk, module, &data, |evaluation| {
+                evaluate_expansion(evaluation, &block.repetition, true)
+            });
             let has_instances = match expansion.and_then(|trial| trial.result) {
                 None | Some(Expansion::Disabled | Expansion::Count(0)) => false,
                 Some(Expansion::ForEach(elements)) => !elements.is_empty(),
@@ -57,18 +58,18 @@ fn check(
     data: &RepetitionData,
     content: &Content<'_>,
 ) -> Vec<Diagnostic> {
-    let found = trial(walk, module, data, |e| match content {
-        Content::Expression(expression) => e.expression(expression),
-        Content::Body(body, schema) => e.body(body, &schema.block),
+    let attempt = trial(walk, module, data, |evaluation| match content {
+        Content::Expression(expression) => evaluation.expression(expression),
+        Content::Body(body, schema) => evaluation.body(body, &schema.block),
     });
-    let Some(attempt) = found else { return Vec::new() };
+    let Some(attempt) = attempt else { return Vec::new() };
     let is_undefined_output = |error: &&Diagnostic| {
         // The error points at a step after the reference.
         let earlier = attempt
             .reads
             .iter()
             .filter(|read| error.subject.is_some_and(|at| read.span.start < at.start));
-        let sources = Sources::of_reads(walk, module, earlier.max_by_key(|read| read.span.start));
+        let sources = Sources::from_reads(walk, module, earlier.max_by_key(|read| read.span.start));
         sources.0.iter().any(|(address, path)| {
             let working = &walk.context.working;
             is_upstream(address)
@@ -120,10 +121,10 @@ fn expressions_of<'w>(walk: &'w PlanWalk, vertex: &Vertex) -> Option<Expressions
 
 /// Leaves out the content of dynamic blocks, which may have no instances.
 fn in_body(body: &Body) -> Vec<&Expression> {
-    let mut found = Vec::new();
+    let mut expressions = Vec::new();
     let mut open = vec![body];
     while let Some(body) = open.pop() {
-        found.extend(body.attributes.iter().map(|attribute| &attribute.expression));
+        expressions.extend(body.attributes.iter().map(|attribute| &attribute.expression));
         open.extend(
             body.blocks
                 .iter()
@@ -131,5 +132,5 @@ fn in_body(body: &Body) -> Vec<&Expression> {
                 .map(|block| &block.body),
         );
     }
-    found
+    expressions
 }

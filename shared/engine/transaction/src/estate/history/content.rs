@@ -46,7 +46,8 @@ pub(super) fn contents(key: &Key, state: &State) -> Result<Contents, BodyError> 
     let mut contents = Vec::with_capacity(state.instances.len() + state.outputs.len() + 1);
     for (address, instance) in &state.instances {
         let body = |object| ObjectBody::from_object(key, object);
-        let deposed = instance.deposed.iter().map(|(name, o)| Ok((name.to_string(), body(o)?)));
+        let deposed =
+            instance.deposed.iter().map(|(name, object)| Ok((name.to_string(), body(object)?)));
         let content = InstanceContent {
             object: instance.current.as_ref().map(body).transpose()?,
             deposed: deposed.collect::<Result<_, BodyError>>()?,

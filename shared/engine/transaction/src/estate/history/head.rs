@@ -54,13 +54,14 @@ impl Head {
     }
 
     /// Updates the summary in an estate's record, unless that is newer.
-    pub(crate) fn note_in(&self, header: &mut EstateHeader) {
-        let known = summary_in(Some(header));
+    pub(crate) fn record_in(&self, header: &mut EstateHeader) {
+        let summary = summary_in(Some(header));
         let Some(index) = &self.index else { return };
-        if self.number == 0 || known.as_ref().is_some_and(|summary| summary.number > self.number) {
+        if self.number == 0 || summary.as_ref().is_some_and(|summary| summary.number > self.number)
+        {
             return;
         }
-        let since = known.map_or(self.time, |summary| summary.since);
+        let since = summary.map_or(self.time, |summary| summary.since);
         let summary = HistorySummary {
             number: self.number,
             time: self.time,
@@ -93,11 +94,12 @@ impl Estate {
     /// damaged or missing.
     pub(super) async fn readable_head(&self, at_least: u64) -> Result<(Head, bool), EstateError> {
         let listed = self.store.list(&self.keys.history()).await?.into_iter();
-        let keys: Vec<Key> = listed.map(|e| e.key).filter(|key| number_of(key).is_some()).collect();
+        let keys: Vec<Key> =
+            listed.map(|entry| entry.key).filter(|key| number_of(key).is_some()).collect();
         let number = keys.last().and_then(number_of).unwrap_or(0).max(at_least);
         let reads = stream::iter(keys.into_iter().rev()).map(|key| async move {
             let record = self.store.get(&key).await?;
-            Ok::<_, EstateError>(record.and_then(|r| decode::<Entry>(&key, &r.body).ok()))
+            Ok::<_, EstateError>(record.and_then(|record| decode::<Entry>(&key, &record.body).ok()))
         });
         let mut reads = reads.buffered(PARALLELISM);
         let mut newest_first = Vec::new();

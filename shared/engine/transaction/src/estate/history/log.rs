@@ -73,7 +73,9 @@ impl<'l> Replay<'l> {
     /// The records after these entries. `None` if they do not match the checksum of the last one.
     pub(super) fn exact(entries: &'l [StoredEntry]) -> Option<Replay<'l>> {
         let mut replay = Replay::default();
-        entries.iter().for_each(|stored| replay.apply(&stored.entry));
+        for stored in entries {
+            replay.apply(&stored.entry);
+        }
         (entries.last()?.entry.checksum == replay.checksum).then_some(replay)
     }
 
@@ -164,7 +166,7 @@ impl HistoryLog {
         addresses: BTreeSet<ResourceInstance>,
     ) -> BTreeMap<ResourceInstance, Arc<InstanceState>> {
         let mut instances: BTreeMap<_, _> =
-            addresses.into_iter().map(|a| (a, Arc::default())).collect();
+            addresses.into_iter().map(|address| (address, Arc::default())).collect();
         for StoredEntry { key, entry, .. } in &self.entries {
             for (subject, change) in &entry.changes {
                 if let Some(slot) = subject.managed().and_then(|address| instances.get_mut(address))

@@ -154,7 +154,9 @@ impl<'l> Unread<'l> {
 /// The entries to read in order to rebuild the state after the first `count`.
 fn with_values_after(entries: &[StoredEntry], count: usize) -> BTreeSet<Key> {
     let mut unread = Unread::default();
-    entries.iter().take(count).for_each(|stored| unread.apply(stored));
+    for stored in entries.iter().take(count) {
+        unread.apply(stored);
+    }
     unread.0.into_values().cloned().collect()
 }
 

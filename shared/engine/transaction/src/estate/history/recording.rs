@@ -59,8 +59,9 @@ impl Estate {
         if let Some(reading) = reading {
             let index = index_of(&contents(&self.keys.estate()?, &reading.state)?);
             let summary = summary_in(reading.header.as_ref());
-            let (number, time, checksum) =
-                summary.map(|s| (s.number, s.time, s.checksum)).unwrap_or_default();
+            let (number, time, checksum) = summary
+                .map(|summary| (summary.number, summary.time, summary.checksum))
+                .unwrap_or_default();
             if Digest::sum(index.values().copied()) == checksum {
                 return Ok(Head { number, time, index: Some(index), pruned_until: None });
             }
@@ -149,7 +150,9 @@ impl Estate {
                 Losses::None => self.absent_from(head, reading).await?,
                 Losses::Of(accepted) => &self.absent_from(head, reading).await? - accepted,
             };
-            for (subject, digest) in previous.iter().filter(|(s, _)| !contents.contains_key(*s)) {
+            for (subject, digest) in
+                previous.iter().filter(|(subject, _)| !contents.contains_key(*subject))
+            {
                 if subject.managed().is_some_and(|address| vanished.contains(address)) {
                     index.insert(subject.clone(), *digest);
                     missing.push(subject.clone());

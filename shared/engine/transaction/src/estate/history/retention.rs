@@ -59,7 +59,7 @@ impl Estate {
                 let changes = replay
                     .records
                     .into_iter()
-                    .map(|(s, change)| (s.clone(), change.clone()))
+                    .map(|(subject, change)| (subject.clone(), change.clone()))
                     .collect();
                 let merged = Entry { changes, complete: true, index: None, ..last.entry.clone() };
                 self.rewrite(last, merged).await?;
@@ -91,7 +91,7 @@ impl Estate {
         let by = WrittenBy { transaction: None, run, principal: by.clone() };
         let extent = if selection.is_everything() { Extent::Complete } else { Extent::Changes };
         let head = self.append(None, Moment::After, extent, &Checkpoint::for_writer(&by)).await?;
-        self.change_header(reading.header, |header| head.note_in(header)).await?;
+        self.change_header(reading.header, |header| head.record_in(header)).await?;
         let log = self.history_log().await?;
         let purged = match extent {
             Extent::Complete => {

@@ -98,7 +98,9 @@ impl Selection {
     pub fn includes(&self, subject: &Subject) -> bool {
         self.is_everything()
             || match subject {
-                Subject::Instance(address) => self.targets.iter().any(|t| t.contains(address)),
+                Subject::Instance(address) => {
+                    self.targets.iter().any(|target| target.contains(address))
+                }
                 Subject::Output(name) => self.outputs.iter().any(|output| **output == **name),
                 Subject::Checks => false,
             }

@@ -87,7 +87,10 @@ impl Estate {
         // Kubernetes, the instances count as vanished.
         let runs = self.history().await.unwrap_or_default();
         let attempts = runs.iter().flat_map(|run| &run.attempts);
-        for entry in attempts.filter(|a| a.started > head.time).flat_map(|a| &a.entries) {
+        for entry in attempts
+            .filter(|attempt| attempt.started > head.time)
+            .flat_map(|attempt| &attempt.entries)
+        {
             if matches!(entry.action.as_slice(), [word] if matches!(&**word, "delete" | "forget" | "move"))
                 && let Ok(address) = entry.address.parse::<ResourceInstance>()
             {

@@ -156,14 +156,13 @@ impl EstateRecorder {
                 if !self.lease.is_still_ours().await {
                     return Err(NothingMore::TakenOver.into());
                 }
-                let by = stored.and_then(|r| decode::<InstanceBody>(&key, &r.body).ok());
-                let by = by.map_or_else(
-                    || "its record was removed".to_owned(),
-                    |b| {
-                        let by = b.written_by;
-                        format!("run {} by {} wrote its record", by.run, by.principal)
-                    },
-                );
+                let by = stored.and_then(|record| decode::<InstanceBody>(&key, &record.body).ok());
+                let by = match by.map(|body| body.written_by) {
+                    Some(writer) => {
+                        format!("run {} by {} wrote its record", writer.run, writer.principal)
+                    }
+                    None => "its record was removed".to_owned(),
+                };
                 Err(refused(&by).into())
             }
             Err(error) => Err(refused(&error).into()),
@@ -304,10 +303,9 @@ impl EstateRecorder {
         for (address, claim) in self.unanswered() {
             let now = self.estate.clock.seconds();
             let changed = self.estate.amend(&address, |body| {
-                let ours = body
-                    .claim
-                    .as_ref()
-                    .is_some_and(|c| c.transaction == *plan && c.state == claim.state);
+                let ours = body.claim.as_ref().is_some_and(|stored_claim| {
+                    stored_claim.transaction == *plan && stored_claim.state == claim.state
+                });
                 if !ours {
                     return false;
                 }

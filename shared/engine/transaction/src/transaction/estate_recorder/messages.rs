@@ -42,10 +42,10 @@ pub(super) fn conflict(
     stray: &Key,
     by: Option<WrittenBy>,
 ) -> RecordError {
-    let by = by.map_or_else(
-        || "another writer".to_owned(),
-        |w| format!("run {} by {}", w.run, w.principal),
-    );
+    let by = match by {
+        Some(writer) => format!("run {} by {}", writer.run, writer.principal),
+        None => "another writer".to_owned(),
+    };
     RecordError {
         summary: format!("The record of {address} was changed by another run"),
         detail: format!(

@@ -339,7 +339,7 @@ impl Recorder for EstateRecorder {
             if before.is_some_and(is_same) || planned.get(name).is_some_and(is_same) {
                 continue;
             }
-            let version = before.and_then(|b| b.version.clone()).unwrap_or_default();
+            let version = before.and_then(|before| before.version.clone()).unwrap_or_default();
             let written = self.estate.write_output(name, value, &version, &self.written_by).await;
             match written.map_err(|error| failed(name, error))? {
                 Ok(written) => lock(&self.outputs).insert(name.clone(), written),

@@ -29,7 +29,8 @@ impl EstateRecorder {
     ) -> Result<InstanceBody, EstateError> {
         let live = state.current.is_some() || !state.deposed.is_empty();
         let object = |object| ObjectBody::from_object(key, object);
-        let deposed = state.deposed.iter().map(|(k, o)| Ok((k.to_string(), object(o)?)));
+        let deposed =
+            state.deposed.iter().map(|(key, stored)| Ok((key.to_string(), object(stored)?)));
         let unchanged = !slot.revision.0.is_empty() && slot.state.same_objects(state);
         let revision = match kind {
             _ if !live => String::new(),
@@ -42,7 +43,8 @@ impl EstateRecorder {
             Kind::Refresh | Kind::Result(_) | Kind::Moved(..) => hexadecimal(&*self.estate.random),
         };
         let carried = slot.carried.as_deref();
-        let mut unknown = carried.map_or_else(UnknownFields::new, |c| c.unknown.clone());
+        let mut unknown =
+            carried.map_or_else(UnknownFields::new, |carried| carried.unknown.clone());
         if live || !slot.revision.0.is_empty() {
             let last = (!live).then(|| slot.revision.0.to_string());
             LAST_REVISION.write(&mut unknown, last.as_ref());
@@ -52,12 +54,12 @@ impl EstateRecorder {
                 DoubtDetails::new(doubt, candidates.clone()).write(&mut unknown);
                 Some(doubt.clone())
             }
-            _ => carried.and_then(|c| c.doubt.clone()),
+            _ => carried.and_then(|carried| carried.doubt.clone()),
         };
         Ok(InstanceBody {
             format: FORMAT,
             address: address.to_string(),
-            kind: match (live, carried.map(|c| c.kind)) {
+            kind: match (live, carried.map(|carried| carried.kind)) {
                 (true, _) => RecordKind::Live,
                 // There was no object before and there is none now, so the record stays empty (a
                 // shell) and needs no tombstone.
@@ -72,10 +74,12 @@ impl EstateRecorder {
             deposed: deposed.collect::<Result<_, EstateError>>()?,
             moved_from: match kind {
                 Kind::Moved(from, _) => Some(from.clone()),
-                Kind::Result(_) | Kind::Refresh => carried.and_then(|c| c.moved_from.clone()),
+                Kind::Result(_) | Kind::Refresh => {
+                    carried.and_then(|carried| carried.moved_from.clone())
+                }
             },
             claim: match kind {
-                Kind::Refresh => carried.and_then(|c| c.claim.clone()),
+                Kind::Refresh => carried.and_then(|carried| carried.claim.clone()),
                 Kind::Result(mark) | Kind::Moved(_, mark) => mark.claim.clone(),
             },
             doubt,
@@ -96,7 +100,11 @@ impl EstateRecorder {
             Kind::Result(mark) | Kind::Moved(_, mark) => mark.outcome,
             Kind::Refresh => Some(JournalOutcome::Recorded),
         };
-        let settle = || outcome.into_iter().for_each(|outcome| self.settle(address, outcome));
+        let settle = || {
+            if let Some(outcome) = outcome {
+                self.settle(address, outcome);
+            }
+        };
         if slot.stray.is_none() && !changes_record(&slot, state, &kind) {
             settle();
             return Ok(());
@@ -151,8 +159,8 @@ impl EstateRecorder {
                 Err(taken_over_while_provisioning(address))
             }
             Ok(Swapped::Lost(stored)) => {
-                let by = stored.and_then(|r| decode::<InstanceBody>(&key, &r.body).ok());
-                self.put_stray(address, state, &slot, body, by.map(|b| b.written_by)).await
+                let by = stored.and_then(|record| decode::<InstanceBody>(&key, &record.body).ok());
+                self.put_stray(address, state, &slot, body, by.map(|body| body.written_by)).await
             }
             Err(error) => {
                 self.settle(address, JournalOutcome::Unrecorded);
@@ -307,7 +315,7 @@ fn changes_record(slot: &Slot, state: &InstanceState, kind: &Kind) -> bool {
         Kind::Refresh => None,
         Kind::Result(mark) => Some(mark),
     };
-    let claim = carried.and_then(|c| c.claim.as_ref());
+    let claim = carried.and_then(|carried| carried.claim.as_ref());
     carried.is_some_and(RecordFacts::is_void)
         || !slot.state.same_objects(state)
         || mark.is_some_and(|mark| mark.doubt.is_some())

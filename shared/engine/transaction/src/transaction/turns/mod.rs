@@ -147,7 +147,9 @@ impl Turns {
     ) -> Result<Result<HeldTurns, TakenTurn>, EstateError> {
         let mut held = HeldTurns::default();
         let mut turns = parents.clone();
-        turns.extend(self.includes_estate().then_some(Turn::Estate));
+        if self.includes_estate() {
+            turns.insert(Turn::Estate);
+        }
         for turn in turns {
             let refusal = match Box::pin(self.take_one(turn)).await {
                 Ok(Ok(key)) => {

@@ -92,7 +92,7 @@ impl SharedAddresses {
             return Some(cached.clone());
         }
         let parsed: Arc<[ConfigResource]> =
-            texts.iter().map(|t| self.resource(t)).collect::<Option<Vec<_>>>()?.into();
+            texts.iter().map(|text| self.resource(text)).collect::<Option<Vec<_>>>()?.into();
         self.dependencies.insert(texts, parsed.clone());
         Some(parsed)
     }
