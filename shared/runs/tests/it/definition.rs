@@ -207,7 +207,11 @@ fn strings<'v>(value: &'v Value, pairs: &mut Vec<(&'v str, &'v str)>) {
                 }
             }
         }
-        Value::Array(items) => items.iter().for_each(|item| strings(item, pairs)),
+        Value::Array(items) => {
+            for item in items {
+                strings(item, pairs);
+            }
+        }
         _ => {}
     }
 }
@@ -464,7 +468,9 @@ fn a_protected_run_takes_the_same_steps_and_meets_no_standard_worker() {
         let text = all_states[name].to_string();
         assert!(!workers().any(|worker| text.contains(&format!("${{{worker}"))), "{name}");
     };
-    reached(&all_states, "Begin", &SELECTIONS).iter().for_each(|name| assert_has_no_worker(name));
+    for name in &reached(&all_states, "Begin", &SELECTIONS) {
+        assert_has_no_worker(name);
+    }
     for selection in SELECTIONS {
         for name in reached(&all_states, &format!("Protected{selection}"), &SELECTIONS) {
             assert_has_no_worker(&name);

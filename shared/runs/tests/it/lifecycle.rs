@@ -19,7 +19,12 @@ fn archive() -> ArtifactReference {
 
 fn requested(mode: &str, author: serde_json::Value) -> StoredRun {
     let state = json!({
-        "format": 1, "write_id": "w", "run": "r", "estate": "app", "mode": mode, "source": {"bundle": archive()},
+        "format": 1,
+        "write_id": "w",
+        "run": "r",
+        "estate": "app",
+        "mode": mode,
+        "source": {"bundle": archive()},
         "author": author, "status": "requested", "requested": 0, "updated": 0,
     });
     serde_json::from_value::<RunState>(state).unwrap().into()

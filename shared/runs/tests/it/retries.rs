@@ -23,7 +23,8 @@ fn every_function_is_retried_if_lambda_fails_or_has_to_reactivate_it() {
     let definition = include_str!("../../../../functions/run.asl.json");
     let definition: Value = serde_json::from_str(definition).unwrap();
     let states = definition["States"].as_object().unwrap().iter();
-    let invokes = |task: &Value| task["Resource"].as_str().is_some_and(|r| r.contains(":lambda:"));
+    let invokes =
+        |task: &Value| task["Resource"].as_str().is_some_and(|arn| arn.contains(":lambda:"));
     let tasks: Vec<_> = states.filter(|(_, task)| invokes(task)).collect();
     assert!(tasks.len() >= 7);
     for (name, task) in tasks {

@@ -174,7 +174,7 @@ impl Scene {
         states.begin(new).await.unwrap().0.reference()
     }
 
-    fn note(&self, answer: Answer) -> Answer {
+    fn record_answer(&self, answer: Answer) -> Answer {
         let text = serde_json::to_string(&answer).unwrap();
         self.answers.lock().unwrap().push(text);
         answer
@@ -182,7 +182,7 @@ impl Scene {
 
     pub(crate) async fn fetch(&self, run: &RunReference, files: &[(&str, &str)]) -> Answer {
         let fetched = self.try_to_fetch(run, files).await;
-        self.note(fetched.unwrap())
+        self.record_answer(fetched.unwrap())
     }
 
     async fn try_to_fetch(
@@ -203,7 +203,7 @@ impl Scene {
     }
 
     pub(crate) async fn plan(&self, run: &RunReference) -> Answer {
-        self.note(
+        self.record_answer(
             on_own_stack(run_worker::plan::plan(
                 &self.environment,
                 Invocation { run: run.clone() },
@@ -225,7 +225,7 @@ impl Scene {
 
     async fn validate(&self, run: &RunReference) -> Answer {
         let invocation = Invocation { run: run.clone() };
-        self.note(
+        self.record_answer(
             on_own_stack(run_worker::validate::validate(&self.environment, invocation))
                 .await
                 .unwrap(),
@@ -240,7 +240,7 @@ impl Scene {
             invocation,
             Deadline::at(end),
         ));
-        self.note(step.await.unwrap())
+        self.record_answer(step.await.unwrap())
     }
 
     pub(crate) async fn report(
@@ -266,7 +266,7 @@ impl Scene {
             .await
             .unwrap();
         assert_eq!(reported.failures.len(), 1, "who is not told is no reason to fail");
-        self.note(reported.answer);
+        self.record_answer(reported.answer);
         reports.lock().unwrap().pop().unwrap()
     }
 

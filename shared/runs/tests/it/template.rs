@@ -113,7 +113,7 @@ impl Role {
 }
 
 /// The functions whose roles satisfy `may`.
-fn who(may: impl Fn(&Role) -> bool) -> String {
+fn allowed_functions(may: impl Fn(&Role) -> bool) -> String {
     let template = template();
     let able = functions().filter(|name| may(&Role::from_template(&template, name)));
     able.collect::<Vec<_>>().join(" ")
@@ -189,7 +189,7 @@ fn each_function_has_a_role_and_a_log_of_its_own() {
 /// Lambda gives a function one vCPU for 1 769 MB, and less in proportion.
 #[test]
 fn every_function_has_a_whole_vcpu_by_default() {
-    for (name, function) in stack::Stack::with(&[]).of_type("AWS::Serverless::Function") {
+    for (name, function) in stack::Stack::with(&[]).resources_by_type("AWS::Serverless::Function") {
         assert!(function["MemorySize"].as_u64().unwrap() >= 1_769, "{name}");
     }
 }
@@ -209,7 +209,7 @@ fn a_long_runner_has_the_role_and_the_code_of_its_function_and_only_runs_start_i
         assert_eq!(project["VpcConfig"]["Fn::If"][0], function["VpcConfig"]["Fn::If"][0]);
 
         let download = ("lambda:GetFunction".to_owned(), format!("{name}Function.Arn"));
-        assert_eq!(who(|role| role.0.contains(&download)), name);
+        assert_eq!(allowed_functions(|role| role.0.contains(&download)), name);
         let trust = &resources[format!("{name}Role")]["Properties"]["AssumeRolePolicyDocument"];
         let builds = statements(trust)
             .find(|statement| statement["Principal"]["Service"] == "codebuild.amazonaws.com");
@@ -219,7 +219,7 @@ fn a_long_runner_has_the_role_and_the_code_of_its_function_and_only_runs_start_i
         let start = ("codebuild:StartBuild".to_owned(), format!("{name}LongRunner.Arn"));
         assert!(Role::from_template(&template, "Run").0.contains(&start), "{name}");
     }
-    assert_eq!(who(|role| role.acts("codebuild:StartBuild")), "");
+    assert_eq!(allowed_functions(|role| role.acts("codebuild:StartBuild")), "");
 }
 
 #[test]
@@ -270,8 +270,9 @@ fn the_definition_is_given_every_function_that_it_names() {
     // The generated states have no space after a colon.
     let definition = std::fs::read_to_string(path).unwrap().replace("\":\"", "\": \"");
     let template = template();
-    let given = template["Resources"]["Run"]["Properties"]["DefinitionSubstitutions"].clone();
-    let mut substitutions = given.as_object().unwrap().clone();
+    let substitutions_json =
+        template["Resources"]["Run"]["Properties"]["DefinitionSubstitutions"].clone();
+    let mut substitutions = substitutions_json.as_object().unwrap().clone();
     // The definition itself names the bucket with a drift scan's list of runs, so no input can
     // choose another.
     assert_eq!(texts(&substitutions.remove("Bucket").unwrap()), ["Bucket"]);

@@ -67,7 +67,9 @@ impl Meaning {
         match kind {
             ExpressionKind::Template(template) => {
                 self.write("template");
-                template.parts.iter().for_each(|part| self.part(part));
+                for part in template.parts.iter() {
+                    self.part(part);
+                }
             }
             ExpressionKind::ScopeTraversal(traversal) => {
                 self.write(&traversal.root);
@@ -161,6 +163,8 @@ impl Meaning {
     }
 
     fn steps(&mut self, steps: &[TraversalStep]) {
-        steps.iter().for_each(|step| self.write(step));
+        for step in steps {
+            self.write(step);
+        }
     }
 }

@@ -14,9 +14,13 @@ fn main() {
         Some(_) => all_cases.iter().collect(),
         None => {
             println!("protocol all | CASE [MUTATION [LIMIT]]\n\ncases:");
-            all_cases.iter().for_each(|case| println!("  {:<20} {}", case.name, case.about));
+            for case in &all_cases {
+                println!("  {:<20} {}", case.name, case.about);
+            }
             println!("\nmutations:");
-            Mutation::ALL.iter().for_each(|mutation| println!("  {mutation:?}"));
+            for mutation in Mutation::ALL {
+                println!("  {mutation:?}");
+            }
             return;
         }
     };
@@ -34,6 +38,10 @@ fn main() {
         for &mutation in &mutations {
             let begun = Instant::now();
             let outcome = Model::new(case.clone(), mutation).explore_up_to(limit);
+            let verdict = match &outcome.violation {
+                Some(violation) => format!("{:?}", violation.invariant),
+                None => "holds".to_owned(),
+            };
             println!(
                 "{:<20} {:<26} {:>9} states {:>10} steps {:>8} ends, depth {:>3}, {:>6.1} s  {}",
                 case.name,
@@ -43,15 +51,14 @@ fn main() {
                 outcome.finals,
                 outcome.depth,
                 begun.elapsed().as_secs_f64(),
-                outcome.violation.as_ref().map_or_else(
-                    || "holds".to_owned(),
-                    |violation| format!("{:?}", violation.invariant)
-                ),
+                verdict,
             );
             if mutations.len() == 1
                 && let Some(violation) = outcome.violation
             {
-                violation.trace.iter().for_each(|step| println!("  {step}"));
+                for step in &violation.trace {
+                    println!("  {step}");
+                }
             }
         }
     }

@@ -61,7 +61,8 @@ fn judge(
     object: &Provenance,
     recording: Option<&Recording>,
 ) -> Result<Option<Situation>, String> {
-    let uses = [recording.map(|r| r.at), object.first_change.as_ref().map(|(at, _)| *at)];
+    let uses =
+        [recording.map(|recording| recording.at), object.first_change.as_ref().map(|(at, _)| *at)];
     let Some(first_use) = uses.into_iter().flatten().min() else { return Ok(None) };
     if object.adopted_by_person.is_some_and(|at| at <= first_use) {
         let is_reached = object.maker.is_none() && object.first_change.is_some();
@@ -79,7 +80,11 @@ fn judge(
             _ => None,
         });
     }
-    let differences = ownership.differences(object, recording.and_then(|r| r.claimant), first_use);
+    let differences = ownership.differences(
+        object,
+        recording.and_then(|recording| recording.claimant),
+        first_use,
+    );
     if differences.is_empty() {
         return Ok(Some(Situation::LookalikeAdopted));
     }

@@ -208,8 +208,8 @@ fn unserializable(scenario: &Scenario) -> Vec<String> {
         }
     }
     let number = |id: &PlanId| {
-        let made = plans.iter().find(|made_plan| made_plan.saved.id == *id);
-        made.map_or_else(|| "?".to_owned(), |made_plan| made_plan.number.to_string())
+        let matching = plans.iter().find(|made_plan| made_plan.saved.id == *id);
+        matching.map_or_else(|| "?".to_owned(), |made_plan| made_plan.number.to_string())
     };
     match cycle(&before) {
         None => Vec::new(),
@@ -228,7 +228,9 @@ fn decided(scenario: &Scenario) -> BTreeMap<PlanId, usize> {
     let inner = scenario.scheduler.lock();
     let mut decided = BTreeMap::new();
     for (position, written) in inner.world.storage.history.iter().enumerate() {
-        if let Some(transaction) = transaction(written).filter(|t| t.phase == Phase::Executing) {
+        if let Some(transaction) =
+            transaction(written).filter(|transaction| transaction.phase == Phase::Executing)
+        {
             decided.entry(transaction.plan).or_insert(position);
         }
     }

@@ -8,12 +8,14 @@ use std::time::Instant;
 fn main() -> std::io::Result<()> {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
     let number = |index: usize| arguments.get(index).and_then(|text| text.parse::<u64>().ok());
-    let named = arguments.last().and_then(|text| {
+    let chosen_breakage = arguments.last().and_then(|text| {
         Breakage::ALL.into_iter().find(|breakage| format!("{breakage:?}") == *text)
     });
     let Some(first) = number(0) else {
         println!("simulation FIRST [LAST] [RULE TAKEN AWAY]\n\nrules:");
-        Breakage::ALL.iter().for_each(|breakage| println!("  {breakage:?}"));
+        for breakage in Breakage::ALL {
+            println!("  {breakage:?}");
+        }
         return Ok(());
     };
     let traced = number(1).is_none();
@@ -24,20 +26,28 @@ fn main() -> std::io::Result<()> {
     let last = number(1).unwrap_or(first);
     for seed in first..=last {
         let Report { violations, reached, trace, lasted, steps: taken } =
-            Simulation { seed, breakage: named, traced }.run()?;
+            Simulation { seed, breakage: chosen_breakage, traced }.run()?;
         steps += taken;
-        reached.into_iter().for_each(|situation| *situations.entry(situation).or_insert(0) += 1);
-        trace.lines().iter().for_each(|line| println!("{line}"));
+        for situation in reached {
+            *situations.entry(situation).or_insert(0) += 1;
+        }
+        for line in trace.lines() {
+            println!("{line}");
+        }
         if traced {
             println!("{taken} steps, {} s of simulated time", lasted.as_secs());
         }
         if let Some(violation) = violations.first() {
             failed += 1;
             println!("seed {seed}: {violation}");
-            violations.iter().skip(1).for_each(|violation| println!("    {violation}"));
+            for violation in violations.iter().skip(1) {
+                println!("    {violation}");
+            }
         }
     }
-    situations.iter().for_each(|(situation, seeds)| println!("{seeds:>6} reach {situation:?}"));
+    for (situation, seeds) in &situations {
+        println!("{seeds:>6} reach {situation:?}");
+    }
     let count = last - first + 1;
     let took = begun.elapsed().as_secs_f64();
     println!("{failed} of {count} fail; {steps} steps, {took:.1} s");

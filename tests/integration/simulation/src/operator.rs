@@ -32,12 +32,12 @@ impl Scenario {
         match self.scheduler.run(name.to_owned(), may_fail, work).await {
             Ended::With(Ok(words)) => {
                 if !words.is_empty() {
-                    self.note(format_args!("{name}: {}", words.join("; ")));
+                    self.log(format_args!("{name}: {}", words.join("; ")));
                 }
                 true
             }
             Ended::With(Err(reason)) => {
-                self.note(format_args!("{name} fails: {reason}"));
+                self.log(format_args!("{name} fails: {reason}"));
                 false
             }
             Ended::Killed => false,
@@ -56,10 +56,10 @@ impl Scenario {
     ) -> Result<Vec<String>, String> {
         let files: Memory = [("main.tf", text)].into_iter().collect();
         let context = new_context(&self.scheduler, process, None, &self.process_config, files)
-            .map_err(|e| e.to_string())?;
+            .map_err(|error| error.to_string())?;
         let estate = &context.estate;
         let principal = Principal::from_stored("operator");
-        let reading = estate.read().await.map_err(|e| e.to_string())?;
+        let reading = estate.read().await.map_err(|error| error.to_string())?;
         let terms = &self.process_config.terms;
         let mut words = Vec::new();
         for stray in &reading.strays {
@@ -101,7 +101,7 @@ impl Scenario {
             });
         }
         // Read again, because adopting strays has changed the records.
-        let reading = estate.read().await.map_err(|e| e.to_string())?;
+        let reading = estate.read().await.map_err(|error| error.to_string())?;
         for (address, facts) in &reading.records {
             let Some(doubt) = &facts.doubt else { continue };
             let open = self.unrecorded(&reading, &doubt.transaction, address);
@@ -127,7 +127,7 @@ impl Scenario {
                         words.push(format!("cannot adopt {address} yet"));
                         continue;
                     }
-                    let (adopted, diagnostics) = adopted.map_err(|e| e.to_string())?;
+                    let (adopted, diagnostics) = adopted.map_err(|error| error.to_string())?;
                     match adopted {
                         Some(_) => words.push(format!("adopts {id} as {address}")),
                         None if is_declared && !may_fail => {
@@ -248,7 +248,7 @@ impl Scenario {
                 .collect()
         };
         if !unrecorded.is_empty() {
-            self.note(format_args!("strangers delete {unrecorded:?}"));
+            self.log(format_args!("strangers delete {unrecorded:?}"));
             self.delete_by_hand(&unrecorded);
         }
     }

@@ -53,7 +53,9 @@ impl Random for SimulatedRandom {
         let mut dice = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         for part in bytes.chunks_mut(8) {
             let roll = dice.roll().to_le_bytes();
-            part.iter_mut().zip(roll).for_each(|(byte, roll)| *byte = roll);
+            for (byte, roll) in part.iter_mut().zip(roll) {
+                *byte = roll;
+            }
         }
     }
 }

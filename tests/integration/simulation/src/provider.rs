@@ -193,7 +193,7 @@ impl SimulatedProvider {
     ) -> Result<T, ProviderError> {
         let lost = Err(self.died("ReadResource"));
         self.scheduler
-            .ask(self.process, Kind::Read, description, read, |result, _| Ok(result), lost)
+            .send_request(self.process, Kind::Read, description, read, |result, _| Ok(result), lost)
             .await
     }
 
@@ -210,20 +210,22 @@ impl SimulatedProvider {
         request: ReadResourceRequest,
     ) -> Reply<ReadResourceResponse> {
         let id = text(&request.current, "id").unwrap_or_default();
-        let found = self
+        let current = self
             .read_cloud(format!("read {id}"), move |world| {
-                let found = world.things.all.get(&id).map(|thing| thing.at(world.now));
-                if let Some(facts) = &found {
+                let current = world.things.all.get(&id).map(|thing| thing.at(world.now));
+                if let Some(facts) = &current {
                     world.things.ownership.seen(facts, world.now);
                 }
                 let words =
-                    found.as_ref().map_or_else(|| "gone".to_owned(), |facts| facts.stamp.clone());
-                (found, words)
+                    current.as_ref().map_or_else(|| "gone".to_owned(), |facts| facts.stamp.clone());
+                (current, words)
             })
             .await?;
         Ok(Response::ok(ReadResourceResponse {
-            identity: found.as_ref().and_then(|facts| identity(&request.ty, facts)),
-            state: found.as_ref().map_or_else(|| self.null(&request.ty), |facts| self.value(facts)),
+            identity: current.as_ref().and_then(|facts| identity(&request.ty, facts)),
+            state: current
+                .as_ref()
+                .map_or_else(|| self.null(&request.ty), |facts| self.value(facts)),
             private: request.private,
             deferred: None,
         }))
@@ -316,12 +318,14 @@ impl SimulatedProvider {
         };
         let answer = move |outcome, world: &mut World| Ok(pending.respond(outcome, world));
         let lost = Err(self.died("ApplyResourceChange"));
-        let answered =
-            self.scheduler.ask(self.process, Kind::Call, description, perform, answer, lost).await;
+        let answered = self
+            .scheduler
+            .send_request(self.process, Kind::Call, description, perform, answer, lost)
+            .await;
         let response = answered.as_ref().ok().and_then(|answer| answer.value.as_ref());
         let state = response.and_then(|response| response.new_state.as_ref());
         if let Some(stamp) = state.and_then(|state| text(state, "stamp")) {
-            self.scheduler.told(self.process, stamp);
+            self.scheduler.record_result(self.process, stamp);
         }
         answered
     }
@@ -344,7 +348,7 @@ impl SimulatedProvider {
         let ty = request.ty.to_string();
         let id = request.id.to_string();
         let description = format!("import {id}{}", label.as_deref().unwrap_or_default());
-        let found = self
+        let current = self
             .read_cloud(description, move |world| {
                 let things = &world.things;
                 let thing = match (&token, &label) {
@@ -352,8 +356,8 @@ impl SimulatedProvider {
                     (None, Some(label)) => things.by_label(&ty, label),
                     (None, None) => things.all.get(&id),
                 };
-                let found = thing.map(|thing| thing.at(world.now));
-                match (&found, &intent) {
+                let current = thing.map(|thing| thing.at(world.now));
+                match (&current, &intent) {
                     (Some(facts), _) => world.things.ownership.seen(facts, world.now),
                     (None, Some((plan, planned))) => {
                         world.things.ownership.name_seen_free(*plan, planned.clone(), world.now);
@@ -362,18 +366,18 @@ impl SimulatedProvider {
                     (None, None) => {}
                 }
                 let words =
-                    found.as_ref().map_or_else(|| "none".to_owned(), |facts| facts.id.clone());
-                (found, words)
+                    current.as_ref().map_or_else(|| "none".to_owned(), |facts| facts.id.clone());
+                (current, words)
             })
             .await?;
         if let Some(create) = self.creates().get_mut(&name) {
-            create.has_key = found.is_none();
+            create.has_key = current.is_none();
         }
-        if found.is_none() && !may_be_empty {
+        if current.is_none() && !may_be_empty {
             let none = ProviderDiagnostic::error("Cannot import what does not exist", "");
             return Ok(Response::failed(none));
         }
-        let imported = found
+        let imported = current
             .iter()
             .map(|facts| ImportedResource {
                 ty: request.ty.clone(),

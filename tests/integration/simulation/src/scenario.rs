@@ -106,14 +106,14 @@ impl Scenario {
     }
 
     pub(crate) fn violated(&self, violation: String) {
-        self.note(format_args!("VIOLATION {violation}"));
+        self.log(format_args!("VIOLATION {violation}"));
         self.violations.lock().unwrap_or_else(PoisonError::into_inner).push(violation);
     }
 
-    pub(crate) fn note(&self, line: std::fmt::Arguments<'_>) {
+    pub(crate) fn log(&self, line: std::fmt::Arguments<'_>) {
         let mut inner = self.scheduler.lock();
         let now = inner.world.now;
-        inner.trace.note(now, line);
+        inner.trace.log(now, line);
     }
 
     pub(crate) async fn pause(&self, dice: &mut Dice, most: Duration) {
@@ -136,12 +136,12 @@ impl Scenario {
         let files: Memory = [("main.tf", configuration.text())].into_iter().collect();
         let name = format!("plan {number}");
         if self.scheduler.lock().trace.is_kept() {
-            self.note(format_args!("{name} is of\n{}", configuration.text()));
+            self.log(format_args!("{name} is of\n{}", configuration.text()));
         }
         let work = move |process| async move { scenario.make_plan(process, number, files).await };
         match self.scheduler.run(name.clone(), may_fail, work).await {
             Ended::With(Ok(made_plan)) => {
-                self.note(format_args!(
+                self.log(format_args!(
                     "{name} is {}: {}",
                     made_plan.saved.id,
                     summary(&made_plan.saved)
@@ -153,7 +153,7 @@ impl Scenario {
                 Some(made_plan)
             }
             Ended::With(Err(reason)) => {
-                self.note(format_args!("{name} fails: {reason}"));
+                self.log(format_args!("{name} fails: {reason}"));
                 None
             }
             Ended::Killed => None,
@@ -188,7 +188,7 @@ impl Scenario {
         files: Memory,
     ) -> Result<MadePlan, String> {
         let context = new_context(&self.scheduler, process, None, &self.process_config, files)
-            .map_err(|e| e.to_string())?;
+            .map_err(|error| error.to_string())?;
         let source = read_source(&context)?;
         let request = PlanRequest {
             source,
@@ -199,17 +199,18 @@ impl Scenario {
             refresh: RefreshSettings::WITHOUT_INDEX,
             suspected_drift: SuspectedDrift::default(),
         };
-        let outcome = handlers::plan::plan(&context, request).await.map_err(|e| e.to_string())?;
+        let outcome =
+            handlers::plan::plan(&context, request).await.map_err(|error| error.to_string())?;
         if outcome.diagnostics.has_errors() || !outcome.saved.plan.complete {
             let errors: Vec<String> = outcome
                 .diagnostics
                 .iter()
-                .filter(|d| d.is_error())
-                .map(|e| format!("{}: {}", e.summary, e.detail))
+                .filter(|diagnostic| diagnostic.is_error())
+                .map(|error| format!("{}: {}", error.summary, error.detail))
                 .collect();
             return Err(errors.join("; "));
         }
-        let encoded = outcome.saved.encode(&key()).await.map_err(|e| e.to_string())?;
+        let encoded = outcome.saved.encode(&key()).await.map_err(|error| error.to_string())?;
         let bytes = encoded.bytes.to_vec().into();
         let label = |value: &Value| {
             value.attribute("label").and_then(|label| label.as_str().map(str::to_owned))
@@ -252,7 +253,7 @@ impl Scenario {
         };
         match self.scheduler.run(name.to_owned(), may_fail, work).await {
             Ended::With((invoked, words)) => {
-                self.note(format_args!("{name} ends: {words}"));
+                self.log(format_args!("{name} ends: {words}"));
                 invoked
             }
             Ended::Killed => Invoked::Killed,
@@ -322,8 +323,8 @@ impl Scenario {
                     let errors: Vec<&str> = outcome
                         .diagnostics
                         .iter()
-                        .filter(|d| d.is_error())
-                        .map(|e| &*e.summary)
+                        .filter(|diagnostic| diagnostic.is_error())
+                        .map(|error| &*error.summary)
                         .collect();
                     let again = match applied.ending {
                         Ending::Continue => Invoked::Again,
@@ -335,8 +336,8 @@ impl Scenario {
                     let rejects: Vec<&str> = outcome
                         .verdicts
                         .iter()
-                        .filter(|v| v.is_reject())
-                        .map(|v| &*v.message)
+                        .filter(|verdict| verdict.is_reject())
+                        .map(|verdict| &*verdict.message)
                         .collect();
                     let again = if is_only_busy(&outcome.verdicts) {
                         Invoked::Again
@@ -367,14 +368,14 @@ impl Scenario {
     }
 
     async fn work(&self, configuration: &Configuration, dice: &mut Dice) {
-        let mut made = None;
+        let mut last_plan = None;
         for _ in 0..3 {
-            made = self.plan(configuration, true).await;
-            if made.is_some() {
+            last_plan = self.plan(configuration, true).await;
+            if last_plan.is_some() {
                 break;
             }
         }
-        let Some(made_plan) = made else { return };
+        let Some(made_plan) = last_plan else { return };
         self.pause(dice, self.focus.pause(seconds(60))).await;
         for attempt in 1..=6 {
             let name = format!("apply {}.{attempt}", made_plan.number);
@@ -450,7 +451,8 @@ impl Scenario {
 pub(crate) fn read_source(context: &handlers::OperationContext) -> Result<Source, String> {
     let (source, diagnostics) = source::from_directory(&*context.environment.files, Modules::All);
     if diagnostics.has_errors() {
-        let errors: Vec<String> = diagnostics.iter().map(|d| d.summary.clone()).collect();
+        let errors: Vec<String> =
+            diagnostics.iter().map(|diagnostic| diagnostic.summary.clone()).collect();
         return Err(errors.join("; "));
     }
     Ok(source)

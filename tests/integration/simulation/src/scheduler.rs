@@ -52,7 +52,7 @@ pub struct Inner {
     sleepers: Vec<Sleeper>,
     processes: BTreeMap<ProcessId, Process>,
     next: usize,
-    told: Vec<(ProcessId, String)>,
+    returned_results: Vec<(ProcessId, String)>,
     /// A process that the next step kills.
     doomed: Option<ProcessId>,
 }
@@ -103,7 +103,7 @@ impl Scheduler {
             sleepers: Vec::new(),
             processes: [(OUTSIDE, outside)].into(),
             next: 1,
-            told: Vec::new(),
+            returned_results: Vec::new(),
             doomed: None,
         })))
     }
@@ -116,7 +116,7 @@ impl Scheduler {
     /// Sends a request and waits for its response. `perform` has the effect when the scheduler
     /// picks the request, and may run twice. `answer` builds the response from its result. `lost`
     /// is returned if no response arrives.
-    pub async fn ask<E: Send + 'static, T: Send + 'static>(
+    pub async fn send_request<E: Send + 'static, T: Send + 'static>(
         &self,
         process: ProcessId,
         kind: Kind,
@@ -214,7 +214,7 @@ impl Scheduler {
                 }
             };
             let now = inner.world.now;
-            inner.trace.note(now, format_args!("{name} begins, its clock {ahead} ms ahead"));
+            inner.trace.log(now, format_args!("{name} begins, its clock {ahead} ms ahead"));
             let process = Process {
                 name,
                 running: true,
@@ -257,7 +257,11 @@ impl Scheduler {
         let Inner { requests, dice, world, .. } = &mut *inner;
         let invocation = world.invocation(process);
         let is_too_soon = invocation.stop_requests == 1 && !invocation.has_deadline;
-        if is_too_soon && requests.iter().any(|r| r.process == process && r.is_awaited_call()) {
+        if is_too_soon
+            && requests
+                .iter()
+                .any(|request| request.process == process && request.is_awaited_call())
+        {
             let violation = "CancelledEarly: the first request to stop cancels a call";
             world.things.violations.push(violation.to_owned());
         }
@@ -282,15 +286,15 @@ impl Scheduler {
             process.frozen_until = Duration::ZERO;
         }
         let now = inner.world.now;
-        inner.trace.note(now, format_args!("all trouble ends"));
+        inner.trace.log(now, format_args!("all trouble ends"));
     }
 
-    /// Notes that a provider returned a result to a process. `stamp` identifies the result.
-    pub fn told(&self, process: ProcessId, stamp: String) {
-        self.lock().told.push((process, stamp));
+    /// Records that a provider returned a result to a process. `stamp` identifies the result.
+    pub fn record_result(&self, process: ProcessId, stamp: String) {
+        self.lock().returned_results.push((process, stamp));
     }
 
-    /// Notes that a process abandoned its calls at its deadline.
+    /// Records that a process abandoned its calls at its deadline.
     pub fn cut_off(&self, process: ProcessId) {
         if let Some(process) = self.lock().processes.get_mut(&process) {
             process.cut_off = true;
@@ -302,8 +306,14 @@ impl Scheduler {
     #[must_use]
     pub fn results_of_survivors(&self) -> Vec<String> {
         let inner = self.lock();
-        let lived = |id| inner.processes.get(id).is_some_and(|p| !p.killed && !p.cut_off);
-        inner.told.iter().filter(|(id, _)| lived(id)).map(|(_, stamp)| stamp.clone()).collect()
+        let lived =
+            |id| inner.processes.get(id).is_some_and(|process| !process.killed && !process.cut_off);
+        inner
+            .returned_results
+            .iter()
+            .filter(|(id, _)| lived(id))
+            .map(|(_, stamp)| stamp.clone())
+            .collect()
     }
 
     /// Processes one event, and advances the time.
@@ -345,13 +355,13 @@ enum Choice {
 
 impl Inner {
     fn is_frozen(&self, process: ProcessId) -> bool {
-        self.processes.get(&process).is_some_and(|p| p.frozen_until > self.world.now)
+        self.processes.get(&process).is_some_and(|process| process.frozen_until > self.world.now)
     }
 
     /// How long the clock of a process has stood still.
     fn stopped_for(&self, process: ProcessId) -> Duration {
         if clocks_stand(self.faults.breakage()) {
-            self.processes.get(&process).map_or(Duration::ZERO, |p| p.frozen_for)
+            self.processes.get(&process).map_or(Duration::ZERO, |process| process.frozen_for)
         } else {
             Duration::ZERO
         }
@@ -394,13 +404,14 @@ impl Inner {
     fn next_moment(&self) -> Option<Duration> {
         let now = self.world.now;
         let after_thaw = |process: ProcessId, moment: Duration| {
-            self.processes.get(&process).map_or(moment, |p| moment.max(p.frozen_until))
+            self.processes.get(&process).map_or(moment, |process| moment.max(process.frozen_until))
         };
         let requests = self.requests.iter().map(|request| match request.stage {
             Stage::Answered => after_thaw(request.process, request.not_before),
             Stage::Sent | Stage::Forgotten => request.not_before,
         });
-        let sleepers = self.sleepers.iter().map(|s| after_thaw(s.process, s.until));
+        let sleepers =
+            self.sleepers.iter().map(|sleeper| after_thaw(sleeper.process, sleeper.until));
         requests.chain(sleepers).min().map(|moment| moment.max(now + Duration::from_millis(1)))
     }
 
@@ -423,14 +434,14 @@ impl Inner {
         let world = &mut self.world;
         world.now = world.now.max(until);
         for line in world.strangers.act(&mut world.things, world.now) {
-            self.trace.note(world.now, format_args!("{line}"));
+            self.trace.log(world.now, format_args!("{line}"));
         }
     }
 
     fn trace_request(&mut self, index: usize, words: &str) {
         let request = &self.requests[index];
         let name = self.processes.get(&request.process).map_or("", |process| &process.name);
-        self.trace.note(self.world.now, format_args!("{name}: {}: {words}", request.what));
+        self.trace.log(self.world.now, format_args!("{name}: {}: {words}", request.what));
     }
 
     /// Performs a request. The response is dropped if its sender no longer waits.
@@ -451,7 +462,7 @@ impl Inner {
                 let kind = request.kind;
                 let announced = std::mem::take(&mut self.world.storage.announced);
                 let at_call = kind == Kind::Call || (kind == Kind::Write && announced);
-                let may_fail = self.processes.get(&process).is_some_and(|p| p.may_fail);
+                let may_fail = self.processes.get(&process).is_some_and(|process| process.may_fail);
                 if at_call && may_fail && self.dice.happens(self.faults.suspended_at_call) {
                     self.suspend(process);
                 }
@@ -546,7 +557,7 @@ impl Inner {
         if let Some(victim) = doomed.or_else(|| self.dice.happens(killed).then(|| self.victim())?) {
             let now = self.world.now;
             let name = self.name(victim);
-            self.trace.note(now, format_args!("{name} is killed"));
+            self.trace.log(now, format_args!("{name} is killed"));
             if let Some(process) = self.processes.get_mut(&victim) {
                 process.killed = true;
                 if let Some(abort) = process.abort.take() {
@@ -564,7 +575,7 @@ impl Inner {
         if self.dice.happens(by_hand)
             && let Some(words) = self.world.change_by_hand()
         {
-            self.trace.note(self.world.now, format_args!("by hand: {words}"));
+            self.trace.log(self.world.now, format_args!("by hand: {words}"));
         }
         false
     }
@@ -575,7 +586,7 @@ impl Inner {
         let until = now + time;
         let name = self.name(victim);
         let seconds = time.as_secs();
-        self.trace.note(now, format_args!("{name} is suspended for {seconds} s"));
+        self.trace.log(now, format_args!("{name} is suspended for {seconds} s"));
         if let Some(process) = self.processes.get_mut(&victim) {
             process.frozen_for += until.saturating_sub(process.frozen_until.max(now));
             process.frozen_until = until.max(process.frozen_until);

@@ -61,7 +61,8 @@ impl Storage {
     }
 
     fn expect(&self, key: &Key, expected: &Version) -> Result<(), StoreError> {
-        let actual = self.records.get(key).map_or_else(Version::absent, |r| r.version.clone());
+        let actual =
+            self.records.get(key).map_or_else(Version::absent, |record| record.version.clone());
         if actual == *expected || self.breakage == Some(Breakage::WriteUnconditionally) {
             Ok(())
         } else {

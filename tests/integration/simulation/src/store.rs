@@ -36,7 +36,9 @@ impl SimulatedStore {
             source: "503 Slow Down".into(),
         };
         let answer = |result, _: &mut World| Ok(result);
-        self.scheduler.ask(self.process, Kind::Read, description, read, answer, Err(lost)).await
+        self.scheduler
+            .send_request(self.process, Kind::Read, description, read, answer, Err(lost))
+            .await
     }
 }
 
@@ -116,7 +118,7 @@ impl RecordStore for SimulatedStore {
             (put, words)
         };
         self.scheduler
-            .ask(self.process, Kind::Write, description, put, |put, _| put, Err(lost))
+            .send_request(self.process, Kind::Write, description, put, |put, _| put, Err(lost))
             .await
     }
 
@@ -135,7 +137,14 @@ impl RecordStore for SimulatedStore {
             (deleted, words.to_owned())
         };
         self.scheduler
-            .ask(self.process, Kind::Write, description, delete, |deleted, _| deleted, Err(lost))
+            .send_request(
+                self.process,
+                Kind::Write,
+                description,
+                delete,
+                |deleted, _| deleted,
+                Err(lost),
+            )
             .await
     }
 
@@ -153,8 +162,8 @@ impl RecordStore for SimulatedStore {
         if self.bulk_read == BulkRead::OneByOne {
             let mut records = Vec::new();
             for entry in RecordStore::list(self, prefix).await? {
-                let found = RecordStore::get(self, &entry.key).await?;
-                records.extend(found.map(|record| (entry.key, record)));
+                let stored = RecordStore::get(self, &entry.key).await?;
+                records.extend(stored.map(|record| (entry.key, record)));
             }
             return Ok(records);
         }
@@ -191,7 +200,7 @@ impl ArtifactStore for SimulatedStore {
             ((), "done".to_owned())
         };
         self.scheduler
-            .ask(self.process, Kind::Write, description, put, |(), _| Ok(()), Err(lost))
+            .send_request(self.process, Kind::Write, description, put, |(), _| Ok(()), Err(lost))
             .await
     }
 

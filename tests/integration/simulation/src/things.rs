@@ -217,7 +217,9 @@ impl Things {
         if extent == Extent::Nowhere {
             return Outcome { id: Some(id), refused: Some("refused") };
         }
-        if change.ty == NAMED && self.named(&planned.label).is_some_and(|t| t.facts.id != id) {
+        if change.ty == NAMED
+            && self.named(&planned.label).is_some_and(|thing| thing.facts.id != id)
+        {
             return Outcome { id: Some(id), refused: Some("the name is taken") };
         }
         let made_by = thing.made_by;

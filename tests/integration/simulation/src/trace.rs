@@ -20,7 +20,7 @@ impl Trace {
     }
 
     /// Logs an event at this time.
-    pub fn note(&mut self, now: Duration, event: fmt::Arguments<'_>) {
+    pub fn log(&mut self, now: Duration, event: fmt::Arguments<'_>) {
         self.line.clear();
         // Writing to a `String` cannot fail.
         let _ = write!(self.line, "{:>9.3}  {event}", now.as_secs_f64());

@@ -116,7 +116,8 @@ async fn no_form_where_nobody_could_decide_or_nothing_is_shown() {
     let (scene, run) = waiting().await;
     let has_form = |response: ApiResponse| {
         assert_eq!(response.status, 200, "{response:?}");
-        let may_send = response.headers().iter().any(|(_, v)| v.contains("form-action 'self'"));
+        let may_send =
+            response.headers().iter().any(|(_, value)| value.contains("form-action 'self'"));
         assert_eq!(may_send, response.body.contains("method=\"post\""));
         may_send
     };

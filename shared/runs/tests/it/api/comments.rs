@@ -16,7 +16,11 @@ use serde_json::{Value, json};
 fn comment(number: u64, login: &str, text: &str) -> Value {
     json!({
         "action": "created",
-        "issue": {"number": 7, "state": "open", "pull_request": {"url": "https://api.github.com/repos/acme/infra/pulls/7"}},
+        "issue": {
+            "number": 7,
+            "state": "open",
+            "pull_request": {"url": "https://api.github.com/repos/acme/infra/pulls/7"},
+        },
         "comment": {"id": number, "body": text, "user": {"login": login, "type": "User"}},
         "sender": {"login": login, "type": "User"},
         "repository": {"full_name": "acme/infra", "html_url": "https://github.com/acme/infra"},
@@ -195,7 +199,10 @@ async fn what_waits_for_an_approval_goes_on_waiting() {
 #[tokio::test]
 async fn gitlab_likewise() {
     let scene = scene().await;
-    let project = json!({"path_with_namespace": "acme/platform/infra", "web_url": "https://gitlab.com/acme/platform/infra"});
+    let project = json!({
+        "path_with_namespace": "acme/platform/infra",
+        "web_url": "https://gitlab.com/acme/platform/infra",
+    });
     let request = json!({
         "user": {"username": "ada"}, "project": project,
         "object_attributes": {
@@ -208,7 +215,13 @@ async fn gitlab_likewise() {
     scene.take_requests();
     let note = json!({
         "object_kind": "note", "user": {"username": "ada"}, "project": project,
-        "object_attributes": {"id": 1244, "note": "plumb plan", "noteable_type": "MergeRequest", "system": false, "action": "create"},
+        "object_attributes": {
+            "id": 1244,
+            "note": "plumb plan",
+            "noteable_type": "MergeRequest",
+            "system": false,
+            "action": "create",
+        },
         "merge_request": {"iid": 3, "state": "opened", "source_project_id": 1, "target_project_id": 1},
     });
     let answer = async |note: &Value, token: &str| {

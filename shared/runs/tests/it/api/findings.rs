@@ -309,8 +309,8 @@ async fn a_scan_notifies_only_of_news() {
     let scene = configured().await;
     let states = scene.environment.run_states().await.unwrap();
     let sent = Arc::default();
-    let found = [changed("a.a", "1")];
-    for findings in [&[][..], &found, &found, &[], &[]] {
+    let drifted = [changed("a.a", "1")];
+    for findings in [&[][..], &drifted, &drifted, &[], &[]] {
         let run = scene.checked(findings, None).await;
         scene.reported(&run).await;
         let id = RunId::new(&*scene.environment.random);

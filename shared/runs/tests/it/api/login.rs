@@ -253,7 +253,9 @@ async fn abandoned_logins_do_not_pile_up_in_the_browser() {
         for (_, set) in response.headers().iter().filter(|(name, _)| *name == "set-cookie") {
             let pair = set.split(';').next().unwrap();
             jar.retain(|cookie| !cookie.starts_with(pair));
-            jar.extend((!set.contains("Max-Age=0")).then(|| pair.to_owned()));
+            if !set.contains("Max-Age=0") {
+                jar.push(pair.to_owned());
+            }
         }
     }
     assert!(jar.len() > 5 && jar.concat().len() < 5_000, "{}", jar.len());

@@ -123,7 +123,7 @@ impl Fleet {
         self.run(estate, run, Mode::Drift, end).await;
     }
 
-    async fn note(&self, content: Vec<u8>) -> ArtifactReference {
+    async fn store_note(&self, content: Vec<u8>) -> ArtifactReference {
         let stores = self.scene.environment.stores(&reference("e0000").0).await.unwrap();
         put_by_digest(&*stores.artifacts, "notes", content.into()).await.unwrap()
     }
@@ -138,7 +138,8 @@ impl Fleet {
         };
         let drift = addresses.iter().map(object).collect();
         let plan = Some(PlanReport { drift, ..PlanReport::default() });
-        self.note(serde_json::to_vec(&StepReport { plan, ..StepReport::new() }).unwrap()).await
+        self.store_note(serde_json::to_vec(&StepReport { plan, ..StepReport::new() }).unwrap())
+            .await
     }
 
     /// Starts a drift scan, and returns what the state machine was asked.
@@ -353,7 +354,7 @@ async fn a_list_of_runs_reads_only_the_runs_that_it_returns() {
 async fn a_long_text_is_shortened_and_can_be_read_in_parts() {
     let fleet = fleet(1).await;
     let text = format!("start\n{}Plan: 1 to add.", "  + \"é\\\" = \t\n".repeat(500_000));
-    let note = fleet.note(text.clone().into_bytes()).await;
+    let note = fleet.store_note(text.clone().into_bytes()).await;
     let fail =
         |state: &mut RunState| (state.status, state.notes) = (Status::Failed, vec![note.clone()]);
     fleet.run("e0000", "r1", Mode::Plan, fail).await;
@@ -398,7 +399,8 @@ async fn a_scan_of_a_thousand_estates_reads_the_runs_of_a_hundred() {
         "its summary shows it: {requests:?}"
     );
     let calls = fleet.store.account().calls;
-    let listed = calls.iter().filter(|c| c.method == Method::List && c.target.contains("/recent/"));
+    let listed =
+        calls.iter().filter(|call| call.method == Method::List && call.target.contains("/recent/"));
     assert_eq!(listed.count(), 100);
     let estate_requests = 5 * 1_000;
     let recovery = 100 * 4;
@@ -503,8 +505,8 @@ async fn a_search_reads_only_the_catalogs_that_may_match() {
     assert_eq!(search("nothing").await.1, 1_003, "the first search fills the cache");
     assert_eq!(search("nothing").await.1, 2);
     // Reading the catalog is one request, and the journal takes two.
-    let (found, requests) = search("arn:aws:s3:::logs-e0700").await;
-    assert_eq!((&found["resources"][0]["estate"], requests), (&json!("e0700"), 5));
+    let (exact_matches, requests) = search("arn:aws:s3:::logs-e0700").await;
+    assert_eq!((&exact_matches["resources"][0]["estate"], requests), (&json!("e0700"), 5));
 
     publish("e0900", "logs").await;
     let (results, requests) = search("arn:aws:s3:::logs").await;

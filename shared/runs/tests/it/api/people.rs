@@ -50,7 +50,14 @@ async fn nobody_does_what_is_not_theirs_to_do() {
 #[tokio::test]
 async fn a_request_with_a_name_is_one_run_however_often_it_is_sent() {
     let scene = scene().await;
-    let request = |name: &str, commit: &str, estate: &str| json!({"estate": estate, "commit": commit, "apply": true, "request": name});
+    let request = |name: &str, commit: &str, estate: &str| {
+        json!({
+            "estate": estate,
+            "commit": commit,
+            "apply": true,
+            "request": name,
+        })
+    };
     let ask = async |name: &str, commit: &str, estate: &str| {
         scene.post(ADA, "/runs", request(name, commit, estate)).await
     };
@@ -302,8 +309,9 @@ async fn drift_is_reported_of_the_estates_that_somebody_may_see() {
 async fn a_sweep_keeps_its_list_whoever_comes_to_it_later() {
     let scene = scene().await;
     let api = Api::open(&scene.environment, &scene.executions, &super::Vault).await.unwrap();
-    let some = api.start_drift_scan("2026-01-01T06:00:00Z", Some(&["network", "service"])).await;
-    let partial_scan = some.unwrap();
+    let scan_result =
+        api.start_drift_scan("2026-01-01T06:00:00Z", Some(&["network", "service"])).await;
+    let partial_scan = scan_result.unwrap();
     assert_eq!(partial_scan.len(), 2);
     let states = scene.environment.run_states().await.unwrap();
     let started = scene.executions.0.lock().unwrap()[0].clone();

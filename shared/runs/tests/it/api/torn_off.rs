@@ -221,12 +221,12 @@ async fn whoever_looks_at_an_estate_finishes_what_a_delivery_was_kept_from() {
         let network = listed(&scene, "network").await;
         let service = listed(&scene, "service").await;
         let listed_runs: BTreeSet<_> =
-            network.iter().chain(&service).map(|s| s.run.to_string()).collect();
+            network.iter().chain(&service).map(|state| state.run.to_string()).collect();
         assert_eq!(listed_runs, written, "at {events}: a run is in no list");
         let requested: BTreeSet<_> = network
             .iter()
             .chain(&service)
-            .filter(|s| s.status == Status::Requested)
+            .filter(|state| state.status == Status::Requested)
             .map(|state| state.run.to_string())
             .collect();
         assert!(started(&requests).is_superset(&requested), "at {events}: {requests:?}");

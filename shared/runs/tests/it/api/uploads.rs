@@ -14,7 +14,11 @@ use serde_json::json;
 async fn a_bundle_is_kept_for_its_run_and_its_authors_do_not_approve_it() {
     let scene = scene().await;
     let mut request = json!({
-        "estate": "network", "bundle": STANDARD.encode("files"), "apply": true, "authors": ["ada"], "request": "a",
+        "estate": "network",
+        "bundle": STANDARD.encode("files"),
+        "apply": true,
+        "authors": ["ada"],
+        "request": "a",
     });
     let begun = body(&scene.post("ci", "/runs", request.clone()).await);
     assert_eq!(body(&scene.post("ci", "/runs", request.clone()).await), begun);

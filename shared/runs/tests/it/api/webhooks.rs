@@ -302,7 +302,10 @@ pub(super) fn gitlab_delivery(event: &str, token: Option<&str>, payload: &Value)
 #[tokio::test]
 async fn gitlab_likewise() {
     let scene = scene().await;
-    let project = json!({"path_with_namespace": "acme/platform/infra", "web_url": "https://gitlab.com/acme/platform/infra"});
+    let project = json!({
+        "path_with_namespace": "acme/platform/infra",
+        "web_url": "https://gitlab.com/acme/platform/infra",
+    });
     let push = json!({
         "ref": "refs/heads/main", "after": "a".repeat(40), "user_username": "ada",
         "total_commits_count": 1, "project": project,
@@ -324,7 +327,11 @@ async fn gitlab_likewise() {
         json!({
             "user": {"username": "ada"}, "project": project,
             "object_attributes": {
-                "iid": 3, "action": "update", "oldrev": "1", "source_project_id": source, "target_project_id": 1,
+                "iid": 3,
+                "action": "update",
+                "oldrev": "1",
+                "source_project_id": source,
+                "target_project_id": 1,
                 "target_branch": "main", "last_commit": {"id": "c".repeat(40)},
             },
         })

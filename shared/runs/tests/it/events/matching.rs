@@ -19,21 +19,63 @@ fn resources() -> Vec<(String, Value)> {
     let instance = "i-0123456789abcdef0";
     let table = "rtb-0123456789abcdef0";
     let others = json!({
-        "aws_security_group_rule.old": {"id": "sgrule-1234567", "security_group_id": sg, "source_security_group_id": group_id(2)},
-        "aws_vpc_security_group_ingress_rule.new": {"id": rule, "arn": arn("ec2", &format!("security-group-rule/{rule}")), "security_group_id": sg},
-        "aws_instance.main": {"id": instance, "arn": arn("ec2", &format!("instance/{instance}")), "vpc_security_group_ids": [sg]},
-        "aws_route.main": {"id": "r-rtb-01231080289494", "route_table_id": table, "instance_id": instance},
-        "aws_s3_bucket.main": {"id": "main", "bucket": "main", "arn": "arn:aws:s3:::main", "region": "eu-west-1"},
+        "aws_security_group_rule.old": {
+            "id": "sgrule-1234567",
+            "security_group_id": sg,
+            "source_security_group_id": group_id(2),
+        },
+        "aws_vpc_security_group_ingress_rule.new": {
+            "id": rule,
+            "arn": arn("ec2", &format!("security-group-rule/{rule}")),
+            "security_group_id": sg,
+        },
+        "aws_instance.main": {
+            "id": instance,
+            "arn": arn("ec2", &format!("instance/{instance}")),
+            "vpc_security_group_ids": [sg],
+        },
+        "aws_route.main": {
+            "id": "r-rtb-01231080289494",
+            "route_table_id": table,
+            "instance_id": instance,
+        },
+        "aws_s3_bucket.main": {
+            "id": "main",
+            "bucket": "main",
+            "arn": "arn:aws:s3:::main",
+            "region": "eu-west-1",
+        },
         "aws_s3_bucket_policy.main": {"id": "main", "bucket": "main", "region": "eu-west-1"},
-        "aws_iam_role.main": {"id": "main", "name": "main", "arn": format!("arn:aws:iam::{ACCOUNT}:role/main")},
-        "aws_iam_role_policy_attachment.main": {"id": format!("main/{policy}"), "role": "main", "policy_arn": policy},
-        "aws_db_instance.main": {"id": "db-ABCDEFGHIJKLMNOP", "identifier": "main", "arn": arn("rds", "db:main")},
+        "aws_iam_role.main": {
+            "id": "main",
+            "name": "main",
+            "arn": format!("arn:aws:iam::{ACCOUNT}:role/main"),
+        },
+        "aws_iam_role_policy_attachment.main": {
+            "id": format!("main/{policy}"),
+            "role": "main",
+            "policy_arn": policy,
+        },
+        "aws_db_instance.main": {
+            "id": "db-ABCDEFGHIJKLMNOP",
+            "identifier": "main",
+            "arn": arn("rds", "db:main"),
+        },
         "aws_sqs_queue.main": {"id": QUEUE, "url": QUEUE, "name": "main", "arn": arn("sqs", "main")},
         "aws_sqs_queue_policy.main": {"id": QUEUE, "queue_url": QUEUE, "region": "eu-west-1"},
-        "aws_lambda_function.main": {"id": "main", "arn": arn("lambda", "function:main"), "role": format!("arn:aws:iam::{ACCOUNT}:role/main")},
+        "aws_lambda_function.main": {
+            "id": "main",
+            "arn": arn("lambda", "function:main"),
+            "role": format!("arn:aws:iam::{ACCOUNT}:role/main"),
+        },
         "aws_lambda_permission.main": {"id": "invoke", "function_name": "main", "region": "eu-west-1"},
         "aws_cloudwatch_metric_alarm.main": {"id": "main", "arn": arn("cloudwatch", "alarm:main")},
-        "aws_ssm_parameter.hidden": {"id": "other", "name": "canary", "arn": arn("ssm", "parameter/other"), "sensitive": "name"},
+        "aws_ssm_parameter.hidden": {
+            "id": "other",
+            "name": "canary",
+            "arn": arn("ssm", "parameter/other"),
+            "sensitive": "name",
+        },
     });
     others.as_object().unwrap().clone().into_iter().chain([group(1), group(2)]).collect()
 }
@@ -107,7 +149,12 @@ async fn a_call_leads_to_its_object_and_the_parts_of_that() {
 async fn a_call_finds_a_resource_by_the_names_in_its_identity_or_its_arn() {
     let nodes = |cluster: &str| {
         let arn = arn("eks", &format!("nodegroup/{cluster}/workers/1"));
-        json!({"id": format!("{cluster}:workers"), "arn": arn, "cluster_name": cluster, "node_group_name": "workers"})
+        json!({
+            "id": format!("{cluster}:workers"),
+            "arn": arn,
+            "cluster_name": cluster,
+            "node_group_name": "workers",
+        })
     };
     let stage = |api: &str| {
         let arn = format!("arn:aws:apigateway:eu-west-1::/restapis/{api}/stages/prod");
@@ -121,15 +168,32 @@ async fn a_call_finds_a_resource_by_the_names_in_its_identity_or_its_arn() {
         "aws_eks_node_group.b": nodes("b"),
         "aws_api_gateway_stage.a": stage("a1"),
         "aws_api_gateway_stage.b": stage("b2"),
-        "aws_opensearch_domain.logs": {"id": domain("logs"), "arn": domain("logs"), "domain_name": "logs"},
-        "aws_opensearch_domain.hidden": {"arn": domain("canary"), "domain_name": "canary", "sensitive": "domain_name"},
+        "aws_opensearch_domain.logs": {
+            "id": domain("logs"),
+            "arn": domain("logs"),
+            "domain_name": "logs",
+        },
+        "aws_opensearch_domain.hidden": {
+            "arn": domain("canary"),
+            "domain_name": "canary",
+            "sensitive": "domain_name",
+        },
         "aws_opensearch_domain_policy.other": {"id": "esd-policy-other", "domain_name": "other"},
-        "aws_mq_broker.queue": {"id": "b-12", "arn": arn("mq", "broker:queue:b-12"), "broker_name": "queue"},
+        "aws_mq_broker.queue": {
+            "id": "b-12",
+            "arn": arn("mq", "broker:queue:b-12"),
+            "broker_name": "queue",
+        },
         "aws_eks_access_entry.ada": {
             "access_entry_arn": rule, "cluster_name": "c", "principal_arn": user,
             "identity": {"account_id": ACCOUNT, "cluster_name": "c", "principal_arn": user},
         },
-        "aws_s3_object.logs": {"id": "site/logs", "arn": "arn:aws:s3:::site/logs", "bucket": "site", "key": "logs"},
+        "aws_s3_object.logs": {
+            "id": "site/logs",
+            "arn": "arn:aws:s3:::site/logs",
+            "bucket": "site",
+            "key": "logs",
+        },
         "aws_config_config_rule.tags": {
             "arn": arn("config", "config-rule/config-rule-x1"), "config_rule_name": "tags",
             "identity": {"region": "eu-west-1", "config_rule_name": "tags"},

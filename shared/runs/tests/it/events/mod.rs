@@ -161,7 +161,12 @@ impl Fixture {
             let mut resource = json!({
                 "mode": "managed", "type": ty, "name": name,
                 "provider": "provider[\"registry.terraform.io/hashicorp/aws\"]",
-                "instances": [{"schema_version": 0, "attributes": attributes, "sensitive_attributes": marked, "identity": attributes.get("identity")}],
+                "instances": [{
+                    "schema_version": 0,
+                    "attributes": attributes,
+                    "sensitive_attributes": marked,
+                    "identity": attributes.get("identity"),
+                }],
             });
             if let Some(module) = module {
                 resource["module"] = json!(module);
@@ -206,7 +211,9 @@ impl Fixture {
         let number = self.counter.fetch_add(1, Ordering::SeqCst);
         let time = self.clock.seconds();
         json!({
-            "version": "0", "detail-type": "AWS API Call via CloudTrail", "source": format!("aws.{service}"),
+            "version": "0",
+            "detail-type": "AWS API Call via CloudTrail",
+            "source": format!("aws.{service}"),
             "account": ACCOUNT, "region": "eu-west-1", "time": moment(time), "resources": [],
             "detail": {
                 "eventVersion": "1.11", "eventID": format!("event-{number}"), "eventTime": moment(time),

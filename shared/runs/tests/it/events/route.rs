@@ -59,7 +59,14 @@ async fn events_count_only_for_the_estates_of_their_sender() {
     for body in [event.clone(), json!({"Records": [event["detail"]]})] {
         assert_eq!(post("forwarder", body.to_string()).await.1["matched"], 1);
     }
-    let receipt = json!({"received": 3, "malformed": 1, "ignored": 0, "unmatched": 1, "own": 0, "matched": 1});
+    let receipt = json!({
+        "received": 3,
+        "malformed": 1,
+        "ignored": 0,
+        "unmatched": 1,
+        "own": 0,
+        "matched": 1,
+    });
     let batch = json!([event, fixture.opened_port(2), 7]);
     assert_eq!(post("forwarder", batch.to_string()).await, (202, receipt));
     assert_eq!(fixture.next_check().await.unwrap().estate.0.as_str(), "network");

@@ -251,8 +251,8 @@ async fn a_session_name_that_reaches_a_change_becomes_the_name_of_the_apply() {
     let case = case.and("resource \"terraform_data\" \"unrelated\" {}");
     assert_eq!(case.deploy().await.session, FIXED_SESSION);
 
-    let whole = "sha256(one(data.aws_caller_identity.me[*].arn))";
-    for expression in [&format!("sha256(\"${{{ARN}}} ${{{ISSUER_ARN}}}\")"), whole] {
+    let arn_digest = "sha256(one(data.aws_caller_identity.me[*].arn))";
+    for expression in [&format!("sha256(\"${{{ARN}}} ${{{ISSUER_ARN}}}\")"), arn_digest] {
         let deployed = Case::with_estate_roles(expression, WRITER).deploy().await;
         assert_eq!(deployed.session, FIXED_SESSION, "{expression}");
     }

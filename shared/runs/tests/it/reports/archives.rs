@@ -172,7 +172,9 @@ async fn a_download_waits_for_the_rate_limit_and_a_failed_one_holds_up_no_other_
         rig.host.once("archive", response(503, &[], &json!({})));
     }
     assert!(rig.fetch(&network).await.unwrap_err().is_retryable());
-    let message = json!({"message": {"error": "This archive has been requested too many times. Try again later."}});
+    let message = json!({
+        "message": {"error": "This archive has been requested too many times. Try again later."},
+    });
     rig.host.once("archive", response(429, &[("retry-after", "42")], &message));
     let start = rig.clock.seconds();
     success(rig.fetch(&service).await.unwrap());

@@ -448,7 +448,9 @@ async fn the_paths_of_a_linked_root_module_start_at_its_target() {
             ("links/note", "14", "../notes/web"),
         ];
         rig.tree_of('a', &links.map(|(path, id, _)| (path, "120000", id)));
-        links.iter().for_each(|(_, id, text)| rig.link(id, text));
+        for (_, id, text) in links {
+            rig.link(id, text);
+        }
         rig.planned().await.unwrap();
     }
 }

@@ -32,7 +32,10 @@ fn signed(mut commit: Value) -> Value {
 fn with_pull_request(commits: usize) -> Arc<FakeHost> {
     let host = Arc::new(FakeHost::default());
     let request = json!({
-        "user": {"login": "ada"}, "head": {"sha": sha('a')}, "base": {"sha": sha('b')}, "commits": commits,
+        "user": {"login": "ada"},
+        "head": {"sha": sha('a')},
+        "base": {"sha": sha('b')},
+        "commits": commits,
     });
     host.json("pulls/7", &request);
     host

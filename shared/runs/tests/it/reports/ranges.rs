@@ -45,7 +45,13 @@ async fn a_commit_names_its_author_and_co_authors_but_not_its_committer() {
         "id": sha('b'), "parent_ids": ["1", "2"], "message": message,
         "author_email": ada["email"], "committer_email": merger["email"],
     });
-    let body = json!({"ahead_by": 1, "behind_by": 0, "commits": [commit], "diffs": [], "compare_timeout": true});
+    let body = json!({
+        "ahead_by": 1,
+        "behind_by": 0,
+        "commits": [commit],
+        "diffs": [],
+        "compare_timeout": true,
+    });
     for (repository, requests) in [(GITHUB, 1), (GITLAB, 2)] {
         let rig = rig(repository).await;
         rig.compare('b', 'a', &[]);

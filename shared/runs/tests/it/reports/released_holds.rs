@@ -114,9 +114,9 @@ async fn ledgers_of_format_2_keep_their_holds_and_authors() {
             assert_eq!(ledger.position(), Some(sha('d').as_str()), "{story}, {form}");
             let hold = serde_json::to_value(ledger.hold_on(&run.facts())).unwrap();
             assert_eq!(hold["kind"].as_str(), kind, "{story}, {form}");
-            let found = approval::authors(&states, &run).await.unwrap();
-            let found: Vec<&str> = found.iter().map(String::as_str).collect();
-            assert_eq!(found, authors, "{story}, {form}");
+            let recorded_authors = approval::authors(&states, &run).await.unwrap();
+            let author_names: Vec<&str> = recorded_authors.iter().map(String::as_str).collect();
+            assert_eq!(author_names, authors, "{story}, {form}");
             states.renew_ledgers().await.unwrap();
         }
     }

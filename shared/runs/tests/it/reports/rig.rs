@@ -160,8 +160,14 @@ impl Rig {
             changes.iter().map(|(old, new)| entry(old, new)).collect()
         };
         let files = list(|old, new| json!({"filename": new, "previous_filename": old}));
-        self.host
-            .json(&format!("compare/{base}...{head}"), &json!({"ahead_by": ahead, "commits": vec![json!({"sha": head}); ahead], "files": files}));
+        self.host.json(
+            &format!("compare/{base}...{head}"),
+            &json!({
+                "ahead_by": ahead,
+                "commits": vec![json!({"sha": head}); ahead],
+                "files": files,
+            }),
+        );
         let diffs = list(|old, new| json!({"old_path": old, "new_path": new}));
         let commits = vec![json!({"id": head}); ahead];
         let compared = json!({"commits": commits, "diffs": diffs, "compare_timeout": false});

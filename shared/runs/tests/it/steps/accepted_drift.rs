@@ -15,8 +15,14 @@ async fn a_data_source_that_answers_anew_refuses_a_plan_unless_the_estate_accept
             std::fs::write(&path, state.to_string()).unwrap();
         };
         let main = json!({
-            "data": {"terraform_remote_state": {"clock": {"backend": "local", "config": {"path": path}}}},
-            "resource": {"terraform_data": {"a": {"input": "${data.terraform_remote_state.clock.outputs.now}"}}},
+            "data": {
+                "terraform_remote_state": {"clock": {"backend": "local", "config": {"path": path}}},
+            },
+            "resource": {
+                "terraform_data": {
+                    "a": {"input": "${data.terraform_remote_state.clock.outputs.now}"},
+                },
+            },
         });
         let files = [("plumb.toml", PLUMB), ("network/main.tf.json", &main.to_string())];
         tick(1);

@@ -13,8 +13,10 @@ fn function() -> Scene {
     let mut scene = scene(DEPLOYMENT);
     let folder = StepFolder::in_scratch(&scene.environment.scratch);
     folder.reset().unwrap();
-    let own = [("HOME", "/root"), ("AWS_LAMBDA_RUNTIME_API", "127.0.0.1:9001"), ("LANG", "C")];
-    let variables = own.map(|(name, value)| (OsString::from(name), OsString::from(value)));
+    let own_variables =
+        [("HOME", "/root"), ("AWS_LAMBDA_RUNTIME_API", "127.0.0.1:9001"), ("LANG", "C")];
+    let variables =
+        own_variables.map(|(name, value)| (OsString::from(name), OsString::from(value)));
     scene.environment.inherited = folder.child_environment(&variables);
     fs::write(scene.folder.path().join("outside"), "canary").unwrap();
     scene

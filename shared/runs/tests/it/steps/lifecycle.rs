@@ -131,8 +131,14 @@ async fn nothing_is_applied_that_nobody_approved() {
     assert_eq!(report.status, Status::Failed);
     assert!(report.text.contains("requires approval"), "{}", report.text);
     let details = report.details.as_deref().unwrap();
-    assert!(details.messages.iter().any(|m| m.error && m.text.contains("requires approval")));
-    let stopped: Vec<_> = details.path.iter().filter(|s| s.progress == Progress::Stopped).collect();
+    assert!(
+        details
+            .messages
+            .iter()
+            .any(|message| message.error && message.text.contains("requires approval"))
+    );
+    let stopped: Vec<_> =
+        details.path.iter().filter(|step| step.progress == Progress::Stopped).collect();
     assert_eq!(stopped.iter().map(|step| step.name.as_str()).collect::<Vec<_>>(), ["Approved"]);
 }
 

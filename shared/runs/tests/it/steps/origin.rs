@@ -194,8 +194,12 @@ async fn a_run_for_an_earlier_plan_applies_that_plan_only() {
     let first = scene.planned("r1").await;
     let second = scene.planned("r2").await;
     let states = scene.environment.run_states().await.unwrap();
-    let made = states.origin(&first.estate, &first.run).await.unwrap().unwrap();
-    let origin = made.applying(RunId::from_stored("r3"), first.plan.unwrap(), made.requested);
+    let first_origin = states.origin(&first.estate, &first.run).await.unwrap().unwrap();
+    let origin = first_origin.applying(
+        RunId::from_stored("r3"),
+        first.plan.unwrap(),
+        first_origin.requested,
+    );
     let run = states.begin_with(origin).await.unwrap().0.reference();
     let other = RunReference { plan: second.plan, ..run.clone() };
     assert_fails(&scene.render(&other).await, "unauthentic");

@@ -35,7 +35,9 @@ impl Registered {
         let provider = format!("{}/acme/x", registry.site.host());
         let platform = Platform::current().to_string();
         let registered = Registered { scene: scene(DEPLOYMENT), registry, provider, platform };
-        ["1.0.0", "1.2.0", "2.0.0"].iter().for_each(|version| registered.publish(version, version));
+        for version in ["1.0.0", "1.2.0", "2.0.0"] {
+            registered.publish(version, version);
+        }
         registered.allow("acme/*", "");
         registered
     }

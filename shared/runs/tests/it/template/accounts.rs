@@ -21,7 +21,7 @@ fn a_configuration_can_give_a_session_no_other_tags() {
 fn every_role_has_the_boundary_and_the_path_but_never_a_name() {
     let full = Stack::full();
     let plain = Stack::with(&[]);
-    for (name, role) in full.of_type("AWS::IAM::Role") {
+    for (name, role) in full.resources_by_type("AWS::IAM::Role") {
         assert_eq!(role["PermissionsBoundary"], arn("PermissionsBoundaryArn"), "{name}");
         let folder = match name {
             "PreviewRole" | "PlanRole" | "ValidateRole" => "plan/",
@@ -55,7 +55,7 @@ fn only_fetch_and_report_join_the_network_of_the_repositories() {
 #[test]
 fn the_code_of_a_function_is_granted_nothing_in_ec2() {
     let stack = Stack::full();
-    let managed = stack.of_type("AWS::IAM::ManagedPolicy").into_iter();
+    let managed = stack.resources_by_type("AWS::IAM::ManagedPolicy").into_iter();
     let policies = functions()
         .flat_map(|role| stack.inline_policies(role))
         .chain(managed.map(|(_, policy)| &policy["PolicyDocument"]));

@@ -22,7 +22,7 @@ fn no_call_by_a_role_of_the_stack_becomes_an_event() {
     assert_eq!(issuer[0], json!({"exists": false}), "users have no issuer");
     let mut ignored = strings(&issuer[1]["anything-but"]);
     let mut roles: Vec<_> =
-        stack.of_type("AWS::IAM::Role").into_iter().map(|(name, _)| arn(name)).collect();
+        stack.resources_by_type("AWS::IAM::Role").into_iter().map(|(name, _)| arn(name)).collect();
     ignored.sort_unstable();
     roles.sort_unstable();
     assert_eq!(ignored, roles);

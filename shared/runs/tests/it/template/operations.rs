@@ -20,7 +20,7 @@ fn lost_requests_throttles_and_aborted_executions_raise_an_alarm() {
         json!(["AWS/States", "ExecutionsAborted", of("StateMachineArn", "Run")]),
     ];
     let mut watched = Vec::new();
-    for (name, alarm) in stack.of_type("AWS::CloudWatch::Alarm") {
+    for (name, alarm) in stack.resources_by_type("AWS::CloudWatch::Alarm") {
         assert_eq!(alarm["AlarmActions"], json!([arn("Topic")]), "{name}");
         assert_ne!(alarm["MetricName"], "ExecutionsTimedOut", "the definition has no timeout");
         watched.push(json!([alarm["Namespace"], alarm["MetricName"], alarm["Dimensions"]]));
@@ -39,7 +39,7 @@ fn a_drift_scan_leaves_most_of_a_new_accounts_quota_free() {
 
 #[test]
 fn no_concurrency_is_reserved_by_default() {
-    for (name, function) in Stack::with(&[]).of_type("AWS::Serverless::Function") {
+    for (name, function) in Stack::with(&[]).resources_by_type("AWS::Serverless::Function") {
         assert!(function["ReservedConcurrentExecutions"].is_null(), "{name}");
     }
 }

@@ -8,7 +8,12 @@ const SECURITY: &str = include_str!("../../../../../docs/reference/security.md")
 const POLICIES: [AccountPolicy; 2] = [AccountPolicy::Absent, AccountPolicy::Administrator];
 
 /// The functions that are allowed a request.
-fn who(stack: &Stack, account: AccountPolicy, action: &str, resource: &str) -> String {
+fn allowed_functions(
+    stack: &Stack,
+    account: AccountPolicy,
+    action: &str,
+    resource: &str,
+) -> String {
     let able = functions().filter(|name| stack.allows(name, account, action, resource));
     able.collect::<Vec<_>>().join(" ").to_lowercase()
 }
@@ -39,7 +44,7 @@ fn the_documented_access_to_the_bucket_holds_for_any_account_policy_and_estate_n
                 let resource = example(key, estate);
                 let is_record = key.starts_with("records/");
                 for account in POLICIES {
-                    let allowed = |action| who(&stack, account, action, &resource);
+                    let allowed = |action| allowed_functions(&stack, account, action, &resource);
                     assert_eq!(
                         allowed("s3:GetObject"),
                         row[2],
@@ -81,7 +86,11 @@ fn the_documented_access_to_keys_secrets_and_roles_holds() {
     for row in table("| Action | On | Allowed to | Denied to") {
         for action in row[0].split(' ') {
             let resource = arn(&row[1]);
-            assert_eq!(who(&stack, AccountPolicy::Absent, action, &resource), row[2], "{row:?}");
+            assert_eq!(
+                allowed_functions(&stack, AccountPolicy::Absent, action, &resource),
+                row[2],
+                "{row:?}"
+            );
             let is_denied =
                 |role: &&str| !stack.allows(role, AccountPolicy::Administrator, action, &resource);
             let denied: Vec<_> = workers().filter(is_denied).collect();
@@ -206,8 +215,9 @@ fn secrets_and_roles_are_granted_only_through_the_documented_parameters() {
 #[test]
 fn no_function_can_get_its_own_plan_applied() {
     let stack = Stack::full();
-    let allowed =
-        |action, resource: &str| who(&stack, AccountPolicy::Administrator, action, resource);
+    let allowed = |action, resource: &str| {
+        allowed_functions(&stack, AccountPolicy::Administrator, action, resource)
+    };
     let writers = |key| allowed("s3:PutObject", &example(key, "network"));
     assert_eq!(allowed("kms:GenerateMac", &arn("PlanKey")), "plan");
     assert_eq!(writers("artifacts/ESTATE/plans/PLAN"), "plan");
@@ -237,25 +247,25 @@ fn assert_out_of_reach(stack: &Stack, set: &str) {
     let mut add = |actions: &[&'static str], resource: String| {
         requests.extend(actions.iter().map(|action| (*action, resource.clone())));
     };
-    for (name, _) in stack.of_type("AWS::Serverless::Function") {
+    for (name, _) in stack.resources_by_type("AWS::Serverless::Function") {
         let actions =
             ["lambda:InvokeFunction", "lambda:UpdateFunctionCode", "lambda:AddPermission"];
         add(&actions, arn(name));
         add(&actions, format!("{}:$LATEST", arn(name)));
     }
-    for (name, _) in stack.of_type("AWS::IAM::Role") {
+    for (name, _) in stack.resources_by_type("AWS::IAM::Role") {
         add(
             &["iam:PutRolePolicy", "iam:DetachRolePolicy", "iam:PassRole", "sts:AssumeRole"],
             arn(name),
         );
     }
     let prefix = |service: &str| format!("arn:aws:{service}:ap-southeast-2:111122223333");
-    for (_, project) in stack.of_type("AWS::CodeBuild::Project") {
+    for (_, project) in stack.resources_by_type("AWS::CodeBuild::Project") {
         let project = format!("{}:project/{}", prefix("codebuild"), strings(&project["Name"])[0]);
         let actions = ["codebuild:StartBuild", "codebuild:StartSandbox", "codebuild:UpdateProject"];
         add(&actions, project);
     }
-    let policies = stack.of_type("AWS::IAM::ManagedPolicy").into_iter();
+    let policies = stack.resources_by_type("AWS::IAM::ManagedPolicy").into_iter();
     for (name, policy) in policies.filter(|(_, policy)| !policy["Roles"].is_null()) {
         let path = policy["Path"].as_str().unwrap_or_else(|| panic!("{name} has no path"));
         add(&["iam:CreatePolicyVersion"], format!("arn:aws:iam::111122223333:policy{path}name"));
@@ -266,7 +276,7 @@ fn assert_out_of_reach(stack: &Stack, set: &str) {
     add(&actions, format!("{states}:stateMachine:{machine}"));
     let actions = ["states:GetExecutionHistory", "states:StopExecution", "states:RedriveExecution"];
     add(&actions, format!("{states}:execution:{machine}:run"));
-    for (key, _) in stack.of_type("AWS::KMS::Key") {
+    for (key, _) in stack.resources_by_type("AWS::KMS::Key") {
         add(&["kms:PutKeyPolicy", "kms:CreateGrant", "kms:ScheduleKeyDeletion"], arn(key));
     }
     add(&["cloudformation:UpdateStack", "cloudformation:CreateChangeSet"], arn("Stack"));
@@ -310,7 +320,7 @@ fn assert_out_of_reach(stack: &Stack, set: &str) {
 #[test]
 fn policies_are_valid_if_every_list_is_empty() {
     let stack = Stack::with(&[]);
-    let managed = stack.of_type("AWS::IAM::ManagedPolicy").into_iter();
+    let managed = stack.resources_by_type("AWS::IAM::ManagedPolicy").into_iter();
     let inline = functions().flat_map(|role| stack.inline_policies(role));
     for policy in inline.chain(managed.map(|(_, policy)| &policy["PolicyDocument"])) {
         for statement in policy["Statement"].as_array().unwrap() {

@@ -165,7 +165,13 @@ fn the_cli_finds_the_protected_estates_in_the_bucket_policy() {
 }
 
 /// The workers of one set that are allowed a request.
-fn who(stack: &Stack, set: &str, account: AccountPolicy, action: &str, resource: &str) -> String {
+fn allowed_workers(
+    stack: &Stack,
+    set: &str,
+    account: AccountPolicy,
+    action: &str,
+    resource: &str,
+) -> String {
     let able = workers()
         .filter(|worker| stack.allows(&format!("{set}{worker}"), account, action, resource));
     able.collect::<Vec<_>>().join(" ")
@@ -193,7 +199,8 @@ fn protected_keys_secrets_and_roles_are_divided_like_the_others_and_denied_to_th
             for (action, account) in
                 actions.split(' ').flat_map(|action| POLICIES.map(|account| (action, account)))
             {
-                let allowed = |stack, set, resource| who(stack, set, account, action, resource);
+                let allowed =
+                    |stack, set, resource| allowed_workers(stack, set, account, action, resource);
                 let expected = allowed(&plain, "", &original);
                 let case = (name, action, account);
                 assert_eq!(allowed(&stack, "", &original), expected, "{case:?}");
@@ -209,7 +216,7 @@ fn protected_keys_secrets_and_roles_are_divided_like_the_others_and_denied_to_th
     for list in ["WebhookSecretArns", "TokenSecretArns", "LoginSecretArns"] {
         let account = AccountPolicy::Administrator;
         let action = "secretsmanager:GetSecretValue";
-        assert_eq!(who(&stack, "Protected", account, action, &arn(list)), "");
+        assert_eq!(allowed_workers(&stack, "Protected", account, action, &arn(list)), "");
     }
     assert!(stack.allows(
         "Report",
@@ -232,12 +239,14 @@ fn neither_a_wildcard_nor_a_parent_path_reaches_a_protected_arn() {
             ("ProtectedApplyRoleArns", &role("777788889999")),
             ("ProtectedEstateSecretArns", secret),
         ]);
-        let users = |set, id| who(&stack, set, AccountPolicy::Absent, "sts:AssumeRole", &role(id));
+        let users = |set, id| {
+            allowed_workers(&stack, set, AccountPolicy::Absent, "sts:AssumeRole", &role(id))
+        };
         assert_eq!([users("", "444455556666"), users("", "777788889999")], ["Apply", ""]);
         assert_eq!(users("Protected", "777788889999"), "Apply");
         let account = AccountPolicy::Administrator;
         let root = "arn:aws:ssm:r:111122223333:parameter/";
-        assert_eq!(who(&stack, "", account, "ssm:GetParametersByPath", root), by_path);
+        assert_eq!(allowed_workers(&stack, "", account, "ssm:GetParametersByPath", root), by_path);
     }
 }
 
@@ -254,7 +263,8 @@ fn standard_workers_cannot_read_the_logs_and_builds_of_protected_ones() {
             ("logs:FilterLogEvents", group),
             ("codebuild:BatchGetBuilds", project),
         ] {
-            let allowed = |set| who(&stack, set, AccountPolicy::Administrator, action, &resource);
+            let allowed =
+                |set| allowed_workers(&stack, set, AccountPolicy::Administrator, action, &resource);
             assert!(
                 allowed("").is_empty() && allowed("Protected").contains(name),
                 "{action} {name}"
@@ -266,7 +276,7 @@ fn standard_workers_cannot_read_the_logs_and_builds_of_protected_ones() {
 #[test]
 fn a_protected_worker_has_the_code_of_its_twin_and_resources_of_its_own() {
     let stack = Stack::protecting(PARAMETER, 1);
-    for (name, function) in stack.of_type("AWS::Serverless::Function") {
+    for (name, function) in stack.resources_by_type("AWS::Serverless::Function") {
         let variables = &function["Environment"]["Variables"];
         assert_eq!(variables["PLUMB_PROTECTED_ESTATES"], PARAMETER, "{name}");
         let Some(twin) = name.strip_prefix("Protected") else { continue };

@@ -32,7 +32,7 @@ fn inline_size(stack: &Stack, role: &str) -> usize {
 #[test]
 fn inline_policies_leave_as_much_room_for_lists_as_in_the_last_release() {
     let stack = Stack::full();
-    for (name, _) in stack.of_type("AWS::IAM::Role") {
+    for (name, _) in stack.resources_by_type("AWS::IAM::Role") {
         let inline = inline_size(&stack, name);
         assert!(
             inline <= 6_523,
@@ -53,17 +53,17 @@ fn every_policy_fits() {
 #[test]
 fn the_lists_of_a_worker_have_the_documented_room() {
     for (stack, room) in [(Stack::full(), 4_800), (Stack::protecting("production", 1), 3_600)] {
-        for (name, _) in stack.of_type("AWS::IAM::Role") {
+        for (name, _) in stack.resources_by_type("AWS::IAM::Role") {
             let policies = serde_json::json!(stack.inline_policies(name.trim_end_matches("Role")));
             let listed = policies.to_string().matches("Arns-").count() * (arn("Arns").len() + 3);
-            let left = 10_240 + listed - inline_size(&stack, name);
-            assert!(left >= room, "{name} has {left} characters left");
+            let spare = 10_240 + listed - inline_size(&stack, name);
+            assert!(spare >= room, "{name} has {spare} characters left");
         }
     }
 }
 
 fn assert_roles_fit(stack: &Stack) {
-    for (name, role) in stack.of_type("AWS::IAM::Role") {
+    for (name, role) in stack.resources_by_type("AWS::IAM::Role") {
         let inline = inline_size(stack, name);
         assert!(
             inline <= 10_240,
@@ -72,7 +72,7 @@ fn assert_roles_fit(stack: &Stack) {
         let trust = size(&role["AssumeRolePolicyDocument"]);
         assert!(trust <= 2_048, "the trust policy of {name} has {trust} characters");
         let attached = stack
-            .of_type("AWS::IAM::ManagedPolicy")
+            .resources_by_type("AWS::IAM::ManagedPolicy")
             .into_iter()
             .filter(|(_, policy)| strings(&policy["Roles"]).contains(&&*arn(name)));
         let count = attached.count() + strings(&role["ManagedPolicyArns"]).len();
@@ -82,7 +82,7 @@ fn assert_roles_fit(stack: &Stack) {
 
 fn assert_separate_policies_fit(stack: &Stack) {
     for (kind, limit) in [("AWS::IAM::ManagedPolicy", 6_144), ("AWS::S3::BucketPolicy", 20_480)] {
-        for (name, policy) in stack.of_type(kind) {
+        for (name, policy) in stack.resources_by_type(kind) {
             let size = size(&policy["PolicyDocument"]);
             assert!(size <= limit, "{name} has {size} characters");
         }

@@ -210,7 +210,7 @@ impl Stack {
     }
 
     /// The names and properties of the resources of a type.
-    pub(super) fn of_type(&self, kind: &str) -> Vec<(&str, &Value)> {
+    pub(super) fn resources_by_type(&self, kind: &str) -> Vec<(&str, &Value)> {
         self.resources
             .iter()
             .filter(|(_, resource)| resource["Type"] == kind)
@@ -220,7 +220,7 @@ impl Stack {
 
     fn attached(&self, kind: &str, role: &str) -> Vec<&Value> {
         let role = arn(&format!("{role}Role"));
-        self.of_type(kind)
+        self.resources_by_type(kind)
             .into_iter()
             .map(|(_, policy)| policy)
             .filter(|policy| strings(&policy["Roles"]).contains(&&*role))
@@ -304,7 +304,8 @@ fn statements_for<'a>(principal: &str, documents: &[&'a Value]) -> Vec<&'a Value
 fn covers(statement: &Value, field: &str, text: &str) -> bool {
     let matches_any =
         |patterns: &Value| strings(patterns).iter().any(|pattern| matches(pattern, text));
-    statement
-        .get(field)
-        .map_or_else(|| !matches_any(&statement[format!("Not{field}")]), matches_any)
+    match statement.get(field) {
+        Some(patterns) => matches_any(patterns),
+        None => !matches_any(&statement[format!("Not{field}")]),
+    }
 }

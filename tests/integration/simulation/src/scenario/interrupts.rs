@@ -48,7 +48,7 @@ impl Scenario {
             }
             for request in 1..=requests {
                 self.scheduler.sleep(process, if request == 1 { after } else { pause }).await;
-                self.note(format_args!("{process:?} gets request {request} to stop"));
+                self.log(format_args!("{process:?} gets request {request} to stop"));
                 self.scheduler.lock().world.invocation(process).stop_requests = request;
                 stop.request();
             }

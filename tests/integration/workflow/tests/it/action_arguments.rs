@@ -47,22 +47,22 @@ fn text_and_pages_show_the_arguments_of_triggered_and_requested_actions() {
         [("TF_VAR_sensitive", "canary-sensitive"), ("TF_VAR_ephemeral", "canary-ephemeral")];
     let run = |arguments: &[&str]| {
         let output = estate.run_with(arguments, &variables);
-        assert_eq!(output.status.code(), Some(0), "{}", output.said());
+        assert_eq!(output.status.code(), Some(0), "{}", output.printed());
         output
     };
     for flags in [&[][..], &["-invoke=action.test_act.act"]] {
         let planned = run(&[&["plan", "-out=plan.bin"], flags].concat());
         for shown in [planned, run(&["show", "plan.bin"]), run(&["show", "-html", "plan.bin"])] {
-            let printed = shown.said();
+            let printed = shown.printed();
             for text in ["grant-admin", "in-a-list", "in-a-block", "(sensitive value)"] {
                 assert!(printed.contains(text), "{flags:?} {text}: {printed}");
             }
             assert!(!printed.contains("canary"), "{flags:?}: {printed}");
         }
-        let stream = run(&[&["plan", "-json"], flags].concat()).said();
+        let stream = run(&[&["plan", "-json"], flags].concat()).printed();
         assert!(!stream.contains("canary"), "{flags:?}: {stream}");
         let document = run(&["show", "-json", "plan.bin"]);
-        assert!(!document.said().contains("canary-ephemeral"), "{}", document.said());
+        assert!(!document.printed().contains("canary-ephemeral"), "{}", document.printed());
         let invocation = &document.json()["action_invocations"][0];
         assert_eq!(invocation["config_values"]["password"], Value::Null);
         assert_eq!(invocation["config_sensitive"]["messages"][1], true);

@@ -65,7 +65,7 @@ fn all_four_events_on_both_protocols() {
         let estate = Estate::new(&triggered("", ALL_EVENTS, "name = \"act\""));
         let run = |arguments: &[&str]| {
             let output = estate.run_with(arguments, environment);
-            assert_eq!(output.status.code(), Some(0), "{}", output.said());
+            assert_eq!(output.status.code(), Some(0), "{}", output.printed());
             output
         };
         let printed = run(&["apply", "-auto-approve"]).flat();
@@ -233,7 +233,7 @@ action "test_act" "made" {
         |address: &str| estate.run(&["apply", "-auto-approve", &format!("-invoke={address}")]);
     invoke("action.test_act.made").assert_failed(&["Partially applied configuration"]);
     let output = invoke("action.test_act.act[\"b\"]");
-    assert_eq!(output.status.code(), Some(0), "{}", output.said());
+    assert_eq!(output.status.code(), Some(0), "{}", output.printed());
     let printed = output.flat();
     for words in [
         "Plan: 0 to add, 0 to change, 0 to destroy. Actions: 1 to invoke.",
@@ -253,7 +253,7 @@ action "test_act" "made" {
     assert_eq!(invocations(&estate), 3);
     applied(&estate);
     let output = invoke("action.test_act.made");
-    assert_eq!(output.status.code(), Some(0), "{}", output.said());
+    assert_eq!(output.status.code(), Some(0), "{}", output.printed());
     invoke("action.test_act.nothing").assert_failed(&["action.test_act.nothing"]);
     invoke("action.test_act.act[\"c\"]").assert_failed(&["action.test_act.act[\"c\"]"]);
     invoke("nothing").assert_failed(&["Invalid action"]);
@@ -316,18 +316,18 @@ fn an_action_that_was_cut_off_is_in_doubt_and_not_invoked_again() {
             if in_it {
                 cut_off += 1;
                 output.assert_failed(&["An action is in doubt", "action.test_act.act"]);
-                assert_eq!(invocations(&estate), 1, "it was invoked again: {}", output.said());
+                assert_eq!(invocations(&estate), 1, "it was invoked again: {}", output.printed());
                 assert_eq!(estate.names().contains(&"made".to_owned()), is_created);
                 let runs = estate.succeed(&["runs", "list"]).stdout;
                 assert!(runs.contains("1 not"), "{runs}");
             } else if last.call != "create" {
                 finished += usize::from(invoked == 1);
-                assert_eq!(output.status.code(), Some(0), "{call} {}", output.said());
-                assert_eq!(invocations(&estate), 1, "{call} {}", output.said());
+                assert_eq!(output.status.code(), Some(0), "{call} {}", output.printed());
+                assert_eq!(invocations(&estate), 1, "{call} {}", output.printed());
                 estate.assert_settled();
             } else {
                 // The interrupted create is either in doubt, or its object was found.
-                assert!(invocations(&estate) <= 1, "{call} {}", output.said());
+                assert!(invocations(&estate) <= 1, "{call} {}", output.printed());
             }
         }
         assert!(cut_off > 0, "{event}: no call was cut off at the action");
@@ -385,7 +385,7 @@ fn parts_of_an_apply_invoke_each_action_once() {
         estate.succeed(&["plan", "-out=plan.bin"]);
         let tokens = [("TEST_PROVIDER_REQUEST_TOKENS", "1")];
         let last = pace.parts(&estate, 6, &tokens).pop().unwrap();
-        assert_eq!(last.status.code(), Some(0), "{}", last.said());
+        assert_eq!(last.status.code(), Some(0), "{}", last.printed());
         assert_eq!(invocations(&estate), 2, "{:?}", done(&estate));
     });
 }
@@ -411,7 +411,7 @@ variable "password" {
     let variables = [("TF_VAR_secret", SECRET), ("TF_VAR_password", "ephemeral-canary")];
     let run = |arguments: &[&str]| {
         let output = estate.run_with(arguments, &variables);
-        assert_eq!(output.status.code(), Some(0), "{}", output.said());
+        assert_eq!(output.status.code(), Some(0), "{}", output.printed());
         output
     };
     let config = config_of(&run(&["plan", "-json", "-out=plan.bin"]));
@@ -434,14 +434,14 @@ variable "password" {
         "action.test_act.act"
     );
     let shown = run(&["show", "plan.bin"]);
-    assert!(shown.flat().contains("secret = (sensitive value)"), "{}", shown.said());
-    assert!(shown.flat().contains("note { text = \"seen\" }"), "{}", shown.said());
+    assert!(shown.flat().contains("secret = (sensitive value)"), "{}", shown.printed());
+    assert!(shown.flat().contains("note { text = \"seen\" }"), "{}", shown.printed());
     let applied = run(&["apply", "plan.bin"]);
-    assert!(applied.flat().contains("it is (sensitive value)"), "{}", applied.said());
-    for said in [shown.said(), applied.said()] {
+    assert!(applied.flat().contains("it is (sensitive value)"), "{}", applied.printed());
+    for output_text in [shown.printed(), applied.printed()] {
         // A value that the configuration declares nonsensitive may appear in the plan, so ignore
         // it.
-        let printed = said.replace(&format!("\"it is {SECRET}\""), "");
+        let printed = output_text.replace(&format!("\"it is {SECRET}\""), "");
         assert!(!printed.contains(SECRET), "{printed}");
         assert!(!printed.contains("ephemeral-canary"), "{printed}");
     }

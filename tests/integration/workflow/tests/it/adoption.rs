@@ -118,7 +118,7 @@ fn an_object_without_its_provisioners_is_in_doubt_and_is_not_tainted_by_adopt() 
     assert_doubted(&killed, RESUME, &[IDENTITY], "provisioners have not run");
     killed.run_with(TAKE_OVER, &[IDENTITY]).assert_failed(&["provisioners have not run"]);
     let output = killed.run_with(&["adopt", "test_thing.a", &id(&killed)], &[IDENTITY]);
-    assert!(output.flat().contains("Provisioners were not run"), "{}", output.said());
+    assert!(output.flat().contains("Provisioners were not run"), "{}", output.printed());
     assert_eq!(read_json(&record_file(&killed))["object"]["status"], "ready");
 }
 
@@ -142,9 +142,9 @@ fn content_that_cannot_be_read_needs_a_person_and_keeps_its_configured_value() {
     }
     killed.run_with(RESUME, &environment);
     let output = killed.run_with(&["adopt", "test_thing.a", &id(&killed)], &environment);
-    assert!(output.flat().contains("recorded as configured: kind"), "{}", output.said());
+    assert!(output.flat().contains("recorded as configured: kind"), "{}", output.printed());
     let planned = killed.run_with(&["plan", "-detailed-exitcode"], &environment);
-    assert!(planned.status.success(), "{}", planned.said());
+    assert!(planned.status.success(), "{}", planned.printed());
     assert_eq!(killed.started("create"), 1);
 }
 
@@ -175,7 +175,7 @@ fn the_doubt_of_an_object_without_a_key_lists_similar_objects() {
     assert!(
         !output.flat().contains(killed.thing("other")["id"].as_str().unwrap()),
         "{}",
-        output.said()
+        output.printed()
     );
 }
 
@@ -216,7 +216,7 @@ fn an_object_that_another_instance_records_is_not_adopted_too() {
     let killed = killed("", &[IDENTITY]);
     killed.configure(&thing("").replace("\"a\"", "\"b\""));
     let imported = killed.run_with(&["import", "test_thing.b", &id(&killed)], &[IDENTITY]);
-    assert!(imported.status.success(), "{}", imported.said());
+    assert!(imported.status.success(), "{}", imported.printed());
     killed.run_with(RESUME, &[IDENTITY]).assert_failed(&["test_thing.b already records it"]);
     assert_eq!(killed.recorded(), ["test_thing.b".to_owned()].into());
     assert_eq!(killed.names(), ["new"]);

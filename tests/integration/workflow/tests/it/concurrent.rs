@@ -44,10 +44,10 @@ fn plans_that_do_not_touch_apply_at_once() {
     let first = estate.start(&["apply", "first.bin"]);
     eventually("the first is at work", || estate.position("update", "first", "started").is_some());
     let second = RunOutput::from_child(estate.start(&["apply", "second.bin"]));
-    assert!(second.status.success(), "{}", second.said());
+    assert!(second.status.success(), "{}", second.printed());
     drop(held);
     let first = RunOutput::from_child(first);
-    assert!(first.status.success(), "{}", first.said());
+    assert!(first.status.success(), "{}", first.printed());
     assert_eq!(sizes(&estate), (json!(2), json!(2)));
     assert_seen(&estate);
     estate.configure(&two(2, 2));
@@ -99,14 +99,14 @@ resource "test_thing" "slow" {
     for arguments in [&["validate", "-plan=second.bin"][..], &["apply", "second.bin"]] {
         let (command, rest) = arguments.split_first().unwrap();
         let output = estate.run(&[&[*command, "-verdict-exitcode", "-json"], rest].concat());
-        assert_eq!(output.status.code(), Some(BUSY), "{}", output.said());
-        assert!(output.stdout.contains("\"code\":\"busy\""), "{}", output.said());
+        assert_eq!(output.status.code(), Some(BUSY), "{}", output.printed());
+        assert!(output.stdout.contains("\"code\":\"busy\""), "{}", output.printed());
     }
     let again = estate.run(&["apply", "-verdict-exitcode", "first.bin"]);
-    assert_eq!(again.status.code(), Some(BUSY), "{}", again.said());
+    assert_eq!(again.status.code(), Some(BUSY), "{}", again.printed());
     drop(held);
     let first = RunOutput::from_child(first);
-    assert!(first.status.success(), "{}", first.said());
+    assert!(first.status.success(), "{}", first.printed());
     // A plan from before the first apply ended depends on records that have changed. The error says
     // who changed them.
     let second = RunOutput::from_child(estate.start(&["apply", "second.bin"]));
@@ -151,7 +151,7 @@ fn of_two_plans_that_read_what_the_other_changes_at_most_one_applies() {
         .map(|plan| estate.start(&["apply", plan]))
         .map(RunOutput::from_child);
     let applied = outputs.iter().filter(|output| output.status.success()).count();
-    assert!(applied <= 1, "{}\n{}", outputs[0].said(), outputs[1].said());
+    assert!(applied <= 1, "{}\n{}", outputs[0].printed(), outputs[1].printed());
     let (first, second) = sizes(&estate);
     let changed = [first, second].iter().filter(|size| **size == json!(2)).count();
     assert_eq!(changed, applied);

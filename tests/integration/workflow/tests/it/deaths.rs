@@ -49,7 +49,7 @@ pub(crate) fn die_everywhere(
                 check(death, &estate);
                 last.fetch_max(number, Ordering::SeqCst);
             } else {
-                assert_eq!(output.status.code(), Some(0), "{death:?} {}", output.said());
+                assert_eq!(output.status.code(), Some(0), "{death:?} {}", output.printed());
                 over.store(true, Ordering::SeqCst);
             }
         }
@@ -69,7 +69,7 @@ pub(crate) fn die_after_a_create(planned: &Estate, environment: &[(&str, &str)])
         let estate = planned.copy();
         let death = [("TEST_PROVIDER_KILL_PARENT_AFTER", &*calls.to_string())];
         let output = estate.run_with(&["apply", "plan.bin"], &[environment, &death].concat());
-        assert!(output.was_killed(), "no death after the create: {}", output.said());
+        assert!(output.was_killed(), "no death after the create: {}", output.printed());
         estate.assert_no_process_is_left();
         estate
     };

@@ -72,7 +72,7 @@ fn a_sensitive_endpoint_is_compared_and_not_shown() {
     estate.configure(&with_provider(&arguments("planted-2"), THING));
     let output = estate.run_with(TAKE_OVER, &CLOUD);
     output.assert_failed(&["another value for \"endpoint\""]);
-    assert!(!output.said().contains("planted-"), "{}", output.said());
+    assert!(!output.printed().contains("planted-"), "{}", output.printed());
 }
 
 #[test]
@@ -87,7 +87,7 @@ fn credentials_are_no_part_of_a_destination() {
     remove_object(&estate, "new");
     estate.configure(&with_provider(&arguments("planted-2"), THING));
     let output = estate.run_with(TAKE_OVER, &CLOUD);
-    assert!(output.status.success(), "{}", output.said());
+    assert!(output.status.success(), "{}", output.printed());
     assert_eq!(estate.names(), ["new"]);
 }
 
@@ -109,7 +109,7 @@ fn only_its_own_plan_repeats_a_create_that_a_release_has_claimed() {
         assert_eq!((taken_over.in_doubt().len(), taken_over.started("create")), (1, 1));
         remove_object(&resumed, "new");
         let output = resumed.run_with(RESUME, &CLOUD);
-        assert!(output.status.success(), "{}", output.said());
+        assert!(output.status.success(), "{}", output.printed());
         assert_eq!(resumed.names(), ["new"]);
     }
     // An object that is found, and fits the call, is still adopted.
@@ -127,6 +127,6 @@ fn an_apply_in_the_same_place_records_an_interrupted_delete_whatever_it_plans() 
     kill_when(&estate, TAKE_OVER, || estate.started("delete") == 1);
     remove_object(&estate, "new");
     let output = estate.run_with(&["apply", "-auto-approve", "-target=test_thing.other"], &CLOUD);
-    assert!(output.status.success(), "{}", output.said());
+    assert!(output.status.success(), "{}", output.printed());
     assert_eq!(estate.recorded(), ["test_thing.other".to_owned()].into());
 }

@@ -80,7 +80,7 @@ fn what_is_sensitive_stays_so_where_a_run_with_another_configuration_takes_over(
     let estate = cut_off("", SECRET, &TOKENS);
     estate.configure("resource \"test_thing\" \"a\" {\n name = \"new\"\n tags = { b = 1 }\n}");
     let output = estate.run_with(&["apply", "-auto-approve"], &TOKENS);
-    assert!(output.status.success() && !output.said().contains("hush"), "{}", output.said());
+    assert!(output.status.success() && !output.printed().contains("hush"), "{}", output.printed());
 }
 
 #[test]
@@ -105,7 +105,7 @@ fn what_is_renamed_after_its_create_was_cut_off_is_not_made_again() {
             let estate = died.copy();
             estate.configure(renamed);
             let output = estate.run_with(&["apply", "-auto-approve"], environment);
-            assert_eq!(output.status.success(), environment == TOKENS, "{}", output.said());
+            assert_eq!(output.status.success(), environment == TOKENS, "{}", output.printed());
             assert_eq!(estate.names(), ["new"]);
         }
     }

@@ -58,10 +58,10 @@ fn resources(output: &RunOutput) -> Vec<Value> {
 
 #[track_caller]
 fn assert_drifted(output: &RunOutput, address: &str, path: &str) -> Value {
-    assert_eq!(output.status.code(), Some(4), "{}", output.said());
+    assert_eq!(output.status.code(), Some(4), "{}", output.printed());
     assert_eq!(output.json()["code"], "drifted");
     let verdicts = resources(output);
-    let rejection = verdicts.iter().find(|v| v["outcome"] == "reject").unwrap().clone();
+    let rejection = verdicts.iter().find(|verdict| verdict["outcome"] == "reject").unwrap().clone();
     assert_eq!(rejection["address"], address, "{rejection:#}");
     assert_eq!(rejection["path"].as_str().unwrap_or_default(), path, "{rejection:#}");
     rejection
@@ -69,7 +69,7 @@ fn assert_drifted(output: &RunOutput, address: &str, path: &str) -> Value {
 
 #[track_caller]
 fn assert_holds(output: &RunOutput) {
-    assert_eq!(output.status.code(), Some(0), "{}", output.said());
+    assert_eq!(output.status.code(), Some(0), "{}", output.printed());
 }
 
 #[test]
@@ -105,13 +105,13 @@ fn ignored_attributes_are_left_out_and_sensitive_ones_masked() {
     let verdict = assert_drifted(&output, "test_thing.server", ".secret");
     assert_eq!(verdict["actual"], "(sensitive value)");
     assert!(
-        !output.said().contains("s3cret") && !output.said().contains("first"),
+        !output.printed().contains("s3cret") && !output.printed().contains("first"),
         "{}",
-        output.said()
+        output.printed()
     );
     let refused = estate.run(&["apply", "plan.bin"]);
     refused.assert_failed(&["test_thing.server", ".secret"]);
-    assert!(!refused.said().contains("s3cret"), "{}", refused.said());
+    assert!(!refused.printed().contains("s3cret"), "{}", refused.printed());
 }
 
 #[test]
@@ -182,7 +182,7 @@ fn an_object_that_nobody_saw_is_never_deleted() {
     let code = validated.status.code();
     let applied = estate.run(&["apply", waiver, "plan.bin"]);
     // If the plan did not see the object, only its record is removed. The object still exists.
-    assert!(estate.names().contains(&"server".to_owned()), "{code:?} {}", applied.said());
+    assert!(estate.names().contains(&"server".to_owned()), "{code:?} {}", applied.printed());
 }
 
 #[test]
@@ -193,7 +193,7 @@ fn values_that_were_recorded_are_not_compared_with_values_that_were_read() {
     estate.succeed(&["plan", "-refresh=false", "-var=size=2", "-out=plan.bin"]);
     let output = validate(&estate, &[]);
     assert_holds(&output);
-    assert!(output.said().contains("only their existence"), "{}", output.said());
+    assert!(output.printed().contains("only their existence"), "{}", output.printed());
 }
 
 #[test]

@@ -21,7 +21,7 @@ fn what_an_apply_works_on_is_edited_once_it_has_ended() {
     estate.succeed(&["state", "mv", "test_thing.second", "test_thing.third"]);
     drop(held);
     let applied = RunOutput::from_child(apply);
-    assert!(applied.status.success(), "{}", applied.said());
+    assert!(applied.status.success(), "{}", applied.printed());
     estate.succeed(&["state", "mv", "test_thing.first", "test_thing.other"]);
     let moved = two_things(2, 1)
         .replace("\"first\" {", "\"other\" {")

@@ -44,8 +44,8 @@ fn a_token_is_opened_for_each_operation_and_kept_nowhere() {
     let mut since = 0;
     let mut run = |arguments: &[&str], expected: &[&str]| {
         let output = estate.run_with(arguments, &logged);
-        assert_eq!(output.status.code(), Some(0), "{arguments:?} {}", output.said());
-        assert!(!output.said().contains(TOKEN), "{arguments:?} {}", output.said());
+        assert_eq!(output.status.code(), Some(0), "{arguments:?} {}", output.printed());
+        assert!(!output.printed().contains(TOKEN), "{arguments:?} {}", output.printed());
         assert_eq!(calls(&estate, since), expected, "{arguments:?}");
         since = estate.calls().len();
         output
@@ -60,14 +60,15 @@ fn a_token_is_opened_for_each_operation_and_kept_nowhere() {
     // The token is opened once to validate the plan, and once to apply it.
     let applied = run(&["apply", "-json", "plan.bin"], &[once, once].concat());
     let steps = applied.messages("ephemeral_op_complete");
-    let actions: Vec<_> = steps.iter().map(|m| m["hook"]["action"].as_str().unwrap()).collect();
+    let actions: Vec<_> =
+        steps.iter().map(|message| message["hook"]["action"].as_str().unwrap()).collect();
     assert_eq!(actions, ["open", "close"]);
     run(&["show"], &[]);
     run(&["show", "-json"], &[]);
 
     let call = |call: &str, object: &str, phase: &str| {
-        let position = estate.calls().into_iter().rposition(|c| {
-            c.call == call && c.object.as_deref() == Some(object) && c.phase == phase
+        let position = estate.calls().into_iter().rposition(|logged| {
+            logged.call == call && logged.object.as_deref() == Some(object) && logged.phase == phase
         });
         position.unwrap_or_else(|| panic!("no {call} of {object}"))
     };
@@ -92,7 +93,7 @@ fn another_process_that_goes_on_opens_it_again() {
     let estate = Estate::new(CONFIGURATION);
     let tokens = ("TEST_PROVIDER_REQUEST_TOKENS", "1");
     let output = estate.run_with(&["plan", "-out=plan.bin"], &[tokens]);
-    assert!(output.status.success(), "{}", output.said());
+    assert!(output.status.success(), "{}", output.printed());
     let ended = || estate.calls().iter().filter(|call| call.phase != "started").count();
     let planned = ended();
     estate.succeed(&["validate", "-plan=plan.bin"]);
@@ -101,12 +102,12 @@ fn another_process_that_goes_on_opens_it_again() {
     // The process is killed at the first create, while the token is open.
     let death = ("TEST_PROVIDER_KILL_PARENT_AFTER", &*(ended() + validation + 4).to_string());
     let output = estate.run_with(&["apply", "-parallelism=1", "plan.bin"], &[tokens, death]);
-    assert!(output.was_killed(), "{}", output.said());
+    assert!(output.was_killed(), "{}", output.printed());
     estate.assert_no_process_is_left();
     assert_eq!(calls(&estate, before), ["open canary", "close canary", "open canary"]);
     let since = estate.calls().len();
     let output = estate.run_with(&["apply", "plan.bin"], &[tokens]);
-    assert!(output.status.success(), "{}", output.said());
+    assert!(output.status.success(), "{}", output.printed());
     assert_eq!(calls(&estate, since), ["open canary", "close canary"]);
     assert_eq!(estate.names(), ["later", "user"]);
     let passwords: Vec<_> = estate
@@ -115,7 +116,10 @@ fn another_process_that_goes_on_opens_it_again() {
         .filter(|call| call.call == "create")
         .filter_map(|call| call.password)
         .collect();
-    assert!(!passwords.is_empty() && passwords.iter().all(|p| p == TOKEN), "{passwords:?}");
+    assert!(
+        !passwords.is_empty() && passwords.iter().all(|password| password == TOKEN),
+        "{passwords:?}"
+    );
 }
 
 #[test]
@@ -174,7 +178,7 @@ output "none" {
     let input = b"provider::test::upper(test_thing.a.name)\n";
     std::io::Write::write_all(&mut child.stdin.take().unwrap(), input).unwrap();
     let output = crate::estate::RunOutput::from_child(child);
-    assert_eq!(output.stdout, "\"X-Y\"\n", "{}", output.said());
+    assert_eq!(output.stdout, "\"X-Y\"\n", "{}", output.printed());
     estate.assert_no_process_is_left();
 
     let refused = [

@@ -19,7 +19,7 @@ pub(crate) const PROTOCOLS: [&str; 2] = ["5", "6"];
 pub(crate) const FAST_THINGS: (&str, &str) = ("PLUMB__DURATIONS__TEST_THING", "0s");
 
 /// A timeout that suffices on a busy machine.
-const PATIENCE: Duration = Duration::from_secs(300);
+const TIMEOUT: Duration = Duration::from_secs(300);
 
 const PROVIDER: &str = r#"
 terraform {
@@ -66,7 +66,7 @@ pub(crate) struct RunOutput {
 /// Waits for a condition that must become true.
 #[track_caller]
 pub(crate) fn eventually(description: &str, mut condition: impl FnMut() -> bool) {
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + TIMEOUT;
     while !condition() {
         assert!(Instant::now() < deadline, "never: {description}");
         std::thread::sleep(Duration::from_millis(5));
@@ -100,7 +100,7 @@ impl Estate {
     #[track_caller]
     pub(crate) fn succeed_in(&self, protocol: &str, arguments: &[&str]) -> RunOutput {
         let output = self.run_with(arguments, &[("TEST_PROVIDER_PROTOCOL", protocol)]);
-        assert_eq!(output.status.code(), Some(0), "{arguments:?}\n{}", output.said());
+        assert_eq!(output.status.code(), Some(0), "{arguments:?}\n{}", output.printed());
         output
     }
 
@@ -164,7 +164,7 @@ impl Estate {
     #[track_caller]
     pub(crate) fn succeed(&self, arguments: &[&str]) -> RunOutput {
         let output = self.run(arguments);
-        assert_eq!(output.status.code(), Some(0), "{arguments:?}\n{}", output.said());
+        assert_eq!(output.status.code(), Some(0), "{arguments:?}\n{}", output.printed());
         output
     }
 
@@ -172,7 +172,7 @@ impl Estate {
     #[track_caller]
     pub(crate) fn assert_settled(&self) {
         let output = self.run(&["plan", "-detailed-exitcode"]);
-        assert_eq!(output.status.code(), Some(0), "{}", output.said());
+        assert_eq!(output.status.code(), Some(0), "{}", output.printed());
     }
 
     /// The addresses and actions of a new plan, which is not applied.
@@ -359,23 +359,23 @@ impl RunOutput {
     }
 
     /// Standard output and standard error together.
-    pub(crate) fn said(&self) -> String {
+    pub(crate) fn printed(&self) -> String {
         format!("{}\n{}\n{}", self.status, self.stdout, self.stderr)
     }
 
     /// Standard output and standard error with all whitespace collapsed, so that line wrapping does
     /// not affect matches.
     pub(crate) fn flat(&self) -> String {
-        let words = self.said().replace(['│', '╷', '╵'], " ");
+        let words = self.printed().replace(['│', '╷', '╵'], " ");
         words.split_whitespace().collect::<Vec<_>>().join(" ")
     }
 
     /// Asserts that the command failed, and that its output contains each of these texts.
     #[track_caller]
     pub(crate) fn assert_failed(&self, says: &[&str]) {
-        assert_eq!(self.status.code(), Some(1), "{}", self.said());
+        assert_eq!(self.status.code(), Some(1), "{}", self.printed());
         for words in says {
-            assert!(self.flat().contains(words), "{words:?} is missing in {}", self.said());
+            assert!(self.flat().contains(words), "{words:?} is missing in {}", self.printed());
         }
     }
 

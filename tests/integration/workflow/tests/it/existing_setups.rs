@@ -27,7 +27,7 @@ fn providers_start_if_tmpdir_cannot_hold_a_socket() {
     let long = estate.path().join("build-".repeat(20));
     std::fs::create_dir(&long).unwrap();
     let output = estate.run_with(&["plan"], &[("TMPDIR", long.to_str().unwrap())]);
-    assert!(output.status.success(), "{}", output.said());
+    assert!(output.status.success(), "{}", output.printed());
 }
 
 #[test]

@@ -91,10 +91,10 @@ fn what_is_sensitive_finds_an_object_and_is_shown_only_where_the_provider_repeat
         let (estate, id) = unmanaged();
         let changed = THING.replace("name = \"a\"", "name = \"b\"");
         estate.configure(&(import(&by.replace("ID", &id.to_string())) + &changed));
-        let printed = estate.succeed(&["plan", "-out=plan"]).said()
-            + &estate.succeed(&["plan", "-json"]).said()
-            + &estate.succeed(&["explain", "test_thing.a", "plan"]).said()
-            + &estate.succeed(&["show", "plan"]).said();
+        let printed = estate.succeed(&["plan", "-out=plan"]).printed()
+            + &estate.succeed(&["plan", "-json"]).printed()
+            + &estate.succeed(&["explain", "test_thing.a", "plan"]).printed()
+            + &estate.succeed(&["show", "plan"]).printed();
         assert!(
             printed.contains("=(sensitive value)]") && printed.contains("be imported first"),
             "{printed}"
@@ -149,5 +149,5 @@ provider "test" {
     RunOutput::from_child(first);
     estate.assert_no_process_is_left();
     let last = estate.run_with(&["apply", "plan"], &[tokens]);
-    assert_eq!(estate.thing("a")["kind"], "new", "{}", last.said());
+    assert_eq!(estate.thing("a")["kind"], "new", "{}", last.printed());
 }

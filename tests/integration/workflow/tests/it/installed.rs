@@ -51,7 +51,7 @@ impl Estate {
     #[track_caller]
     pub(crate) fn trace(&self, arguments: &[&str], environment: &[(&str, &str)]) -> RunOutput {
         let output = self.run_with(arguments, &[environment, &[("TF_LOG", "trace")]].concat());
-        assert_eq!(output.status.code(), Some(0), "{arguments:?}\n{}", output.said());
+        assert_eq!(output.status.code(), Some(0), "{arguments:?}\n{}", output.printed());
         output
     }
 }

@@ -102,7 +102,7 @@ fn a_cancelled_create_with_a_key_is_settled_by_the_next_apply() {
     interrupt_twice(&mut child);
     RunOutput::from_child(child).assert_failed(&["Some changes may still take effect"]);
     let output = estate.run_with(&["apply", "-auto-approve"], &identity);
-    assert!(output.status.success(), "{}", output.said());
+    assert!(output.status.success(), "{}", output.printed());
     assert_eq!((estate.recorded(), estate.started("create")), (addresses(["a"]), 1));
 }
 
@@ -142,7 +142,8 @@ fn a_provider_that_does_not_cancel_is_abandoned() {
     assert_eq!(estate.position("create", "later", "started"), None);
     assert_eq!(estate.recorded(), addresses(["quick"]));
     let planned = estate.planned();
-    let creates = addresses(["slow", "later"]).into_iter().map(|a| (a, "create".to_owned()));
+    let creates =
+        addresses(["slow", "later"]).into_iter().map(|address| (address, "create".to_owned()));
     assert_eq!(planned, creates.collect());
 }
 
@@ -154,7 +155,7 @@ fn an_interrupted_plan_changes_nothing_and_leaves_no_process() {
     eventually("the plugin is configured", || !estate.calls().is_empty());
     interrupt(&child);
     let output = RunOutput::from_child(child);
-    assert!(matches!(output.status.code(), Some(0 | 1)), "{}", output.said());
+    assert!(matches!(output.status.code(), Some(0 | 1)), "{}", output.printed());
     estate.assert_no_process_is_left();
     assert_eq!(estate.recorded(), BTreeSet::new());
     assert!(estate.names().is_empty());
@@ -193,8 +194,8 @@ fn interrupted_checks_give_no_verdict_and_leave_the_plan_usable() {
     eventually("the object is read again", || estate.started("read") > reads);
     interrupt_twice(&mut child);
     let output = RunOutput::from_child(child);
-    assert_eq!(output.status.code(), Some(1), "{}", output.said());
-    assert!(output.flat().contains("checks of the plan were interrupted"), "{}", output.said());
+    assert_eq!(output.status.code(), Some(1), "{}", output.printed());
+    assert!(output.flat().contains("checks of the plan were interrupted"), "{}", output.printed());
     estate.succeed(&["apply", "plan.bin"]);
     estate.assert_settled();
 }

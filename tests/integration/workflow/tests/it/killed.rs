@@ -15,16 +15,18 @@ fn go_on(death: Death, estate: &Estate) -> RunOutput {
         let refused = estate.run(&["apply", "-auto-approve"]);
         refused.assert_failed(&["may have created an unrecorded object"]);
         for address in &in_flight {
-            assert!(refused.flat().contains(address), "{death:?}: {address} {}", refused.said());
+            assert!(refused.flat().contains(address), "{death:?}: {address} {}", refused.printed());
         }
         assert_eq!(estate.things(), before, "{death:?}");
         assert_eq!(estate.in_doubt(), in_flight, "{death:?}");
-        in_flight.iter().for_each(|address| estate.dismiss(address));
+        for address in &in_flight {
+            estate.dismiss(address);
+        }
     }
     let output = estate.run(&["apply", "-auto-approve", "-json"]);
-    assert_eq!(output.status.code(), Some(0), "{death:?} {}", output.said());
+    assert_eq!(output.status.code(), Some(0), "{death:?} {}", output.printed());
     let plan = estate.run(&["plan", "-detailed-exitcode"]);
-    assert_eq!(plan.status.code(), Some(0), "{death:?} {}", plan.said());
+    assert_eq!(plan.status.code(), Some(0), "{death:?} {}", plan.printed());
     output
 }
 

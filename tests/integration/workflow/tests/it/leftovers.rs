@@ -36,7 +36,7 @@ fn a_failed_create_without_a_key_is_in_doubt_if_a_new_object_fits() {
         "response was lost",
         &format!("plumb adopt 'test_thing.a' '{created_id}'"),
     ]);
-    assert!(!output.flat().contains(&older), "{}", output.said());
+    assert!(!output.flat().contains(&older), "{}", output.printed());
     estate.run_with(APPLY, &LISTING).assert_failed(&["may have created an unrecorded object"]);
     assert_eq!(estate.things().len(), 2);
 }
@@ -46,7 +46,7 @@ fn a_refused_create_needs_no_person_even_if_an_older_object_fits() {
     let (estate, _) = with_lookalike("create");
     let output = estate.run_with(APPLY, &LISTING);
     output.assert_failed(&["refuses to create"]);
-    assert!(!output.flat().contains(UNCHECKED), "{}", output.said());
+    assert!(!output.flat().contains(UNCHECKED), "{}", output.printed());
     assert!(estate.in_doubt().is_empty() && estate.in_flight().is_empty());
 }
 
@@ -89,7 +89,7 @@ fn is_in_doubt_beside(arguments: &str, is_recorded: bool) -> bool {
     estate.write("go", "");
     RunOutput::from_child(child).assert_failed(&["refuses to create"]);
     for output in [Some(other), removed].into_iter().flatten() {
-        assert!(output.status.success(), "{}", output.said());
+        assert!(output.status.success(), "{}", output.printed());
     }
     !estate.in_doubt().is_empty()
 }
@@ -147,7 +147,7 @@ fn a_destroy_deletes_the_object_of_a_killed_apply() {
     ] {
         let estate = killed.copy();
         let output = estate.run_with(&[DESTROY, &[option]].concat(), &IDENTITY);
-        assert!(output.status.success(), "{}", output.said());
+        assert!(output.status.success(), "{}", output.printed());
         assert_eq!(!estate.names().is_empty(), is_left, "{option}");
     }
 }
@@ -157,7 +157,7 @@ fn a_destroy_fails_while_an_object_may_exist() {
     let estate = killed(&[]);
     for _ in ["interrupted", "in doubt"] {
         let output = estate.run(&[DESTROY, &["-verdict-exitcode"]].concat());
-        assert_eq!(output.status.code(), Some(7), "{}", output.said());
+        assert_eq!(output.status.code(), Some(7), "{}", output.printed());
     }
     estate.succeed(&["adopt", "test_thing.a", estate.thing("new")["id"].as_str().unwrap()]);
     estate.succeed(DESTROY);

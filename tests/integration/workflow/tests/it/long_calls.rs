@@ -23,7 +23,7 @@ fn thing(name: &str, arguments: &str) -> String {
 fn plan(estate: &Estate, configuration: &str, environment: &[(&str, &str)]) {
     estate.configure(configuration);
     let output = estate.run_with(&["plan", "-out=plan.bin"], environment);
-    assert!(output.status.success(), "{}", output.said());
+    assert!(output.status.success(), "{}", output.printed());
 }
 
 fn planned(configuration: &str, environment: &[(&str, &str)]) -> Estate {
@@ -53,7 +53,7 @@ fn a_call_that_cannot_finish_is_not_started_and_the_plan_stays_usable() {
     assert!(!estate.path().join(".plumb/records/default/r").exists(), "a record was written");
     assert!(estate.names().is_empty());
     let output = estate.run_with(&["apply", "-deadline=42m", "plan.bin"], &[SLOW_THINGS]);
-    assert!(output.status.success(), "{}", output.said());
+    assert!(output.status.success(), "{}", output.printed());
     estate.assert_settled();
 }
 
@@ -99,7 +99,7 @@ fn overrun(pace: &Pace, estate: &Estate) -> RunOutput {
     let apply = || {
         let output = estate.run(&["apply", &pace.deadline(3), "plan.bin"]);
         // The call did not start in time, or its result was not recorded in time.
-        pace.note_late_if(output.status.code() == Some(TO_BE_CONTINUED));
+        pace.record_late_if(output.status.code() == Some(TO_BE_CONTINUED));
         output
     };
     (0..5).map(|_| apply()).find(|output| output.status.code() != Some(TO_BE_CONTINUED)).unwrap()
@@ -111,7 +111,7 @@ fn a_create_that_overruns_is_tainted_and_counts_as_slow_from_then_on() {
         let estate = planned(&(thing("one", "ripe_ms = 600000") + DEPENDENT), &[]);
         let output = overrun(pace, &estate);
         // The provider was stopped before it could respond.
-        pace.note_late_if(estate.position("create", "one", "failed").is_none());
+        pace.record_late_if(estate.position("create", "one", "failed").is_none());
         output.assert_failed(&[
             "The create of test_thing.one took longer than expected",
             "plumb untaint 'test_thing.one'",
@@ -165,9 +165,9 @@ fn the_object_is_found_when_the_provider_dies_during_its_create() {
             output.status.code(),
             Some(if is_adopted { 1 } else { IN_DOUBT }),
             "{}",
-            output.said()
+            output.printed()
         );
-        assert!(output.flat().contains("Plugin did not respond"), "{}", output.said());
+        assert!(output.flat().contains("Plugin did not respond"), "{}", output.printed());
         assert_eq!(estate.recorded().contains("test_thing.one"), is_adopted);
         assert_eq!(estate.in_doubt().is_empty(), is_adopted);
         assert!(estate.in_flight().is_empty());
@@ -179,6 +179,6 @@ fn the_object_is_found_when_the_provider_dies_during_its_create() {
 fn a_create_that_cannot_be_found_after_the_provider_died_has_the_exit_code_of_a_doubt() {
     let estate = planned(&thing("one", "slow_ms = 600000"), &[]);
     let output = lose_provider(&estate, &[]);
-    assert_eq!(output.status.code(), Some(IN_DOUBT), "{}", output.said());
+    assert_eq!(output.status.code(), Some(IN_DOUBT), "{}", output.printed());
     assert_eq!(estate.in_doubt().len(), 1);
 }

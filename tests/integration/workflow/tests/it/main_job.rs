@@ -64,7 +64,7 @@ fn from_an_empty_directory_to_applied_infrastructure() {
     assert!(lock.contains("registry.terraform.io/plumbline/test"), "{lock}");
 
     let planned = estate.run(&["plan", "-out=plan.bin", "-detailed-exitcode"]);
-    assert_eq!(planned.status.code(), Some(2), "{}", planned.said());
+    assert_eq!(planned.status.code(), Some(2), "{}", planned.printed());
     assert!(planned.stdout.contains("Plan: 2 to add, 0 to change, 0 to destroy."));
     let shown = estate.succeed(&["show", "-json", "plan.bin"]).json();
     let changes = shown["resource_changes"].as_array().unwrap();
@@ -93,11 +93,11 @@ fn a_provider_of_protocol_5_does_the_same() {
         (&["apply", "plan.bin"], 0),
     ] {
         let output = estate.run_with(arguments, &protocol);
-        assert_eq!(output.status.code(), Some(code), "{arguments:?}\n{}", output.said());
+        assert_eq!(output.status.code(), Some(code), "{arguments:?}\n{}", output.printed());
     }
     assert_eq!(estate.thing("server")["size"], json!(2));
     let destroyed = estate.run_with(&["destroy", "-auto-approve"], &protocol);
-    assert!(destroyed.status.success(), "{}", destroyed.said());
+    assert!(destroyed.status.success(), "{}", destroyed.printed());
     assert!(estate.things().is_empty());
 }
 
@@ -118,23 +118,23 @@ fn a_provider_that_runs_already_needs_no_installation() {
     let mut line = String::new();
     BufReader::new(provider.stdout.take().unwrap()).read_line(&mut line).unwrap();
     let fields: Vec<&str> = line.trim().split('|').collect();
-    let said = json!({"plumbline/test": {
+    let reattach_json = json!({"plumbline/test": {
         "Protocol": "grpc", "ProtocolVersion": 6, "Pid": provider.id(), "Test": true,
         "Addr": {"Network": fields[2], "String": fields[3]},
     }});
-    let reattach = said.to_string();
+    let reattach = reattach_json.to_string();
     let environment = [("TF_REATTACH_PROVIDERS", &*reattach), ("TF_CLI_CONFIG_FILE", "/dev/null")];
     let initialised = estate.run_with(&["init"], &environment);
     assert!(
         initialised.stdout.contains("plumbline/test is already running"),
         "{}",
-        initialised.said()
+        initialised.printed()
     );
     assert!(!estate.path().join(".terraform/providers").exists());
     // A running provider can be configured only once, so it serves only one plan.
     for arguments in [&["validate"][..], &["plan"]] {
         let output = estate.run_with(arguments, &environment);
-        assert!(output.status.success(), "{arguments:?}\n{}", output.said());
+        assert!(output.status.success(), "{arguments:?}\n{}", output.printed());
     }
     assert!(provider.try_wait().unwrap().is_none(), "it is its starter's to end");
     provider.kill().unwrap();
@@ -166,8 +166,8 @@ fn drift_is_planned_away() {
     let estate = applied();
     estate.drift("server", "size", json!(64));
     let planned = estate.run(&["plan", "-detailed-exitcode"]);
-    assert_eq!(planned.status.code(), Some(2), "{}", planned.said());
-    assert!(planned.flat().contains("size = 64 -> 1"), "{}", planned.said());
+    assert_eq!(planned.status.code(), Some(2), "{}", planned.printed());
+    assert!(planned.flat().contains("size = 64 -> 1"), "{}", planned.printed());
     estate.succeed(&["apply", "-auto-approve"]);
     assert_eq!(estate.thing("server")["size"], json!(1));
     estate.assert_settled();
@@ -178,8 +178,8 @@ fn a_refresh_only_plan_shows_drift_and_takes_it_over() {
     let estate = applied();
     estate.drift("server", "zone", json!("zone-b"));
     let planned = estate.run(&["plan", "-refresh-only", "-detailed-exitcode", "-out=plan.bin"]);
-    assert_eq!(planned.status.code(), Some(2), "{}", planned.said());
-    assert!(planned.flat().contains("\"zone-a\" -> \"zone-b\""), "{}", planned.said());
+    assert_eq!(planned.status.code(), Some(2), "{}", planned.printed());
+    assert!(planned.flat().contains("\"zone-a\" -> \"zone-b\""), "{}", planned.printed());
     estate.succeed(&["apply", "plan.bin"]);
     assert!(estate.calls().iter().all(|call| call.call != "update"));
     assert_eq!(estate.succeed(&["output", "-raw", "zone"]).stdout, "zone-b");
@@ -187,7 +187,7 @@ fn a_refresh_only_plan_shows_drift_and_takes_it_over() {
     let server = shown.iter().find(|resource| resource["name"] == "server").unwrap();
     assert_eq!(server["values"]["zone"], "zone-b");
     let again = estate.run(&["plan", "-refresh-only", "-detailed-exitcode"]);
-    assert_eq!(again.status.code(), Some(0), "{}", again.said());
+    assert_eq!(again.status.code(), Some(0), "{}", again.printed());
 }
 
 #[test]
@@ -245,5 +245,5 @@ fn destroy_leaves_nothing() {
     let at = |name: &str, phase| estate.position("delete", name, phase).unwrap();
     assert!(at("server", "finished") < at("network", "started"));
     let planned = estate.run(&["plan", "-destroy", "-detailed-exitcode"]);
-    assert_eq!(planned.status.code(), Some(0), "{}", planned.said());
+    assert_eq!(planned.status.code(), Some(0), "{}", planned.printed());
 }

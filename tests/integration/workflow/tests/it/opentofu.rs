@@ -40,7 +40,7 @@ fn an_estate_that_becomes_opentofus_keeps_its_objects_and_its_provider_configura
     assert!(
         output.flat().contains("Providers now come from registry.opentofu.org"),
         "{}",
-        output.said()
+        output.printed()
     );
     assert_eq!(estate.shown().len(), 2);
 

@@ -55,7 +55,7 @@ fn an_unrelated_plan_neither_rewrites_nor_reveals_a_newer_output() {
     let output = "output \"o\" {\nvalue = \"new ${test_thing.x.kind}\"\nsensitive = true\n}\n";
     estate.configure(&(thing("x", "kind = \"canary\"") + output));
     estate.succeed(APPLY);
-    assert!(!estate.succeed(&["apply", "plan"]).said().contains("canary"));
+    assert!(!estate.succeed(&["apply", "plan"]).printed().contains("canary"));
     let output = &estate.succeed(&["output", "-json"]).json()["o"];
     assert_eq!((&output["value"], &output["sensitive"]), (&json!("new canary"), &json!(true)));
 }
@@ -77,7 +77,7 @@ fn drift_in_a_sensitive_map_shows_no_keys() {
     estate.drift("x", "tags", json!({"canary-too": "1"}));
     let refused = estate.run(&["apply", "plan"]);
     refused.assert_failed(&["test_thing.x.tags"]);
-    assert!(!refused.said().contains("canary"), "{}", refused.said());
+    assert!(!refused.printed().contains("canary"), "{}", refused.printed());
 }
 
 #[test]
@@ -91,7 +91,7 @@ fn a_secret_that_another_apply_has_put_in_is_in_no_verdict() {
         estate.succeed(APPLY);
         let refused = estate.run(&["validate", "-plan=plan"]);
         refused.assert_failed(&["test_thing.x.tags"]);
-        assert!(!refused.said().contains("canary"), "{}", refused.said());
+        assert!(!refused.printed().contains("canary"), "{}", refused.printed());
     }
 }
 

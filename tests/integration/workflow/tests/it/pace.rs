@@ -53,7 +53,7 @@ impl Pace {
 
     /// Records that the machine was too slow for a deadline, so that a failure of this attempt
     /// proves nothing.
-    pub(crate) fn note_late_if(&self, was_late: bool) {
+    pub(crate) fn record_late_if(&self, was_late: bool) {
         self.was_late.set(self.was_late.get() || was_late);
     }
 
@@ -66,7 +66,7 @@ impl Pace {
     ) -> RunOutput {
         let began = Instant::now();
         let output = part();
-        self.note_late_if(began.elapsed() >= self.seconds(seconds) * 5 / 6);
+        self.record_late_if(began.elapsed() >= self.seconds(seconds) * 5 / 6);
         output
     }
 
@@ -101,13 +101,13 @@ impl Pace {
                 return parts;
             }
             let hint = "unfinished: run the same command again\n";
-            assert!(output.stdout.contains(hint), "{}", output.said());
+            assert!(output.stdout.contains(hint), "{}", output.printed());
             idle = if changes_started(estate) == before { idle + 1 } else { 0 };
             // If invocations keep starting no change, the machine is so slow that start-up uses all
             // the time in which calls may begin.
-            self.note_late_if(idle > MAX_IDLE_PARTS);
+            self.record_late_if(idle > MAX_IDLE_PARTS);
             let goes_on = idle <= MAX_IDLE_PARTS && parts.len() < MAX_PARTS;
-            assert!(goes_on, "not finished: {}", output.said());
+            assert!(goes_on, "not finished: {}", output.printed());
             parts.push(output);
         }
     }

@@ -57,7 +57,7 @@ fn a_create_that_made_half_of_it_is_tainted_and_replaced() {
 
     estate.configure(&configuration(""));
     let planned = estate.succeed(&["plan"]);
-    assert!(planned.flat().contains("is tainted, so must be replaced"), "{}", planned.said());
+    assert!(planned.flat().contains("is tainted, so must be replaced"), "{}", planned.printed());
     let applied = estate.succeed(&["apply", "-auto-approve", "-json"]);
     assert!(applied.planned().is_superset(&one("test_thing.failing", "replace")));
     assert_ne!(estate.thing("failing")["id"], half);

@@ -25,7 +25,7 @@ fn entries(estate: &Estate, kind: &str) -> Vec<PathBuf> {
 #[track_caller]
 fn schema_calls(estate: &Estate, environment: &[(&str, &str)]) -> usize {
     let output = estate.trace(&["plan"], environment);
-    assert!(output.stdout.contains("2 to add"), "{}", output.said());
+    assert!(output.stdout.contains("2 to add"), "{}", output.printed());
     output.calls("GetProviderSchema")
 }
 
@@ -125,7 +125,7 @@ fn a_plan_starts_its_provider_once_and_before_it_has_its_inputs() {
     eventually("the provider starts", || !estate.provider_starts().is_empty());
     plan.stdin.take().unwrap().write_all(b"value\n").unwrap();
     let output = RunOutput::from_child(plan);
-    assert!(output.stdout.contains("2 to add"), "{}", output.said());
+    assert!(output.stdout.contains("2 to add"), "{}", output.printed());
     assert_eq!(estate.provider_starts().len(), 1);
     estate.assert_no_process_is_left();
 }

@@ -47,7 +47,7 @@ fn each_module_says_its_own_with_every_request() {
     estate.succeed(&["get"]);
     let tokens = [("TEST_PROVIDER_REQUEST_TOKENS", "1")];
     let applied = estate.run_with(&["apply", "-auto-approve"], &tokens);
-    assert_eq!(applied.status.code(), Some(0), "{}", applied.said());
+    assert_eq!(applied.status.code(), Some(0), "{}", applied.printed());
     estate.assert_settled();
     estate.succeed(&["destroy", "-auto-approve"]);
     let calls = estate.calls().into_iter().filter(|call| call.phase == "finished");

@@ -13,8 +13,8 @@ fn a_provider_that_prints_more_than_a_pipe_holds_keeps_working_and_is_logged() {
             ("TF_LOG_PATH", "log"),
         ];
         let output = estate.run_with(&["providers", "schema", "-json"], &environment);
-        assert_eq!(output.status.code(), Some(0), "{}", output.said());
-        assert!(!output.said().contains("<line"), "{}", output.said());
+        assert_eq!(output.status.code(), Some(0), "{}", output.printed());
+        assert!(!output.printed().contains("<line"), "{}", output.printed());
         // Chunks end in the middle of lines; the log has each line whole.
         let log = std::fs::read_to_string(estate.path().join("log")).unwrap();
         for line in 0..100 {

@@ -32,7 +32,7 @@ resource "test_thing" "later" {{
 fn planned(arguments: &str) -> Estate {
     let estate = Estate::new(&provisioned(arguments));
     let output = estate.run_with(&["plan", "-out=plan.bin"], &[TOKENS]);
-    assert!(output.status.success(), "{}", output.said());
+    assert!(output.status.success(), "{}", output.printed());
     estate
 }
 
@@ -55,7 +55,7 @@ fn a_command_runs_once_in_whichever_part_the_object_is_finished() {
         // provisioner.
         let estate = planned(&format!("slow_ms = {}", pace.scale(3100)));
         let last = pace.parts(&estate, 6, &[TOKENS]).pop().unwrap();
-        assert_eq!(last.status.code(), Some(0), "{}", last.said());
+        assert_eq!(last.status.code(), Some(0), "{}", last.printed());
         assert_eq!(commands(&estate), 1);
         assert!(!is_tainted(&estate));
         estate.assert_settled();
@@ -78,7 +78,7 @@ fn a_create_that_is_found_again_is_provisioned_then() {
         let was_made = estate.names().contains(&"made".to_owned()) && commands(&estate) == 0;
         found_again += usize::from(was_made);
         let output = estate.run_with(&["apply", "plan.bin"], &[TOKENS]);
-        assert_eq!(output.status.code(), Some(0), "{call} {}", output.said());
+        assert_eq!(output.status.code(), Some(0), "{call} {}", output.printed());
         assert_eq!(commands(&estate), 1, "{call}");
         assert!(!is_tainted(&estate), "{call}");
     }

@@ -16,7 +16,12 @@ fn estate() -> Estate {
     for (number, name) in ["apple", "avocado", "banana"].into_iter().enumerate() {
         let thing = json!({
             "id": format!("id-{number}"), "name": name, "size": number, "zone": "zone-a", "revision": 1,
-            "tags": null, "kind": null, "password": null, "token": null, "slow_ms": null, "stubborn": null,
+            "tags": null,
+            "kind": null,
+            "password": null,
+            "token": null,
+            "slow_ms": null,
+            "stubborn": null,
             "ripe_ms": null, "fail_on": null, "partial": null,
             "secret": if number == 0 { json!("canary") } else { Value::Null },
         });
@@ -29,7 +34,7 @@ fn estate() -> Estate {
 fn query(estate: &Estate, protocol: &str, arguments: &[&str]) -> RunOutput {
     let arguments = [&["query"], arguments].concat();
     let output = estate.run_with(&arguments, &[("TEST_PROVIDER_PROTOCOL", protocol)]);
-    assert_eq!(output.status.code(), Some(0), "{}", output.said());
+    assert_eq!(output.status.code(), Some(0), "{}", output.printed());
     output
 }
 
@@ -56,9 +61,9 @@ fn each_object_is_a_line_in_both_protocols() {
             "list.test_thing.some   id=id-0   Thing apple",
             "list.test_thing.some   id=id-1   Thing avocado",
         ];
-        assert_eq!(found(&output), expected, "{}", output.said());
+        assert_eq!(found(&output), expected, "{}", output.printed());
         let nothing = "list block(s) [list.test_thing.many[\"x\"]] returned 0 results.";
-        assert!(output.stdout.contains(nothing), "{}", output.said());
+        assert!(output.stdout.contains(nothing), "{}", output.printed());
         assert!(!estate.path().join(".plumb").exists(), "a query records nothing");
         estate.assert_no_process_is_left();
     }
@@ -73,9 +78,9 @@ fn programs_get_messages_without_what_is_sensitive() {
         estate.write("find.tfquery.hcl", &list_block);
         let output = query(&estate, protocol, &["-json"]);
         for secret in ["hush", "canary"] {
-            assert!(!output.said().contains(secret), "{}", output.said());
+            assert!(!output.printed().contains(secret), "{}", output.printed());
         }
-        let [start] = &output.messages("list_start")[..] else { panic!("{}", output.said()) };
+        let [start] = &output.messages("list_start")[..] else { panic!("{}", output.printed()) };
         assert_eq!(start["@message"], "list.test_thing.one: Starting query...");
         let expected = json!({
             "address": "list.test_thing.one",
@@ -85,7 +90,7 @@ fn programs_get_messages_without_what_is_sensitive() {
         });
         assert_eq!(start["list_start"], expected);
         let results = output.messages("list_resource_found");
-        assert_eq!(results.len(), 2, "{}", output.said());
+        assert_eq!(results.len(), 2, "{}", output.printed());
         assert_eq!(results[0]["@message"], "list.test_thing.one: Result found");
         let first = &results[0]["list_resource_found"];
         assert_eq!(first["address"], "list.test_thing.one");
@@ -96,7 +101,9 @@ fn programs_get_messages_without_what_is_sensitive() {
         assert_eq!(first["resource_object"]["name"], "apple");
         assert_eq!(first["resource_object"]["secret"], Value::Null);
         assert_eq!(first["sensitive_object_paths"], json!([".secret"]));
-        let [complete] = &output.messages("list_complete")[..] else { panic!("{}", output.said()) };
+        let [complete] = &output.messages("list_complete")[..] else {
+            panic!("{}", output.printed())
+        };
         let expected = json!({
             "address": "list.test_thing.one", "resource_type": "test_thing", "total": 2,
         });
@@ -132,7 +139,7 @@ fn lists_refer_to_each_other_and_to_what_is_planned() {
         "list.test_thing.first   id=id-0   Thing apple",
         "list.test_thing.first   id=id-1   Thing avocado",
     ];
-    assert_eq!(found(&output), expected, "{}", output.said());
+    assert_eq!(found(&output), expected, "{}", output.printed());
     assert_eq!(estate.names(), ["apple", "avocado", "banana"], "nothing is made");
 }
 
@@ -146,7 +153,7 @@ fn what_is_found_can_be_written_as_configuration() {
         ];
         estate.write("find.tfquery.hcl", &queries.concat());
         let output = query(&estate, protocol, &["-generate-config-out=found.tf"]);
-        assert_eq!(found(&output).len(), 3, "{}", output.said());
+        assert_eq!(found(&output).len(), 3, "{}", output.printed());
         let written = std::fs::read_to_string(estate.path().join("found.tf")).unwrap();
         let blocks = "resource \"test_thing\" \"one_0\" {\n  provider = test\n";
         assert!(written.contains(blocks), "{written}");
@@ -169,7 +176,7 @@ fn what_is_found_can_be_written_as_configuration() {
         std::fs::remove_file(estate.path().join("found.tf")).unwrap();
         let output =
             estate.run_with(&["query", "-json", "-generate-config-out=found.tf"], &environment);
-        assert_eq!(output.status.code(), Some(0), "{}", output.said());
+        assert_eq!(output.status.code(), Some(0), "{}", output.printed());
         let results = output.messages("list_resource_found");
         let config = results[0]["list_resource_found"]["config"].as_str().unwrap();
         assert!(!config.contains("zone-a"), "the provider leaves it out: {config}");
@@ -193,9 +200,13 @@ fn what_a_provider_says_of_a_search_is_told() {
         let failing = list("one", "", &format!("prefix = \"a\"\n    fail_on = {fail_on:?}"));
         estate.write("find.tfquery.hcl", &(failing + &list("two", "", "prefix = \"b\"")));
         let output = estate.run(&["query"]);
-        assert_eq!(output.status.code(), Some(code), "{fail_on}: {}", output.said());
-        assert!(output.flat().contains(says), "{fail_on}: {}", output.said());
-        assert!(output.flat().contains("with list.test_thing.one"), "{fail_on}: {}", output.said());
+        assert_eq!(output.status.code(), Some(code), "{fail_on}: {}", output.printed());
+        assert!(output.flat().contains(says), "{fail_on}: {}", output.printed());
+        assert!(
+            output.flat().contains("with list.test_thing.one"),
+            "{fail_on}: {}",
+            output.printed()
+        );
         let shown = match fail_on {
             // No list call is made until the whole configuration is valid.
             "validate" => 0,
@@ -203,14 +214,14 @@ fn what_a_provider_says_of_a_search_is_told() {
             "warn" => 3,
             _ => 1,
         };
-        assert_eq!(found(&output).len(), shown, "{fail_on}: {}", output.said());
+        assert_eq!(found(&output).len(), shown, "{fail_on}: {}", output.printed());
         estate.assert_no_process_is_left();
     }
     let estate = estate();
     let nothing = list("one", "", "prefix = \"a\"\n    fail_on = \"object\"");
     estate.write("find.tfquery.hcl", &nothing);
     let output = query(&estate, "6", &["-generate-config-out=found.tf"]);
-    assert!(output.flat().contains("Configuration cannot be generated"), "{}", output.said());
+    assert!(output.flat().contains("Configuration cannot be generated"), "{}", output.printed());
     assert!(!estate.path().join("found.tf").exists());
 }
 
@@ -278,8 +289,12 @@ fn what_is_wrong_in_query_files_is_said_in_terraforms_words() {
     for (text, says) in cases {
         estate.write("find.tfquery.hcl", &text);
         let output = estate.run(&["query"]);
-        assert_eq!(output.status.code(), Some(1), "{text}\n{}", output.said());
-        assert!(output.flat().contains(says), "{says:?} is missing for\n{text}\n{}", output.said());
+        assert_eq!(output.status.code(), Some(1), "{text}\n{}", output.printed());
+        assert!(
+            output.flat().contains(says),
+            "{says:?} is missing for\n{text}\n{}",
+            output.printed()
+        );
     }
 }
 
@@ -320,7 +335,7 @@ fn query_files_are_nobody_elses_concern() {
     assert!(
         output.stdout.contains("[list.test_thing.one] returned 0 results."),
         "{}",
-        output.said()
+        output.printed()
     );
     std::fs::remove_file(estate.path().join("find.tfquery.hcl")).unwrap();
     estate.run(&["query"]).assert_failed(&["No resources to query"]);

@@ -42,7 +42,7 @@ resource "test_thing" "all" {
         found(&estate, name);
     }
     let applied = estate.succeed(&["apply", "-auto-approve"]);
-    assert!(applied.stdout.contains("Resources: 3 imported, 0 added"), "{}", applied.said());
+    assert!(applied.stdout.contains("Resources: 3 imported, 0 added"), "{}", applied.printed());
     assert_eq!(estate.names(), ["a", "b", "c"]);
     estate.assert_settled();
 }
@@ -198,7 +198,7 @@ fn a_move_after_an_import() {
     assert!(
         planned.flat().contains("Plan: 0 to add, 0 to change, 0 to destroy"),
         "{}",
-        planned.said()
+        planned.printed()
     );
     estate.succeed(&["apply", "-auto-approve"]);
     assert_eq!(estate.thing("kept")["id"], "id-kept");
@@ -292,7 +292,7 @@ module "inner" {
     estate.succeed(&["apply", "-auto-approve"]);
     estate.assert_settled();
     let destroyed = estate.succeed(&["destroy", "-auto-approve"]);
-    assert!(destroyed.stdout.contains("3 destroyed"), "{}", destroyed.said());
+    assert!(destroyed.stdout.contains("3 destroyed"), "{}", destroyed.printed());
     assert!(estate.recorded().is_empty());
     let second = test_provider::World::open(estate.path().join("world-second")).unwrap();
     assert!(second.ids(crate::estate::THING).unwrap().is_empty());
@@ -340,8 +340,8 @@ fn what_does_not_change_is_no_change() {
         &["plan", "-detailed-exitcode", "-target=test_thing.one"],
     ] {
         let planned = estate.run(arguments);
-        assert_eq!(planned.status.code(), Some(0), "{arguments:?}\n{}", planned.said());
-        assert!(planned.stdout.contains("No changes."), "{arguments:?}\n{}", planned.said());
+        assert_eq!(planned.status.code(), Some(0), "{arguments:?}\n{}", planned.printed());
+        assert!(planned.stdout.contains("No changes."), "{arguments:?}\n{}", planned.printed());
     }
 }
 
@@ -354,12 +354,12 @@ fn drift_is_shown_with_what_has_drifted_or_not_at_all() {
     // This attribute is computed, and nothing refers to it.
     estate.drift("one", "zone", json!("zone-q"));
     let planned = estate.run(&["plan", "-detailed-exitcode"]);
-    assert_eq!(planned.status.code(), Some(0), "{}", planned.said());
-    assert!(!planned.flat().contains(HEADING), "{}", planned.said());
+    assert_eq!(planned.status.code(), Some(0), "{}", planned.printed());
+    assert!(!planned.flat().contains(HEADING), "{}", planned.printed());
     let refreshed = estate.run(&["plan", "-detailed-exitcode", "-refresh-only"]);
-    assert_eq!(refreshed.status.code(), Some(2), "{}", refreshed.said());
-    assert!(refreshed.flat().contains(HEADING), "{}", refreshed.said());
-    assert!(refreshed.flat().contains("\"zone-a\" -> \"zone-q\""), "{}", refreshed.said());
+    assert_eq!(refreshed.status.code(), Some(2), "{}", refreshed.printed());
+    assert!(refreshed.flat().contains(HEADING), "{}", refreshed.printed());
+    assert!(refreshed.flat().contains("\"zone-a\" -> \"zone-q\""), "{}", refreshed.printed());
 }
 
 /// A saved plan could be applied twice if there was no state before it.

@@ -49,7 +49,7 @@ fn the_old_object_goes_first() {
     estate.configure(&thing("new", false, ""));
     let planned = estate.succeed(&["plan", "-out=plan.bin"]);
     assert!(planned.stdout.contains("must be replaced"), "{}", planned.stdout);
-    assert!(planned.flat().contains("forces replacement"), "{}", planned.said());
+    assert!(planned.flat().contains("forces replacement"), "{}", planned.printed());
     estate.succeed(&["apply", "plan.bin"]);
     assert_eq!(estate.thing("one")["kind"], "new");
     let delete = last(&estate, "delete", "one");
@@ -97,12 +97,15 @@ fn an_old_object_that_could_not_be_deleted_is_deposed_and_deleted_next_time() {
     estate.configure(&thing("new", true, ""));
     estate.run(&["apply", "-auto-approve"]).assert_failed(&["The world refuses to delete it"]);
     assert_eq!(estate.names(), ["one", "one", "user"]);
-    let deposed: Vec<_> =
-        estate.shown().into_iter().filter(|r| r.get("deposed_key").is_some()).collect();
+    let deposed: Vec<_> = estate
+        .shown()
+        .into_iter()
+        .filter(|resource| resource.get("deposed_key").is_some())
+        .collect();
     assert_eq!(deposed.len(), 1);
     assert_eq!(deposed[0]["values"]["id"], old);
     let planned = estate.run(&["plan", "-detailed-exitcode"]);
-    assert_eq!(planned.status.code(), Some(2), "{}", planned.said());
+    assert_eq!(planned.status.code(), Some(2), "{}", planned.printed());
     assert!(planned.stdout.contains("0 to add, 0 to change, 1 to destroy"), "{}", planned.stdout);
 
     let file = estate.world().file(crate::estate::THING, old.as_str().unwrap());
@@ -138,5 +141,5 @@ fn the_deletion_that_a_replacement_ends_with_is_handed_the_private_data_of_the_o
     );
     estate.succeed(&["apply", "-auto-approve"]);
     let output = estate.run(&["apply", "-auto-approve", "-no-color", "-replace=test_unruly.a"]);
-    assert!(output.said().contains("Error: Handed par\n"), "{}", output.said());
+    assert!(output.printed().contains("Error: Handed par\n"), "{}", output.printed());
 }

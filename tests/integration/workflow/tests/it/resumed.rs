@@ -24,10 +24,10 @@ fn die_and_go_on(settled: &Estate, point: fn(usize) -> Death, check: fn(Death, &
         }
         // The apply had finished, and was killed before it could report that.
         let over = output.flat().contains("was already used");
-        assert!(over || output.status.success(), "{death:?} {}", output.said());
+        assert!(over || output.status.success(), "{death:?} {}", output.printed());
         check(death, estate);
         let plan = estate.run_with(&["plan", "-detailed-exitcode"], &[TOKENS]);
-        assert_eq!(plan.status.code(), Some(0), "{death:?} {}", plan.said());
+        assert_eq!(plan.status.code(), Some(0), "{death:?} {}", plan.printed());
     })
 }
 
@@ -38,7 +38,7 @@ fn planned(before: &str, after: &str) -> Estate {
     }
     estate.configure(after);
     let output = estate.run_with(&["plan", "-out=plan.bin"], &[TOKENS]);
-    assert!(output.status.success(), "{}", output.said());
+    assert!(output.status.success(), "{}", output.printed());
     estate
 }
 
@@ -116,7 +116,7 @@ fn killed_after_any_call_the_same_plan_goes_on() {
 fn died_after_the_create(environment: &[(&str, &str)]) -> Estate {
     let estate = Estate::new("resource \"test_thing\" \"one\" {\n  name = \"one\"\n}\n");
     let output = estate.run_with(&["plan", "-out=plan.bin"], environment);
-    assert!(output.status.success(), "{}", output.said());
+    assert!(output.status.success(), "{}", output.printed());
     let estate = die_after_a_create(&estate, environment);
     assert_eq!(estate.creates_in_flight().len(), 1);
     estate
@@ -128,15 +128,19 @@ fn what_was_in_flight_is_adopted_by_an_identity_that_the_configuration_determine
     let estate = died_after_the_create(&identity);
     let created_id = estate.thing("one")["id"].clone();
     let output = estate.run_with(&["apply", "plan.bin"], &identity);
-    assert!(output.status.success(), "{}", output.said());
+    assert!(output.status.success(), "{}", output.printed());
     assert_eq!(estate.thing("one")["id"], created_id);
     assert_eq!(
-        estate.calls().iter().filter(|c| c.call == "create" && c.phase == "started").count(),
+        estate
+            .calls()
+            .iter()
+            .filter(|call| call.call == "create" && call.phase == "started")
+            .count(),
         1
     );
     assert_eq!(estate.recorded().len(), 1);
     let plan = estate.run_with(&["plan", "-detailed-exitcode"], &identity);
-    assert_eq!(plan.status.code(), Some(0), "{}", plan.said());
+    assert_eq!(plan.status.code(), Some(0), "{}", plan.printed());
 }
 
 #[test]
@@ -147,11 +151,11 @@ fn another_run_settles_what_a_dead_one_had_in_flight_by_asking_the_provider() {
     // A new plan is made before the takeover. It runs into the crashed run's claim, and has to be
     // made again.
     let output = estate.run_with(&["apply", "-auto-approve"], &identity);
-    assert!(output.status.success(), "{}", output.said());
+    assert!(output.status.success(), "{}", output.printed());
     assert_eq!(estate.thing("one")["id"], created_id);
     assert_eq!(estate.recorded().len(), 1);
     let used = estate.run_with(&["apply", "-verdict-exitcode", "plan.bin"], &identity);
-    assert_eq!(used.status.code(), Some(5), "{}", used.said());
+    assert_eq!(used.status.code(), Some(5), "{}", used.printed());
 }
 
 #[test]
@@ -163,21 +167,22 @@ fn what_was_in_flight_and_is_brought_in_line_is_not_lost_where_that_is_cut_off_t
     let estate = crate::deaths::die_after_a_create(&estate, &[identity]);
     // The create had not set the size yet, so the thing is updated in place.
     estate.drift("one", "size", json!(null));
-    let ended = |estate: &Estate| estate.calls().iter().filter(|c| c.phase != "started").count();
+    let ended =
+        |estate: &Estate| estate.calls().iter().filter(|call| call.phase != "started").count();
     let updated = |estate: &Estate| estate.position("update", "one", "finished").is_some();
     for point in ended(&estate) + 1.. {
         let estate = estate.copy();
         let death = ("TEST_PROVIDER_KILL_PARENT_AFTER", &*point.to_string());
         let output = estate.run_with(&["apply", "plan.bin"], &[identity, death]);
-        assert!(output.was_killed(), "no death after the update: {}", output.said());
+        assert!(output.was_killed(), "no death after the update: {}", output.printed());
         estate.assert_no_process_is_left();
         let reached = updated(&estate);
         let output = estate.run_with(&["apply", "plan.bin"], &[identity]);
-        assert!(output.status.success(), "{}", output.said());
+        assert!(output.status.success(), "{}", output.printed());
         assert_eq!(estate.recorded(), ["test_thing.one".to_owned()].into());
         assert_eq!(estate.names(), ["one"]);
         let plan = estate.run_with(&["plan", "-detailed-exitcode"], &[identity]);
-        assert_eq!(plan.status.code(), Some(0), "{}", plan.said());
+        assert_eq!(plan.status.code(), Some(0), "{}", plan.printed());
         if reached {
             return;
         }
@@ -190,7 +195,7 @@ fn what_was_in_flight_is_not_settled_before_the_margin_is_over() {
     let began = Instant::now();
     let output =
         estate.run_with(&["apply", "plan.bin"], &[TOKENS, ("PLUMB__TRANSACTIONS__MARGIN", "4s")]);
-    assert!(output.status.success(), "{}", output.said());
+    assert!(output.status.success(), "{}", output.printed());
     // The store's timestamps have a resolution of one second.
     assert!(began.elapsed() >= Duration::from_secs(3), "after {:?}", began.elapsed());
     assert_eq!(estate.names(), ["one"]);
@@ -201,12 +206,12 @@ fn what_is_in_doubt_has_its_own_exit_code() {
     let estate = died_after_the_create(&[]);
     // Resuming the same plan cannot determine the result of its create.
     let resumed = estate.copy().run(&["apply", "-verdict-exitcode", "plan.bin"]);
-    assert_eq!(resumed.status.code(), Some(IN_DOUBT), "{}", resumed.said());
+    assert_eq!(resumed.status.code(), Some(IN_DOUBT), "{}", resumed.printed());
     estate.run(&["apply", "plan.bin"]).assert_failed(&["test_thing.one", "may exist"]);
     assert_eq!(estate.in_doubt().len(), 1);
     // A later apply cannot determine the result of the create either. A person has to resolve it.
     let refused = estate.run(&["apply", "-auto-approve", "-verdict-exitcode"]);
-    assert_eq!(refused.status.code(), Some(IN_DOUBT), "{}", refused.said());
+    assert_eq!(refused.status.code(), Some(IN_DOUBT), "{}", refused.printed());
     estate.dismiss("test_thing.one");
     estate.succeed(&["apply", "-auto-approve"]);
 }
@@ -216,13 +221,13 @@ fn an_apply_that_cannot_start_its_providers_any_more_is_not_over() {
     let estate = everything();
     let apply = ["apply", "-parallelism=2", "plan.bin"];
     let output = estate.run_with(&apply, &[TOKENS, ("PLUMB_TEST_KILL_AFTER_WRITE", "14")]);
-    assert!(output.was_killed(), "{}", output.said());
+    assert!(output.was_killed(), "{}", output.printed());
     let output = estate.run_with(&apply, &[TOKENS, ("TF_CLI_CONFIG_FILE", "/dev/null")]);
-    assert!(!output.status.success(), "{}", output.said());
+    assert!(!output.status.success(), "{}", output.printed());
     let output = estate.run_with(&apply, &[TOKENS]);
-    assert!(output.status.success(), "{}", output.said());
+    assert!(output.status.success(), "{}", output.printed());
     let plan = estate.run_with(&["plan", "-detailed-exitcode"], &[TOKENS]);
-    assert_eq!(plan.status.code(), Some(0), "{}", plan.said());
+    assert_eq!(plan.status.code(), Some(0), "{}", plan.printed());
 }
 
 #[test]
@@ -230,7 +235,7 @@ fn a_plan_tells_of_what_was_cut_off_although_it_does_not_touch_it() {
     let estate = died_after_the_create(&[TOKENS]);
     estate.configure("resource \"test_thing\" \"other\" {\n  name = \"other\"\n}\n");
     let output = estate.run_with(&["plan"], &[TOKENS]);
-    assert!(output.status.success(), "{}", output.said());
+    assert!(output.status.success(), "{}", output.printed());
     let printed = output.flat();
     assert!(printed.contains("A change was interrupted"), "{printed}");
     assert!(printed.contains("stopped while changing test_thing.one"), "{printed}");

@@ -84,7 +84,7 @@ impl Fixture {
         let output = self.estate.run_with(arguments, &logged);
         let trace = std::fs::read_to_string(&log).unwrap_or_default();
         for canary in ALL {
-            let printed = output.said();
+            let printed = output.printed();
             assert!(!printed.contains(canary), "{arguments:?} says {canary}\n{printed}");
             assert!(!trace.contains(canary), "{arguments:?} logs {canary}\n{trace}");
         }
@@ -94,7 +94,7 @@ impl Fixture {
     #[track_caller]
     fn succeed(&self, arguments: &[&str]) -> RunOutput {
         let output = self.run(arguments);
-        assert_eq!(output.status.code(), Some(0), "{arguments:?} {}", output.said());
+        assert_eq!(output.status.code(), Some(0), "{arguments:?} {}", output.printed());
         output
     }
 }
@@ -141,7 +141,7 @@ fn no_refusal_or_failure_says_a_secret() {
         .estate
         .configure(&configuration("upper(var.secret) == \"\" ? null : tonumber(var.secret)"));
     let plan = fixture.run(&["plan"]);
-    assert_eq!(plan.status.code(), Some(1), "{}", plan.said());
+    assert_eq!(plan.status.code(), Some(1), "{}", plan.printed());
 }
 
 /// All bytes of a plan file: the header, and the content unpacked.
@@ -217,7 +217,7 @@ resource "test_thing" "a" {
         &["apply", "plan"],
     ] {
         let output = estate.run_with(arguments, &[("TF_VAR_world", "world")]);
-        assert_eq!(output.status.code(), Some(0), "{arguments:?}: {}", output.said());
+        assert_eq!(output.status.code(), Some(0), "{arguments:?}: {}", output.printed());
     }
     assert_eq!(estate.thing("a")["size"], 2);
 }
@@ -248,7 +248,7 @@ fn a_broken_rule_is_told_without_the_sensitive_value() {
         ));
         let output = estate.run(&["apply", "-auto-approve", "-var=v=hush"]);
         output.assert_failed(&[".value: inconsistent values for sensitive attribute"]);
-        assert!(!output.said().contains("hush"), "{}", output.said());
+        assert!(!output.printed().contains("hush"), "{}", output.printed());
     }
 }
 
@@ -275,11 +275,11 @@ fn a_secret_that_an_update_has_put_in_before_it_was_killed_is_not_shown_as_drift
     let so_far = planned.calls().iter().filter(|call| call.phase != "started").count();
     let mut deaths = (so_far + 1..).map(killed_after);
     let estate = deaths.find(|estate| estate.thing("a")["tags"]["b"] == "hush").unwrap();
-    let drift = estate.succeed(&["plan", "-refresh-only"]).said();
+    let drift = estate.succeed(&["plan", "-refresh-only"]).printed();
     assert!(drift.contains("tags") && !drift.contains("hush"), "{drift}");
     let resumed = estate.run(&["apply", "plan"]);
     resumed.assert_failed(&["A provider call was interrupted"]);
-    assert!(!resumed.said().contains("hush"), "{}", resumed.said());
-    assert!(!estate.succeed(&["apply", "-auto-approve"]).said().contains("hush"));
+    assert!(!resumed.printed().contains("hush"), "{}", resumed.printed());
+    assert!(!estate.succeed(&["apply", "-auto-approve"]).printed().contains("hush"));
     estate.assert_settled();
 }

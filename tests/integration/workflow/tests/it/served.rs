@@ -15,7 +15,7 @@ use zip::CompressionMethod;
 use zip::write::SimpleFileOptions;
 
 /// A startup timeout that suffices on a busy machine.
-const PATIENCE: Duration = Duration::from_secs(300);
+const TIMEOUT: Duration = Duration::from_secs(300);
 const LINKS: usize = 4;
 const MIRROR: &str = ".plumb/serve/providers";
 const DEPLOYMENT: &str = r#"
@@ -95,13 +95,13 @@ impl Checkout {
     }
 
     /// A clone with more configuration, in which `ROOT` stands for its folder.
-    fn with(more: &str) -> Checkout {
+    fn with(settings_template: &str) -> Checkout {
         let directory = tempfile::tempdir_in("/dev/shm").or_else(|_| tempfile::tempdir()).unwrap();
         let checkout = Checkout { directory };
         checkout.publish_provider();
         let plumb = "[store.dir]\npath = \".plumb\"\n[estates.network]\ndirectory = \"network\"\n";
         checkout.write("plumb.toml", plumb);
-        let extra_settings = more.replace("ROOT", checkout.path().to_str().unwrap());
+        let extra_settings = settings_template.replace("ROOT", checkout.path().to_str().unwrap());
         checkout
             .write("network/main.tf", &(chain(&checkout.path().join("world")) + &extra_settings));
         checkout.write(
@@ -202,14 +202,14 @@ impl Checkout {
         std::thread::spawn(move || {
             stdout.lines().map_while(Result::ok).try_for_each(|line| sender.send(line))
         });
-        let address = std::iter::from_fn(|| lines.recv_timeout(PATIENCE).ok())
+        let address = std::iter::from_fn(|| lines.recv_timeout(TIMEOUT).ok())
             .find_map(|line| line.strip_prefix("Listening on ").map(str::to_owned));
         Serving { child, address: address.unwrap(), _lines: lines }
     }
 
     /// Runs `plumb` as a client of the server, and returns its output.
     #[track_caller]
-    fn ask(&self, serving: &Serving, user: &str, arguments: &[&str]) -> Value {
+    fn run_client(&self, serving: &Serving, user: &str, arguments: &[&str]) -> Value {
         let token = self.path().join(".plumb/serve/tokens").join(user);
         let arguments = [&["-chdir=network"][..], arguments].concat();
         let mut command = self.plumb(&arguments);
@@ -221,7 +221,7 @@ impl Checkout {
 
     fn look(&self, serving: &Serving, run: &str) -> Value {
         let remote = format!("-remote={}", serving.address);
-        self.ask(serving, "grace", &["runs", "show", "-json", &remote, run])
+        self.run_client(serving, "grace", &["runs", "show", "-json", &remote, run])
     }
 
     #[track_caller]
@@ -241,11 +241,11 @@ impl Checkout {
 
     /// Submits and approves a run, and returns its ID.
     fn submit_and_approve(&self, serving: &Serving, revision: &str) -> String {
-        let begun = self.ask(serving, "ada", &["submit", "-apply", "-json", revision]);
+        let begun = self.run_client(serving, "ada", &["submit", "-apply", "-json", revision]);
         let run = begun["run"].as_str().unwrap();
         let waiting = self.reaches(serving, run, "waiting_for_approval");
         let digest = format!("-digest={}", waiting["plan_digest"].as_str().unwrap());
-        self.ask(serving, "grace", &["approve", "-json", &digest, run]);
+        self.run_client(serving, "grace", &["approve", "-json", &digest, run]);
         run.to_owned()
     }
 
@@ -289,7 +289,8 @@ impl Checkout {
 
     /// Submits a run of `main`, and waits until it has this status.
     fn submit_main_until(&self, serving: &Serving, flags: &[&str], status: &str) -> Value {
-        let begun = self.ask(serving, "ada", &[&["submit", "-json"], flags, &["main"]].concat());
+        let begun =
+            self.run_client(serving, "ada", &[&["submit", "-json"], flags, &["main"]].concat());
         self.reaches(serving, begun["run"].as_str().unwrap(), status)
     }
 
@@ -463,6 +464,6 @@ fn only_applies_store_schemas_and_previews_never_write_the_index_of_clean_instan
     assert_eq!([reads_of(&[]), reads_of(&[]), reads_of(&["-apply"])], [(LINKS, false); 3]);
     assert_eq!([reads_of(&[]), reads_of(&["-apply"])], [(0, true); 2]);
     let before = checkout.reads();
-    checkout.ask(&serving, "ada", &["submit", "-json", "-drift"]);
+    checkout.run_client(&serving, "ada", &["submit", "-json", "-drift"]);
     eventually("a drift check reads everything", || checkout.reads() - before == LINKS);
 }

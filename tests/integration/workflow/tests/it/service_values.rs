@@ -27,7 +27,7 @@ fn only_an_unset_value_that_a_service_sets_may_change_before_its_object_is_delet
         estate.drift("db", attribute, json!("2"));
         let output = run(&["apply", "plan"]);
         if passes {
-            assert!(output.status.success(), "{}", output.said());
+            assert!(output.status.success(), "{}", output.printed());
         } else {
             output.assert_failed(&["(drifted)", &format!("test_thing.db.{attribute}")]);
         }

@@ -36,7 +36,7 @@ fn names(count: usize) -> BTreeSet<String> {
 fn planned(configuration: &str, environment: &[(&str, &str)]) -> Estate {
     let estate = Estate::new(configuration);
     let output = estate.run_with(&["plan", "-out=plan.bin"], environment);
-    assert!(output.status.success(), "{}", output.said());
+    assert!(output.status.success(), "{}", output.printed());
     estate
 }
 
@@ -70,13 +70,13 @@ fn assert_nothing_is_lost(estate: &Estate, last: &RunOutput, count: usize, seed:
     let existing = assert_once(estate, seed);
     let doubt = estate.in_doubt();
     let recorded = estate.recorded();
-    assert!(existing.is_superset(&recorded), "seed {seed}: {}", last.said());
+    assert!(existing.is_superset(&recorded), "seed {seed}: {}", last.printed());
     let accounted: BTreeSet<String> = recorded.union(&doubt).cloned().collect();
-    assert_eq!(accounted, names(count), "seed {seed}: {}", last.said());
+    assert_eq!(accounted, names(count), "seed {seed}: {}", last.printed());
     // An apply that was killed after it had finished leaves nothing to resume.
     let over = last.flat().contains("was already used") && doubt.is_empty();
     let expected = if doubt.is_empty() && !over { 0 } else { 1 };
-    assert_eq!(last.status.code(), Some(expected), "seed {seed}: {}", last.said());
+    assert_eq!(last.status.code(), Some(expected), "seed {seed}: {}", last.printed());
 }
 
 /// Kills the processes of one invocation at a given moment.
@@ -104,9 +104,9 @@ fn many_slow_creates_are_made_in_slices_each_once() {
         let slices = pace.parts(&estate, SLICE, &[]);
         assert!(slices.len() > 1, "all was done at once");
         let last = slices.last().unwrap();
-        assert_eq!(last.status.code(), Some(0), "{}", last.said());
+        assert_eq!(last.status.code(), Some(0), "{}", last.printed());
         let total = format!("Resources: {count} added, 0 changed, 0 destroyed.");
-        assert!(last.stdout.contains(&total), "{}", last.said());
+        assert!(last.stdout.contains(&total), "{}", last.printed());
         assert_eq!(creates(&estate), names(count).into_iter().map(|name| (name, 1)).collect());
         assert_eq!(estate.recorded(), names(count));
         estate.assert_settled();
@@ -142,7 +142,7 @@ fn killed_in_every_slice_nothing_is_made_twice_or_lost() {
         // The last invocation reports every create that is in doubt, whichever invocation found it.
         for address in &estate.in_doubt() {
             let says = [address.as_str(), "may exist", "plumb adopt", "plumb dismiss"];
-            assert!(says.iter().all(|words| last.flat().contains(words)), "{}", last.said());
+            assert!(says.iter().all(|words| last.flat().contains(words)), "{}", last.printed());
         }
     });
 }
@@ -160,14 +160,14 @@ fn more_doubts_than_errors_are_shown_are_all_named() {
     for address in names(count) {
         last.assert_failed(&[&address]);
     }
-    assert_eq!(last.stderr.matches("Error:").count(), 1, "{}", last.said());
+    assert_eq!(last.stderr.matches("Error:").count(), 1, "{}", last.printed());
 }
 
 #[test]
 fn with_request_tokens_all_is_made_however_often_it_is_killed() {
     paced(|pace| {
         let (estate, last, count, seed) = killed_in_every_slice(pace, TOKENS);
-        assert_eq!(last.status.code(), Some(0), "seed {seed}: {}", last.said());
+        assert_eq!(last.status.code(), Some(0), "seed {seed}: {}", last.printed());
         assert_eq!(assert_once(&estate, seed), names(count), "seed {seed}");
         assert_eq!(estate.recorded(), names(count), "seed {seed}");
         estate.assert_settled();
@@ -231,8 +231,8 @@ resource "test_thing" "fourth" {{
         estate.succeed(&["plan", "-out=plan.bin"]);
         // The first update ends too late in its invocation for anything else to start.
         let begun = pace.part(&estate, LONG_SLICE, &[]);
-        assert_eq!(begun.status.code(), Some(TO_BE_CONTINUED), "{}", begun.said());
-        pace.note_late_if(estate.started("update") == 0);
+        assert_eq!(begun.status.code(), Some(TO_BE_CONTINUED), "{}", begun.printed());
+        pace.record_late_if(estate.started("update") == 0);
         assert_eq!(estate.started("update"), 1);
         // A computed-only attribute may change between invocations.
         estate.drift("second", "revision", json!(7));
@@ -323,7 +323,7 @@ resource "test_thing" "create_first" {{
             slices.last().unwrap().status.code(),
             Some(0),
             "{}",
-            slices.last().unwrap().said()
+            slices.last().unwrap().printed()
         );
         assert_eq!(estate.names(), ["create_first", "delete_first"]);
         assert!(

@@ -58,7 +58,7 @@ fn margin(pace: &Pace, seconds: u32) -> String {
 #[track_caller]
 fn assert_waited(pace: &Pace, output: &RunOutput, began: Instant, least: Duration) {
     assert!(began.elapsed() >= least, "after {:?}", began.elapsed());
-    pace.note_late_if(!output.stdout.contains("Waiting until"));
+    pace.record_late_if(!output.stdout.contains("Waiting until"));
 }
 
 fn one() -> BTreeSet<String> {
@@ -153,7 +153,7 @@ fn where_no_time_is_left_to_wait_another_invocation_goes_on() {
     let child = updating(&estate, &["apply", "-deadline=5m", "plan.bin"], "10m");
     kill_provider(&estate, "update");
     let output = RunOutput::from_child(child);
-    assert_eq!(output.status.code(), Some(TO_BE_CONTINUED), "{}", output.said());
+    assert_eq!(output.status.code(), Some(TO_BE_CONTINUED), "{}", output.printed());
     assert_eq!(estate.in_flight(), one());
     estate.run(&["apply", "-deadline=10m", "plan.bin"]).assert_failed(&["ended without a result"]);
     assert_eq!(estate.started("update"), 1);
@@ -170,13 +170,13 @@ fn what_a_killed_apply_had_asked_is_looked_at_once_the_margin_has_passed() {
         estate.configure(&thing(3, 0));
         let began = Instant::now();
         let output = estate.run_with(&["apply", "-auto-approve"], &[(MARGIN, &*margin(pace, 4))]);
-        assert!(output.status.success(), "{}", output.said());
+        assert!(output.status.success(), "{}", output.printed());
         // The store's timestamps have a resolution of one second.
         assert_waited(pace, &output, began, pace.seconds(4) - Duration::from_secs(1));
         assert!(
             output.stdout.contains("test_thing.one: An earlier change was interrupted"),
             "{}",
-            output.said()
+            output.printed()
         );
         assert_eq!(estate.thing("one")["size"], json!(3));
         estate.assert_settled();
@@ -198,8 +198,8 @@ fn a_takeover_waits_no_longer_than_its_deadline_lets_it() {
 
 #[test]
 fn an_apply_whose_provider_looks_elsewhere_keeps_the_record_of_an_interrupted_call() {
-    let configuration = |world: &str, one: &str| {
-        let resource = one.replace("stubborn", "provider = test.second\n  stubborn");
+    let configuration = |world: &str, block: &str| {
+        let resource = block.replace("stubborn", "provider = test.second\n  stubborn");
         format!(
             "provider \"test\" {{\n  alias = \"second\"\n  world = \"{world}\"\n}}\n\
              resource \"test_thing\" \"other\" {{ name = \"other\" }}\n{resource}"

@@ -37,7 +37,7 @@ fn findings(estate: &Estate, options: &[&str]) -> Vec<Value> {
         output.status.code(),
         Some(if findings.is_empty() { 0 } else { 2 }),
         "{}",
-        output.said()
+        output.printed()
     );
     findings
 }

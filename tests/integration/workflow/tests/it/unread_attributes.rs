@@ -131,7 +131,7 @@ fn an_update_in_flight_is_in_the_way_only_if_it_changes_what_was_read() {
     estate.succeed(&["apply", "plan"]);
     drop(held);
     let tags = RunOutput::from_child(tags);
-    assert!(tags.status.success(), "{}", tags.said());
+    assert!(tags.status.success(), "{}", tags.printed());
     assert_eq!(estate.thing("subnet")["kind"], json!("prod"));
 }
 
@@ -146,6 +146,6 @@ fn a_plan_that_saw_an_update_in_flight_does_not_write_over_its_claim() {
     estate.succeed(APPLY);
     drop(held);
     let tags = RunOutput::from_child(tags);
-    assert!(tags.status.success(), "{}", tags.said());
+    assert!(tags.status.success(), "{}", tags.printed());
     estate.assert_settled();
 }

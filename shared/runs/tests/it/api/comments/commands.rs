@@ -84,7 +84,10 @@ fn signed(event: &str, payload: &Value) -> ApiRequest {
 }
 
 fn gitlab_project() -> Value {
-    json!({"path_with_namespace": "acme/platform/infra", "web_url": "https://gitlab.com/acme/platform/infra"})
+    json!({
+        "path_with_namespace": "acme/platform/infra",
+        "web_url": "https://gitlab.com/acme/platform/infra",
+    })
 }
 
 impl Team {
@@ -226,7 +229,13 @@ async fn approve_reaches_a_plan_in_the_comment_of_an_earlier_release() {
     team.scene.wait(&run, "network").await;
     let slot = json!({
         "position": {"run": run, "requested": 1_000_001, "is_final": false},
-        "content": {"estate": "network", "marker": "", "text": "", "only_replaces": false, "waiting_plan": DIGEST},
+        "content": {
+            "estate": "network",
+            "marker": "",
+            "text": "",
+            "only_replaces": false,
+            "waiting_plan": DIGEST,
+        },
         "progress": {"shown": 1_000_001},
     });
     let key = Key::new(format!("~hosts/{}/slot", digest(b"github.com/acme/infra #7"))).unwrap();
@@ -304,8 +313,18 @@ async fn gitlab_approves_with_either_time_format() {
         team.present(&run, "platform").await;
         let note = json!({
             "user": {"username": "grace"}, "project": gitlab_project(),
-            "object_attributes": {"id": 1244, "note": "plumb approve", "noteable_type": "MergeRequest", "created_at": written},
-            "merge_request": {"iid": 7, "state": "merged", "source_project_id": 1, "target_project_id": 1},
+            "object_attributes": {
+                "id": 1244,
+                "note": "plumb approve",
+                "noteable_type": "MergeRequest",
+                "created_at": written,
+            },
+            "merge_request": {
+                "iid": 7,
+                "state": "merged",
+                "source_project_id": 1,
+                "target_project_id": 1,
+            },
         });
         let reply = team.send(&gitlab_delivery("Note Hook", Some(SECRET), &note)).await.1;
         assert!(reply.contains("- `platform`: approved"), "{written}: {reply}");

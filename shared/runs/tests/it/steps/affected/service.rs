@@ -101,7 +101,12 @@ impl Service {
             let mut content = self.repository.lock();
             let before = sha(content.proposed);
             content.proposed = content.commit(changes);
-            json!({"action": "synchronize", "number": 1, "before": before, "pull_request": content.pull_request()})
+            json!({
+                "action": "synchronize",
+                "number": 1,
+                "before": before,
+                "pull_request": content.pull_request(),
+            })
         };
         self.deliver("pull_request", event).await
     }
@@ -167,9 +172,13 @@ impl Service {
                     let run: RunReference = serde_json::from_value(run.clone()).unwrap();
                     let estate = run.estate.0.to_string();
                     work.started.push(estate.clone());
-                    work.planned.extend(on_own_stack(self.run(run)).await?.then_some(estate));
+                    if on_own_stack(self.run(run)).await? {
+                        work.planned.push(estate);
+                    }
                 }
-                None => drop(self.dispatch(input).await?),
+                None => {
+                    self.dispatch(input).await?;
+                }
             }
             self.finished += 1;
             work.executions += 1;
@@ -184,7 +193,9 @@ impl Service {
         while let Some(input) = self.pending().into_iter().next() {
             match input.get("run") {
                 Some(run) => runs.push(serde_json::from_value(run.clone()).unwrap()),
-                None => drop(self.dispatch(input).await.unwrap()),
+                None => {
+                    self.dispatch(input).await.unwrap();
+                }
             }
             self.finished += 1;
         }

@@ -135,7 +135,9 @@ async fn the_value_to_configure_is_escaped_and_never_sensitive() {
     let estate = Estate::applied("", &main(template, secret)).await;
     let mut found = Vec::new();
     let drifted = |plan: &mut _| {
-        ["a", "b"].into_iter().for_each(|name| add_drift(plan, name, "old"));
+        for name in ["a", "b"] {
+            add_drift(plan, name, "old");
+        }
         found = classify(plan);
     };
     estate.plan(&estate.begin(Mode::Deploy).await, &main("\"old\"", "\"old\""), drifted).await;

@@ -217,7 +217,9 @@ async fn a_muted_or_acknowledged_change_does_not_ride_along() {
         let revert = estate.finds(&[changed("a"), changed("base")]).await.unwrap();
         estate.configure(settings).await;
         let drift_both = |plan: &mut SavedPlan| {
-            ["a", "base"].into_iter().for_each(|name| add_drift(plan, name, "recorded"))
+            for name in ["a", "base"] {
+                add_drift(plan, name, "recorded");
+            }
         };
         let text = estate.refusal(&estate.plan(&revert, &main, drift_both).await).await;
         assert!(text.contains(reason), "{reason}: {text}");
@@ -279,7 +281,9 @@ async fn a_finding_that_keeps_coming_back_is_reverted_three_times_a_day() {
     let revert = estate.finds(&[changed("a"), changed("base")]).await.unwrap();
     let main = branch().replace("\"base\" }", "\"recorded\" }");
     let drift_both = |plan: &mut SavedPlan| {
-        ["a", "base"].into_iter().for_each(|name| add_drift(plan, name, "recorded"))
+        for name in ["a", "base"] {
+            add_drift(plan, name, "recorded");
+        }
     };
     let text = estate.refusal(&estate.plan(&revert, &main, drift_both).await).await;
     assert!(text.contains("base: input, which was already reverted 3 times"), "{text}");

@@ -73,7 +73,7 @@ impl Team {
         match (self.take(&name, next.clone()), next) {
             (Ok(()), _) => {}
             (Err(Failure::Unavailable), next) => {
-                self.note(format!("{name} has used up its retries"));
+                self.log_event(format!("{name} has used up its retries"));
                 self.oracle.count("steps that outlast their retries");
                 self.machine.set(&name, after_catch(next));
             }
@@ -81,7 +81,7 @@ impl Team {
         }
         self.oracle.stepped(&name, &unfetched, &self.machine.unfetched());
         if failures > 0 && self.host.lock().requests >= first {
-            self.note(format!("the host has failed up to {failures} requests of {name}"));
+            self.log_event(format!("the host has failed up to {failures} requests of {name}"));
         }
         self.oracle.check_statuses();
         true
@@ -343,7 +343,7 @@ impl Team {
         let commit = self.state(run).commit().map(|commit| position(&commit.sha));
         let mode = run.mode;
         let estate = &run.estate.0;
-        self.note(format!("{name}, {mode} of {estate} at {commit:?}: {outcome:?} {code:?}"));
+        self.log_event(format!("{name}, {mode} of {estate} at {commit:?}: {outcome:?} {code:?}"));
         let is_of_branch = mode == Mode::Deploy && commit.is_some();
         let is_planned = matches!(outcome, Outcome::Waiting | Outcome::Planned | Outcome::Applied);
         if is_of_branch && !is_planned {

@@ -126,7 +126,9 @@ impl Git {
         files.extend(
             (0..layout.generated_files).map(|index| (format!("app/{index}.js"), String::new())),
         );
-        files.extend((layout.sandbox > 0).then(|| ("sandbox/main.tf".to_owned(), NOTE.to_owned())));
+        if layout.sandbox > 0 {
+            files.insert("sandbox/main.tf".to_owned(), NOTE.to_owned());
+        }
         files.extend((0..ESTATES.len()).flat_map(|estate| self.files_of(estate, commit)));
         files
     }

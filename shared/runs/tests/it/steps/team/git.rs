@@ -62,10 +62,14 @@ pub(super) fn position(sha: &str) -> usize {
 
 impl Commit {
     pub(super) fn new(parent: usize, tree: Tree, author: Person) -> Commit {
-        let co_author = None;
-        let pull_request = None;
-        let layout = None;
-        Commit { parent: Some(parent), tree, author, co_author, pull_request, layout }
+        Commit {
+            parent: Some(parent),
+            tree,
+            author,
+            co_author: None,
+            pull_request: None,
+            layout: None,
+        }
     }
 
     pub(super) fn authors(&self) -> impl Iterator<Item = Person> + use<> {

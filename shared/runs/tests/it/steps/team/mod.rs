@@ -285,7 +285,7 @@ impl Team {
         self.faults == Faults::Random && self.pick(one_in) == 0
     }
 
-    fn note(&self, line: String) {
+    fn log_event(&self, line: String) {
         self.log.borrow_mut().push(format!("{} {line}", self.clock.seconds()));
     }
 
@@ -309,7 +309,7 @@ impl Team {
         };
         let output = process::run_until(crash, self.scene.folder.path(), function);
         if output.is_none() {
-            self.note(format!("{name} of {subject} dies: {crash:?}"));
+            self.log_event(format!("{name} of {subject} dies: {crash:?}"));
             *self.crashes.borrow_mut().entry(key).or_default() += 1;
         }
         output
@@ -467,7 +467,9 @@ impl Team {
 
     fn check_converged(&mut self, estate: usize) {
         let mut before = self.oracle.setup.earlier(estate);
-        before.extend(self.host.lock().git.has_upstream(estate).then_some(GUARDED));
+        if self.host.lock().git.has_upstream(estate) {
+            before.push(GUARDED);
+        }
         let is_behind = |other: usize| self.get("/runs", other)["behind"] != 0;
         let may_be_blocked =
             before.iter().any(|other| is_behind(*other) || self.oracle.was_stopped(*other));

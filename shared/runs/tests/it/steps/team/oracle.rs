@@ -643,7 +643,9 @@ impl Oracle {
 
     /// Lets the commit turn green. Only scenarios apply another run's plan, and they judge it.
     pub(super) fn applied_saved_plan(&mut self, run: &Run) {
-        self.estates[run.estate].settled.extend(run.is_full.then_some(run.commit));
+        if run.is_full {
+            self.estates[run.estate].settled.insert(run.commit);
+        }
     }
 
     /// Records a plan without changes. If it covers the whole estate, its commit counts as applied.

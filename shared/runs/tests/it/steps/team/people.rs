@@ -31,7 +31,7 @@ impl Team {
 
     fn emit(&mut self, event: Event) -> usize {
         let id = self.events.len();
-        self.note(format!("event {id}: {event:?}"));
+        self.log_event(format!("event {id}: {event:?}"));
         let webhook = self.host.lock().webhook(&event, id);
         self.events.push((event, webhook));
         id
@@ -40,7 +40,7 @@ impl Team {
     pub(super) fn commit(&self, commit: Commit) -> usize {
         let Commit { parent, tree, author, co_author, pull_request, layout } = commit;
         let added = self.host.lock().git.add(commit);
-        self.note(format!(
+        self.log_event(format!(
             "commit {added} after {parent:?}: {tree:?} by {author}, {co_author:?}, #{pull_request:?}, {layout:?}"
         ));
         added
@@ -79,14 +79,14 @@ impl Team {
         let mut hosted = self.host.lock();
         let request = &mut hosted.pull_requests[number];
         request.commits.push(commit);
-        self.note(format!("#{number} of {} has {:?}", request.opener, request.commits));
+        self.log_event(format!("#{number} of {} has {:?}", request.opener, request.commits));
         drop(hosted);
         self.emit(Event::PullRequest(number))
     }
 
     pub(super) fn review(&self, number: usize, by: Person, verdict: Verdict) {
         self.clock.advance(1);
-        self.note(format!("{by} reviews #{number}: {verdict:?}"));
+        self.log_event(format!("{by} reviews #{number}: {verdict:?}"));
         let request = &mut self.host.lock().pull_requests[number];
         let commit = request.head();
         let submitted = self.clock.seconds();
@@ -151,7 +151,7 @@ impl Team {
         }
         let response = self.invoke("api", &format!("event {event}"), self.answer(&request));
         let response = response.map(Result::unwrap);
-        self.note(format!("event {event} is delivered: {}", json!(response)));
+        self.log_event(format!("event {event} is delivered: {}", json!(response)));
         match (meaning, &response) {
             (Event::Push { pusher, before, after }, Some(_)) => {
                 self.oracle.push_delivered(pusher, before, after, self.machine.unfetched());
@@ -173,7 +173,7 @@ impl Team {
         request["estate"] = json!(self.names.for_estate(estate));
         request["apply"] = json!(true);
         let response = self.post(person, "/runs", &request).map(Result::unwrap);
-        self.note(format!("{person} submits {request}: {}", json!(response)));
+        self.log_event(format!("{person} submits {request}: {}", json!(response)));
     }
 
     /// Retries a run, and repeats the request until `api` responds.
@@ -182,7 +182,7 @@ impl Team {
         let path = format!("/runs/{}/retry", run.run);
         let body = json!({"estate": run.estate});
         let response = std::iter::repeat_with(|| self.post(person, &path, &body)).flatten().next();
-        self.note(format!("{person} retries {}: {response:?}", run.run));
+        self.log_event(format!("{person} retries {}: {response:?}", run.run));
         if let Ok(started) = response.unwrap() {
             let requester = self.describe(run).requester;
             let retry = started["run"].as_str().unwrap().to_owned();
@@ -202,7 +202,7 @@ impl Team {
         let digest = &run.plan.as_ref().unwrap().plan_digest;
         let body = json!({"estate": run.estate, "plan_digest": digest, "override": overrides});
         let response = self.post(person, &format!("/runs/{}/{verb}", run.run), &body);
-        self.note(format!("{person} tries to {verb} {}: {response:?}", run.run));
+        self.log_event(format!("{person} tries to {verb} {}: {response:?}", run.run));
         response
     }
 
@@ -242,7 +242,7 @@ impl Team {
         let path = format!("/runs/{}/cancel", run.run);
         let body = json!({"estate": run.estate});
         let response = std::iter::repeat_with(|| self.post(person, &path, &body)).flatten().next();
-        self.note(format!("{person} cancels {}: {response:?}", run.run));
+        self.log_event(format!("{person} cancels {}: {response:?}", run.run));
         if response.unwrap().is_ok() {
             self.oracle.cancelled(&self.describe(run));
         }

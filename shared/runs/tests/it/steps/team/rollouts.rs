@@ -39,7 +39,13 @@ impl Team {
             .into_iter()
             .flatten()
             .filter(|estate| estate["approvable"]["needs_override"] == false);
-        let plan = |estate: &Value| json!({"estate": estate["estate"], "run": estate["run"]["run"], "digest": estate["approvable"]["digest"]});
+        let plan = |estate: &Value| {
+            json!({
+                "estate": estate["estate"],
+                "run": estate["run"]["run"],
+                "digest": estate["approvable"]["digest"],
+            })
+        };
         offered.map(plan).collect()
     }
 
@@ -69,7 +75,7 @@ impl Team {
         let path = format!("/rollouts/{}/approve", sha(commit));
         let response =
             json!(self.post(person, &path, &json!({"plans": plans})).map(Result::unwrap));
-        self.note(format!("{person} approves the rollout of {commit}: {response}"));
+        self.log_event(format!("{person} approves the rollout of {commit}: {response}"));
         for plan in plans {
             let run = self.describe(&reference(plan));
             let is_early = self.state(&reference(plan)).plan.is_none();
@@ -90,7 +96,9 @@ impl Team {
     /// The branch's content with the first input of these estates changed.
     pub(super) fn changing(&self, estates: &[usize], input: u64) -> Tree {
         let mut tree = self.tree();
-        estates.iter().for_each(|estate| tree[*estate][0] = input);
+        for estate in estates {
+            tree[*estate][0] = input;
+        }
         tree
     }
 

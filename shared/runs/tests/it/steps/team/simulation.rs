@@ -55,7 +55,7 @@ const REQUIRED: &[&str] = &[
 ];
 
 impl Team {
-    fn of_seed(seed: u64) -> Team {
+    fn from_seed(seed: u64) -> Team {
         let stages = match seed % 5 {
             2 => Stages { estates: &[&[GUARDED], &[OPEN]], own_approval: false },
             3 => Stages { estates: &[&[GUARDED], &[REVIEWED, OPEN]], own_approval: false },
@@ -97,7 +97,7 @@ impl Team {
         let (is_chained, reads_upstream) =
             team.one_of(&[(false, false), (true, false), (true, true), (true, true)]);
         let reads_upstream = reads_upstream && !has_shared_directory;
-        team.note(format!(
+        team.log_event(format!(
             "{:?}, {locations:?}; estate {downstream} is chained: {is_chained}, reads: {reads_upstream}",
             team.oracle.setup
         ));
@@ -114,7 +114,7 @@ impl Team {
     /// Ends the faults, and lets the scheduled checks run until one starts nothing but itself.
     fn quieten(&mut self) {
         self.faults = Faults::None;
-        self.note("the faults end".to_owned());
+        self.log_event("the faults end".to_owned());
         self.restart();
         self.work();
         for _ in 0..MAX_CHECKS {
@@ -191,7 +191,7 @@ impl Team {
 /// Runs a seed. Returns the situations that it has reached, and why it has failed.
 #[expect(clippy::print_stderr, reason = "a long soak shows each result at once")]
 fn run(seed: u64) -> (BTreeSet<String>, Option<String>) {
-    let mut team = Team::of_seed(seed);
+    let mut team = Team::from_seed(seed);
     let result = catch_unwind(AssertUnwindSafe(|| stacker::grow(STACK, || team.simulate(seed))));
     let failure = result.err().map(|panic| {
         let literal = panic.downcast_ref::<&str>().copied();

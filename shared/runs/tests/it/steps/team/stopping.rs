@@ -31,7 +31,7 @@ impl Team {
         let runner = self.runner();
         let apply = run_worker::apply::apply_on(&self.scene.environment, invocation, &runner);
         process::run_until(Crash { writes, turns: 0 }, self.scene.folder.path(), apply);
-        self.note(format!("apply of {} dies after {writes} writes", run.run));
+        self.log_event(format!("apply of {} dies after {writes} writes", run.run));
     }
 
     /// Repeats the request until `api` responds.
@@ -41,7 +41,7 @@ impl Team {
         let body = json!({"estate": run.estate});
         let response = std::iter::repeat_with(|| self.post(person, &path, &body)).flatten().next();
         let decision = response.unwrap().unwrap()["decision"].as_str().unwrap().to_owned();
-        self.note(format!("{person} stops {}: {decision}", run.run));
+        self.log_event(format!("{person} stops {}: {decision}", run.run));
         self.oracle.stopped(&self.describe(run), decision == "stopping");
     }
 

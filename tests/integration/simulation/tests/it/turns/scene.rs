@@ -78,7 +78,9 @@ impl Shared {
 impl Random for Shared {
     fn fill(&self, bytes: &mut [u8]) {
         let digest = Sha256::digest(self.counter.fetch_add(1, Ordering::SeqCst).to_le_bytes());
-        bytes.iter_mut().zip(digest.iter().cycle()).for_each(|(byte, next)| *byte = *next);
+        for (byte, next) in bytes.iter_mut().zip(digest.iter().cycle()) {
+            *byte = *next;
+        }
     }
 }
 

@@ -20,14 +20,18 @@ struct Writer<'a> {
 
 pub(super) fn files(commit: &Commit) -> Files {
     let mut writer = Writer { commit, modules: Default::default() };
-    commit.blocks.iter().for_each(|(id, block)| writer.block(*id, block));
+    for (id, block) in &commit.blocks {
+        writer.block(*id, block);
+    }
     for block in commit.forgotten.values() {
         let from = format!("{}.{}", block.kind.ty(), block.header.name);
         writer.add(0, format!("removed {{\nfrom = {from}\nlifecycle {{ destroy = false }}\n}}"));
     }
     writer.outputs();
     let deepest = commit.blocks.keys().map(|id| DEPTHS[*id]).max().unwrap_or(0);
-    (0..deepest).for_each(|depth| writer.call(depth));
+    for depth in 0..deepest {
+        writer.call(depth);
+    }
     writer
         .modules
         .into_iter()

@@ -218,9 +218,9 @@ impl Outcome<'_> {
 
     /// Whether an output has the value that `plan` defines, if its terms are evaluated in `commit`.
     fn output_fits(&self, output: usize, plan: &Planned<'_>, commit: &Commit) -> bool {
-        let found = &self.after.outputs[output];
-        let (Some(terms), Some(actual)) = (plan.commit.outputs.get(&output), found) else {
-            return found.is_none() && !plan.commit.outputs.contains_key(&output);
+        let recorded_value = &self.after.outputs[output];
+        let (Some(terms), Some(actual)) = (plan.commit.outputs.get(&output), recorded_value) else {
+            return recorded_value.is_none() && !plan.commit.outputs.contains_key(&output);
         };
         let is_redefined = self.applied.iter().any(|plan| plan.redefines(output));
         let tags = self.after.tags();

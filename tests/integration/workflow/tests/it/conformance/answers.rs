@@ -83,7 +83,7 @@ pub(super) fn usual(summary: &str) -> String {
 
 /// The distinct summaries of the errors and warnings in a message stream, and the changes that it
 /// reports.
-pub(super) fn said(stream: &str) -> (BTreeSet<String>, Vec<String>) {
+pub(super) fn parse_messages(stream: &str) -> (BTreeSet<String>, Vec<String>) {
     let mut summaries = BTreeSet::new();
     let mut done = Vec::new();
     for message in stream.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok()) {

@@ -18,14 +18,15 @@ fn difference(group: &str, common: &Case, case: &Case, variables: &str) -> Optio
             Part::File { name, text } => scene.write(name, text),
             Part::Deleted { name } => scene.delete(name),
             Part::Step { command, expected } => {
-                let mut found = scene.step(&format!("{variables}{command}"));
+                let mut actual_lines = scene.step(&format!("{variables}{command}"));
                 if group.starts_with("opentofu") {
                     // OpenTofu's plans do not have these fields.
-                    found.retain(|line| line != "applyable false" && line != "complete false");
+                    actual_lines
+                        .retain(|line| line != "applyable false" && line != "complete false");
                 }
-                if found != *expected {
+                if actual_lines != *expected {
                     let expected = expected.join("\n    ");
-                    let actual = found.join("\n    ");
+                    let actual = actual_lines.join("\n    ");
                     return Some(format!("  $ {command}\n    {expected}\n  but\n    {actual}\n"));
                 }
             }

@@ -1,6 +1,6 @@
 //! The directory in which the steps of a case run.
 
-use super::answers::{planned, recorded, said, usual};
+use super::answers::{parse_messages, planned, recorded, usual};
 use crate::estate::directory;
 use crate::programs;
 use serde_json::Value;
@@ -149,10 +149,12 @@ impl Scene {
         let mut arguments =
             vec!["plan", "-json", "-input=false", "-detailed-exitcode", "-out=saved"];
         arguments.extend(options.iter().copied().filter(|option| *option != "-in-order"));
-        arguments.extend((verb == "destroy").then_some("-destroy"));
+        if verb == "destroy" {
+            arguments.push("-destroy");
+        }
         let result = self.run(&arguments, environment);
         let mut lines = vec![format!("exit {}", result.code)];
-        lines.extend(said(&result.stdout).0);
+        lines.extend(parse_messages(&result.stdout).0);
         if result.code == 1 {
             return lines;
         }
@@ -161,7 +163,7 @@ impl Scene {
             return lines;
         }
         let result = self.run(&["apply", "-json", "-input=false", "saved"], environment);
-        let (summaries, mut done) = said(&result.stdout);
+        let (summaries, mut done) = parse_messages(&result.stdout);
         if !options.contains(&"-in-order") {
             done.sort();
         }

@@ -59,7 +59,7 @@ resource "test_thing" "many" {{
     let output = plan(&estate, &["-var=size=2"]);
     assert!(output.stdout.contains("0 to add, 1 to change, 0 to destroy"), "{}", output.stdout);
     let skipped = format!("{} unchanged instances were skipped; the oldest read was", count - 1);
-    assert!(output.flat().contains(&skipped), "{}", output.said());
+    assert!(output.flat().contains(&skipped), "{}", output.printed());
     assert_eq!((output.calls("ReadResource"), output.calls("PlanResourceChange")), (1, 1));
     assert!(output.calls("") <= 20, "{}", output.calls(""));
 }
@@ -71,7 +71,11 @@ fn what_a_change_reads_is_read_too_and_validated() {
     let output = plan(&estate, &["-var=size=2", "-out=plan.bin"]);
     assert_eq!((output.calls("ReadResource"), output.calls("PlanResourceChange")), (2, 1));
     let validated = estate.succeed(&["validate", "-plan=plan.bin"]);
-    assert!(validated.flat().contains("1 unchanged instance was skipped"), "{}", validated.said());
+    assert!(
+        validated.flat().contains("1 unchanged instance was skipped"),
+        "{}",
+        validated.printed()
+    );
     estate.drift("source", "size", json!(10));
     estate.run(&["apply", "plan.bin"]).assert_failed(&["test_thing.source.size"]);
 }
@@ -94,7 +98,9 @@ fn drift_behind_drift_is_found_too() {
     let last = "variable \"on\" { default = 0 }\nresource \"test_thing\" \"last\" {\n name = \"last\"\n \
         size = var.on + (test_thing.hop0.size == 0 ? 0 : test_thing.hop1.size == 0 ? 0 : test_thing.hop2.size)\n}";
     let estate = settled(&((0..3).map(hop).collect::<String>() + last));
-    (0..3).for_each(|n| estate.drift(&format!("hop{n}"), "size", json!(7)));
+    for n in 0..3 {
+        estate.drift(&format!("hop{n}"), "size", json!(7));
+    }
     estate.succeed(&["apply", "-auto-approve", "-refresh=changed", "-var=on=1"]);
     assert_eq!(estate.thing("last")["size"], 8);
 }

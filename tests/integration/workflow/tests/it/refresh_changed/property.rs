@@ -121,12 +121,16 @@ fn check(seed: u64) -> usize {
     let estate = Estate::installed("");
     estate.write("number", "0");
     let mut model = Model { blocks: vec![Block::default(); BLOCKS as usize], default_zone: 0 };
-    (0..20).for_each(|_| model.edit(random, &estate));
+    for _ in 0..20 {
+        model.edit(random, &estate);
+    }
     model.write(&estate);
     estate.succeed(&["apply", "-auto-approve"]);
     let mut partial = 0;
     for step in 0..STEPS {
-        (0..random.below(3)).for_each(|_| model.edit(random, &estate));
+        for _ in 0..random.below(3) {
+            model.edit(random, &estate);
+        }
         let main = model.write(&estate);
         let changed = estate.succeed(&["plan", "-refresh=changed", "-out=changed.bin"]);
         // Make the full plan on a copy of the estate, so that it does not update the index of
@@ -135,7 +139,7 @@ fn check(seed: u64) -> usize {
         let providers = estate.path().join(".terraform");
         let full = copy
             .run_with(&["plan", "-out=full.bin"], &[("TF_DATA_DIR", providers.to_str().unwrap())]);
-        assert!(full.status.success(), "{}", full.said());
+        assert!(full.status.success(), "{}", full.printed());
         std::fs::copy(copy.path().join("full.bin"), estate.path().join("full.bin")).unwrap();
         let plans = ["changed.bin", "full.bin"].map(|file| shown(&estate, file));
         assert_eq!(plans[0], plans[1], "seed {seed}, step {step}\n{main}");

@@ -23,7 +23,7 @@ fn run(estate: &Estate, account: &str, arguments: &[&str]) -> RunOutput {
 #[track_caller]
 fn succeed(estate: &Estate, account: &str, arguments: &[&str]) -> String {
     let output = run(estate, account, arguments);
-    assert!(output.status.success(), "{}", output.said());
+    assert!(output.status.success(), "{}", output.printed());
     output.flat()
 }
 
@@ -64,7 +64,7 @@ fn a_plan_is_refused_in_another_account_and_then_applies_in_its_own() {
     succeed(&estate, FIRST, &["plan", "-destroy", "-out=plan.bin"]);
     let refused = run(&estate, SECOND, APPLY);
     refused.assert_failed(&[FIRST, SECOND]);
-    assert!(!refused.flat().contains("accept-drift"), "{}", refused.said());
+    assert!(!refused.flat().contains("accept-drift"), "{}", refused.printed());
 }
 
 #[test]
@@ -72,7 +72,7 @@ fn an_account_in_a_sensitive_argument_is_not_shown() {
     let estate = planned(FIRST, &format!("role = sensitive(\"{FIRST}/deploy\")"));
     let refused = run(&estate, SECOND, APPLY);
     refused.assert_failed(&["another account"]);
-    assert!(!refused.said().contains(FIRST));
+    assert!(!refused.printed().contains(FIRST));
 }
 
 #[test]
@@ -94,7 +94,7 @@ fn an_apply_is_resumed_only_in_its_account() {
     estate.assert_no_process_is_left();
     drop(held);
     let resumed = run(&estate, SECOND, APPLY);
-    assert!(!resumed.status.success() && resumed.flat().contains(SECOND), "{}", resumed.said());
+    assert!(!resumed.status.success() && resumed.flat().contains(SECOND), "{}", resumed.printed());
     assert!(!has_topic(&estate));
     succeed(&estate, FIRST, APPLY);
     assert!(has_topic(&estate));
@@ -114,7 +114,7 @@ fn two_objects_of_one_name_conflict_only_in_the_same_account() {
             (is_stale, has_topic(&estate)),
             (account == FIRST, account != FIRST),
             "{}",
-            output.said()
+            output.printed()
         );
     }
 }

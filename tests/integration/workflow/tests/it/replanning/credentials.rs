@@ -53,7 +53,7 @@ resource "test_thing" "topic" {{
     add_unmanaged(&estate, "settings", json!({"role": role, "token": "old"}));
     estate.write("role.txt", "planned");
     let output = run(&estate, &["plan", "-out=plan.bin"]);
-    assert!(output.status.success(), "{}", output.said());
+    assert!(output.status.success(), "{}", output.printed());
     estate
 }
 
@@ -74,9 +74,9 @@ fn a_sensitive_role_is_compared_and_stays_as_planned_if_the_change_is_accepted()
     estate.drift("settings", "tags", json!({"role": "canary", "token": "new"}));
     let refused = run(&estate, APPLY);
     refused.assert_failed(&["so role of provider"]);
-    assert!(!refused.said().contains("canary") && !refused.flat().contains("sensitive()"));
+    assert!(!refused.printed().contains("canary") && !refused.flat().contains("sensitive()"));
     let accepted = run(&estate, &["apply", "-accept-drift=data.test_thing.settings", "plan.bin"]);
-    assert!(accepted.status.success(), "{}", accepted.said());
+    assert!(accepted.status.success(), "{}", accepted.printed());
     assert_eq!(received(&estate, "create", "role"), ["planned".to_owned()].into());
 }
 
@@ -95,8 +95,8 @@ fn a_role_that_differs_on_every_read_stays_as_planned_next_to_a_fresh_token() {
         &plan["prior_state"]["values"]["root_module"]["resources"][0]["values"]["tags"]["role"];
     estate.drift("settings", "tags", json!({"role": "{now}", "token": "new"}));
     let applied = run(&estate, APPLY);
-    assert!(applied.status.success(), "{}", applied.said());
-    assert!(applied.flat().contains("differs on every read"), "{}", applied.said());
+    assert!(applied.status.success(), "{}", applied.printed());
+    assert!(applied.flat().contains("differs on every read"), "{}", applied.printed());
     assert_eq!(received(&estate, "create", "role"), [role.as_str().unwrap().to_owned()].into());
     assert_eq!(received(&estate, "create", "token"), ["new".to_owned()].into());
 }
@@ -106,7 +106,7 @@ fn a_listed_credential_is_fresh_wherever_it_comes_from() {
     let estate = planned("token = local.plain.token", "");
     estate.drift("settings", "tags", json!({"role": "", "token": "new"}));
     let applied = run(&estate, APPLY);
-    assert!(applied.status.success(), "{}", applied.said());
+    assert!(applied.status.success(), "{}", applied.printed());
     assert_eq!(received(&estate, "create", "token"), ["new".to_owned()].into());
 }
 
@@ -117,7 +117,7 @@ fn a_released_plan_is_applied_by_the_rules_that_it_was_recorded_with() {
         let estate = with_listed_provider("");
         restore(&estate, &format!("inputs-{release}"));
         let applied = run(&estate, APPLY);
-        assert!(applied.status.success(), "{release}: {}", applied.said());
+        assert!(applied.status.success(), "{release}: {}", applied.printed());
         assert_eq!(received(&estate, "create", "role"), ["planned".to_owned()].into());
         assert!(estate.path().join("app.zip").is_file());
     }

@@ -9,7 +9,7 @@ fn run(estate: &Estate, arguments: &[&str]) -> RunOutput {
 #[track_caller]
 fn succeed(estate: &Estate, arguments: &[&str]) -> String {
     let output = run(estate, arguments);
-    assert!(output.status.success(), "{}", output.said());
+    assert!(output.status.success(), "{}", output.printed());
     output.flat()
 }
 

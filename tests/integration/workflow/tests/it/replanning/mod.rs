@@ -61,7 +61,14 @@ fn findings(output: &RunOutput, outcome: &str) -> Vec<String> {
                 && verdict["outcome"] == outcome
                 && verdict["address"].is_string()
         })
-        .map(|v| format!("{}{}: {}", text(&v["address"]), text(&v["path"]), text(&v["message"])))
+        .map(|verdict| {
+            format!(
+                "{}{}: {}",
+                text(&verdict["address"]),
+                text(&verdict["path"]),
+                text(&verdict["message"])
+            )
+        })
         .collect()
 }
 
@@ -70,7 +77,7 @@ fn findings(output: &RunOutput, outcome: &str) -> Vec<String> {
 #[track_caller]
 fn assert_holds(estate: &Estate, arguments: &[&str]) -> Vec<String> {
     let output = validate(estate, arguments);
-    assert_eq!(output.status.code(), Some(0), "{}", output.said());
+    assert_eq!(output.status.code(), Some(0), "{}", output.printed());
     findings(&output, "pass")
 }
 
@@ -79,7 +86,7 @@ fn assert_holds(estate: &Estate, arguments: &[&str]) -> Vec<String> {
 #[track_caller]
 fn assert_refused(estate: &Estate, location: &str, says: &str) {
     let output = validate(estate, &[]);
-    assert_eq!(output.status.code(), Some(4), "{}", output.said());
+    assert_eq!(output.status.code(), Some(4), "{}", output.printed());
     let refusals = findings(&output, "reject");
     let is_expected =
         |refusal: &str| refusal.starts_with(&format!("{location}:")) && refusal.contains(says);
@@ -87,7 +94,7 @@ fn assert_refused(estate: &Estate, location: &str, says: &str) {
     let copy = estate.copy();
     let before = estate.things();
     let applied = copy.run(&["apply", "-verdict-exitcode", "plan.bin"]);
-    assert_eq!(applied.status.code(), Some(4), "{}", applied.said());
+    assert_eq!(applied.status.code(), Some(4), "{}", applied.printed());
     assert_eq!(copy.things(), before);
 }
 
@@ -238,7 +245,7 @@ fn a_changed_or_missing_file_refuses_the_plan_before_anything_is_destroyed() {
     estate.write("notice.txt", "wednesday");
     assert_refused(&estate, "test_thing.notice.kind", "main.tf line 15");
     let waived = validate(&estate, &["-accept-drift=test_thing.notice"]);
-    assert_eq!(waived.status.code(), Some(4), "the apply would fail: {}", waived.said());
+    assert_eq!(waived.status.code(), Some(4), "the apply would fail: {}", waived.printed());
     std::fs::remove_file(estate.path().join("notice.txt")).unwrap();
     assert_refused(&estate, "test_thing.notice", "could not be planned again");
     estate.copy().run(&["apply", "plan.bin"]).assert_failed(&["no file exists at"]);
@@ -319,7 +326,9 @@ resource "test_thing" "router" {
 }
 "#,
     );
-    ["switch", "blue", "green"].iter().for_each(|name| add_unmanaged(&estate, name, json!({})));
+    for name in ["switch", "blue", "green"] {
+        add_unmanaged(&estate, name, json!({}));
+    }
     save_plan(&estate, &[]);
     estate.drift("switch", "size", json!(2));
     assert_holds(&estate, &[]);
@@ -426,7 +435,7 @@ resource "test_thing" "server" {
     assert_eq!(assert_holds(&estate, &[]).len(), 1);
     publish("b");
     let refused = validate(&estate, &[]);
-    assert_eq!(refused.status.code(), Some(3), "{}", refused.said());
+    assert_eq!(refused.status.code(), Some(3), "{}", refused.printed());
     let refusals = findings(&refused, "reject");
     assert!(
         matches!(&*refusals, [only] if only.contains("test_thing.server.name")),
@@ -458,7 +467,7 @@ fn a_value_of_another_run_is_shown_only_if_that_run_recorded_it_as_plain() {
         if let Some(tags) = unrecorded {
             estate.drift("a", "tags", tags);
         }
-        let printed = validate(&estate, &[]).said();
+        let printed = validate(&estate, &[]).printed();
         assert_eq!(printed.contains("theirs"), is_shown, "{theirs}: {printed}");
         assert_eq!(printed.contains("(sensitive value)"), !is_shown, "{theirs}: {printed}");
     }
@@ -486,8 +495,8 @@ resource "test_thing" "login" {
     let drifted = validate(&estate, &[]);
     estate.write("secret.txt", "planted-4");
     for output in [drifted, validate(&estate, &[]), estate.run(&["apply", "plan.bin"])] {
-        assert!(output.flat().contains("(sensitive value)"), "{}", output.said());
-        assert!(!output.said().contains("planted"), "{}", output.said());
+        assert!(output.flat().contains("(sensitive value)"), "{}", output.printed());
+        assert!(!output.printed().contains("planted"), "{}", output.printed());
     }
 }
 

@@ -20,7 +20,7 @@ fn run(estate: &Estate, arguments: &[&str]) -> RunOutput {
 #[track_caller]
 fn succeed(estate: &Estate, arguments: &[&str]) {
     let output = run(estate, arguments);
-    assert!(output.status.success(), "{}", output.said());
+    assert!(output.status.success(), "{}", output.printed());
 }
 
 fn thing(name: &str, arguments: &str) -> String {
@@ -257,7 +257,9 @@ data "archive_file" "code" {
         [(&["bundle.js"][..], 1), (&["code.zip"], 1), (&["bundle.js", "code.zip"], 2)]
     {
         let estate = planned("/bin/cat source > bundle.js", &users);
-        missing.iter().for_each(|path| delete(&estate, path));
+        for path in missing {
+            delete(&estate, path);
+        }
         succeed(&estate, APPLY);
         assert_eq!((runs(&estate), &*content(&estate, "code.zip")), (expected, "reviewed"));
     }
@@ -335,7 +337,7 @@ data "archive_file" "late" {
         estate.write("source", source);
         let applied = run(&estate, APPLY);
         assert_eq!(content(&estate, "late.zip"), source);
-        assert_eq!(applied.status.success(), source == "reviewed", "{}", applied.said());
+        assert_eq!(applied.status.success(), source == "reviewed", "{}", applied.printed());
         assert_eq!(estate.names().contains(&"late.zip".to_owned()), source == "reviewed");
     }
 }

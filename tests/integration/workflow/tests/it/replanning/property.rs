@@ -170,11 +170,11 @@ fn check(seed: u64) -> Vec<bool> {
             validated.status.code(),
             Some(if is_same { 0 } else { 4 }),
             "{case}{}",
-            validated.said()
+            validated.printed()
         );
         if is_same {
             let applied = estate.run(&["apply", "plan.bin"]);
-            assert!(applied.status.success(), "{case}{}", applied.said());
+            assert!(applied.status.success(), "{case}{}", applied.printed());
         }
         accepted.push(is_same);
     }

@@ -29,7 +29,7 @@ fn is_accepted(planned: &Planned, flows: &[&Flow]) -> bool {
         assert_ne!(reach, Reach::Change, "accepted, but a new plan would differ: {case}");
         return true;
     }
-    let case = format!("{case}{}", applied.said());
+    let case = format!("{case}{}", applied.printed());
     assert!(matches!(applied.status.code(), Some(STALE | DRIFTED)), "failed: {case}");
     assert!(received.is_empty() && estate.things() == things, "refused too late: {case}");
     assert!(!matches!(reach, Reach::Nothing | Reach::Credential), "refused needlessly: {case}");

@@ -134,7 +134,7 @@ fn set_input(estate: &Estate, flow: &Flow, value: &str) {
 #[track_caller]
 fn succeed(estate: &Estate, arguments: &[&str], case: &str) -> RunOutput {
     let output = estate.run_with(arguments, &[CLOUD]);
-    assert!(output.status.success(), "{case}\n{arguments:?}: {}", output.said());
+    assert!(output.status.success(), "{case}\n{arguments:?}: {}", output.printed());
     output
 }
 
@@ -169,7 +169,9 @@ impl Planned {
         let flows: Vec<_> = numbers.map(|number| Flow::generate(random, number, sources)).collect();
         let case = describe(seed, &Vec::from_iter(&flows));
         let estate = Estate::new(SHARED);
-        SHARED_FILES.iter().for_each(|(name, text)| estate.write(name, text));
+        for (name, text) in SHARED_FILES {
+            estate.write(name, text);
+        }
         let add_flows = |is_new: bool| {
             for flow in flows.iter().filter(|flow| flow.is_new == is_new) {
                 set_input(&estate, flow, &old(flow));
@@ -182,7 +184,9 @@ impl Planned {
         add_flows(true);
         estate.write("terraform.tfvars", "generation = 2\n");
         plan(&estate, &case);
-        logs(&estate).iter().for_each(|log| std::fs::write(log, "").unwrap());
+        for log in logs(&estate) {
+            std::fs::write(log, "").unwrap();
+        }
         let received = apply(&estate.copy(), &case);
         for flow in &flows {
             let must_arrive = !matches!(flow.reach, Reach::Nothing | Reach::Undecided);
@@ -204,7 +208,9 @@ impl Planned {
     /// A copy of the estate in which these inputs have changed, and a description of that.
     pub(super) fn edited(&self, flows: &[&Flow]) -> (Estate, String) {
         let estate = self.estate.copy();
-        flows.iter().for_each(|flow| set_input(&estate, flow, &new(flow)));
+        for flow in flows {
+            set_input(&estate, flow, &new(flow));
+        }
         (estate, describe(self.seed, flows))
     }
 }

@@ -36,7 +36,7 @@ lifecycle { ignore_changes = [secret, tags["owner"], tags["added"]] }"#;
         estate.drift("server", "zone", json!("zone-z"));
         estate.drift("server", "tags", json!({"team": "1", "added": "planted-4"}));
         let applied = estate.succeed(&["apply", "plan.bin"]);
-        assert!(!applied.said().contains("planted"), "{}", applied.said());
+        assert!(!applied.printed().contains("planted"), "{}", applied.printed());
         let record = recorded(&estate, "server");
         for object in [&estate.thing("server"), &record["values"]] {
             assert_eq!((&object["size"], &object["zone"]), (&json!(2), &json!("zone-z")));

@@ -73,7 +73,7 @@ fn a_volatile_value_that_no_change_depends_on_is_read_once() {
     save_plan(&estate, &[]);
     let before = estate.calls().len();
     let output = validate(&estate, &[]);
-    assert_eq!(output.json()["result"], "pass", "{}", output.said());
+    assert_eq!(output.json()["result"], "pass", "{}", output.printed());
     let calls = estate.calls().split_off(before);
     assert_eq!(
         calls.iter().filter(|call| call.call == "data" && call.phase == "started").count(),

@@ -123,7 +123,12 @@ fn no_command_prints_a_secret() {
                 let arguments: Vec<&str> =
                     command.split(' ').chain(line.split_whitespace()).collect();
                 let output = fixture.run(&arguments);
-                assert_eq!(output.status.success(), succeeds, "{arguments:?}\n{}", output.said());
+                assert_eq!(
+                    output.status.success(),
+                    succeeds,
+                    "{arguments:?}\n{}",
+                    output.printed()
+                );
             }
         }
     }

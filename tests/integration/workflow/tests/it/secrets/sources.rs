@@ -55,12 +55,12 @@ const CANARIES: [&str; 2] = ["canary", "Y2FuYXJ5"];
 #[track_caller]
 fn run(estate: &Estate, arguments: &[&str], code: i32) -> RunOutput {
     let output = estate.run(arguments);
-    assert_eq!(output.status.code(), Some(code), "{arguments:?}\n{}", output.said());
+    assert_eq!(output.status.code(), Some(code), "{arguments:?}\n{}", output.printed());
     for canary in CANARIES {
         assert!(
-            !output.said().contains(canary),
+            !output.printed().contains(canary),
             "{arguments:?} prints a secret\n{}",
-            output.said()
+            output.printed()
         );
     }
     output
@@ -101,7 +101,10 @@ fn a_value_of_a_data_source_is_hidden_whichever_way_it_becomes_sensitive() {
     estate.succeed(&["state", "rm", "test_thing.vault"]);
     let rotate = |version: u32| {
         for name in names {
-            let mut tags = json!({"password": format!("canary-{name}-{version}"), "user": format!("user-{version}")});
+            let mut tags = json!({
+                "password": format!("canary-{name}-{version}"),
+                "user": format!("user-{version}"),
+            });
             // The vault `elsewhere` gets no new tag, because only its password is declared secret.
             if version == 3 && name != "elsewhere" {
                 tags["later"] = json!(format!("canary-{name}-later"));
@@ -162,7 +165,11 @@ output "marked" { value = issensitive(data.terraform_remote_state.up.outputs.pas
     );
     let rotate = |version: u32, password: &str| {
         let outputs = json!({
-            "password": {"value": format!("{password}-{version}"), "type": "string", "sensitive": password == "canary"},
+            "password": {
+                "value": format!("{password}-{version}"),
+                "type": "string",
+                "sensitive": password == "canary",
+            },
             "host": {"value": format!("host-{version}"), "type": "string"},
         });
         estate.write("up.json", &json!({"version": 4, "outputs": outputs}).to_string());

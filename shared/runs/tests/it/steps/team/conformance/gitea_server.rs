@@ -28,7 +28,7 @@ pub(super) const OWNER: Person = "acme";
 pub(super) const READER: Person = "eve";
 pub(super) const SCOPES: [&str; 2] = ["write:repository", "write:issue"];
 const PEOPLE: [Person; 6] = ["ada", "bob", "carol", "grace", "heidi", READER];
-const PATIENCE: Duration = Duration::from_secs(180);
+const TIMEOUT: Duration = Duration::from_secs(180);
 
 pub(super) struct GiteaServer {
     /// Its host and port.
@@ -98,7 +98,7 @@ impl GiteaServer {
         let mut server = GiteaServer {
             authority: variable("GITEA_ENDPOINT").replace("http://", ""),
             password: variable("STAND_INS_SECRET_KEY"),
-            https: Arc::new(HttpsClient::new(PATIENCE)),
+            https: Arc::new(HttpsClient::new(TIMEOUT)),
             token: String::new(),
             name: Cell::new("infra"),
             clone: tempfile::tempdir().unwrap(),
@@ -174,7 +174,7 @@ impl GiteaServer {
         let started = Instant::now();
         loop {
             let response = self.send(by, request, &body).await;
-            if response.status() != StatusCode::METHOD_NOT_ALLOWED || started.elapsed() > PATIENCE {
+            if response.status() != StatusCode::METHOD_NOT_ALLOWED || started.elapsed() > TIMEOUT {
                 assert!(response.status().is_success(), "{request}: {response:?}");
                 return serde_json::from_slice(response.body()).unwrap_or_default();
             }
@@ -197,7 +197,7 @@ impl GiteaServer {
     /// Waits for a webhook, and drops those before it.
     pub(super) fn webhook(&self, is_wanted: impl Fn(&Value) -> bool) -> ApiRequest {
         loop {
-            let request = self.webhooks.recv_timeout(PATIENCE).unwrap();
+            let request = self.webhooks.recv_timeout(TIMEOUT).unwrap();
             if is_wanted(&serde_json::from_slice(&request.body).unwrap()) {
                 return request;
             }

@@ -82,7 +82,13 @@ fn read(hosted: &Hosted, path: &[&str], now: i64) -> Value {
             hosted.pull_requests[number(id)].reviews.iter().map(review).collect()
         }
         ["issues", issue, "comments"] => (hosted.comments_on(number(issue)))
-            .map(|(id, comment)| json!({"id": id, "body": comment.body, "updated_at": moment(comment.updated)}))
+            .map(|(id, comment)| {
+                json!({
+                    "id": id,
+                    "body": comment.body,
+                    "updated_at": moment(comment.updated),
+                })
+            })
             .collect(),
         _ => panic!("GitHub does not serve GET {path:?}"),
     }

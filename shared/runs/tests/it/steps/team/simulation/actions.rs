@@ -95,16 +95,24 @@ impl Team {
             let pull_request = self.host.lock().git.commits[commit].pull_request;
             if !self.oracle.setup.stages.estates.is_empty() && self.pick(3) > 0 {
                 match self.pick(4) {
-                    0 => drop(self.approve_overriding(run, person)),
-                    _ => drop(self.approve_rollout(commit, self.one_of(&[person, APPROVER]))),
+                    0 => {
+                        self.approve_overriding(run, person);
+                    }
+                    _ => {
+                        self.approve_rollout(commit, self.one_of(&[person, APPROVER]));
+                    }
                 }
                 continue;
             }
             match (self.pick(8), pull_request) {
-                (0, _) => drop(self.reject(run, person)),
+                (0, _) => {
+                    self.reject(run, person);
+                }
                 (1..=4, Some(number)) => self.command(number),
                 (5, Some(number)) => self.command(self.pick(number + 1)),
-                _ => drop(self.approve(run, person)),
+                _ => {
+                    self.approve(run, person);
+                }
             }
         }
     }
@@ -251,7 +259,7 @@ impl Team {
         }
         self.names.0[estate] += 1;
         self.declare_new(estate);
-        self.note(format!("estate {estate} is renamed"));
+        self.log_event(format!("estate {estate} is renamed"));
         self.upload_settings();
         self.oracle.renamed(estate);
         self.rearrange(Layout { names: self.names, ..self.layout() });
@@ -301,10 +309,10 @@ impl Team {
         }
         self.push_directly(self.edit(self.tree(), estate));
         self.pass_time(self.one_of(&[0, 0, 3]));
-        self.note(format!("the host lags, or is down: {downtime:?}"));
+        self.log_event(format!("the host lags, or is down: {downtime:?}"));
         self.host.lock().downtime = downtime;
         self.pass_time(self.one_of(&[2, 6, 12]));
-        self.note("the host recovers".to_owned());
+        self.log_event("the host recovers".to_owned());
         let mut hosted = self.host.lock();
         hosted.downtime = None;
         hosted.lagging_head = None;

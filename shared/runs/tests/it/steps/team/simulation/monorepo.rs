@@ -37,7 +37,9 @@ impl Team {
         for _ in 0..count {
             last = git.add(Commit { layout: Some(layout), ..Commit::new(last, tree, BYSTANDER) });
         }
-        self.note(format!("{count} unrelated commits after {parent}, up to {last}: {layout:?}"));
+        self.log_event(format!(
+            "{count} unrelated commits after {parent}, up to {last}: {layout:?}"
+        ));
         last
     }
 

@@ -40,7 +40,7 @@ impl Team {
 
     /// Adds an estate to the deployment's settings, which no push follows.
     fn add_estate(&mut self) {
-        self.note("an estate is added".to_owned());
+        self.log_event("an estate is added".to_owned());
         self.oracle.setup.estates.push(OPEN);
         self.upload_settings();
         self.oracle.renamed(OPEN);
