@@ -2,7 +2,7 @@
 //! JSON.
 
 use crate::colour::Colour;
-use crate::diff::{Change, DiffRow, Paths, RowValue, Style, of_block};
+use crate::diff::{Change, DiffRow, Paths, RowValue, Style, diff_block};
 use crate::json::{Escape, Fields, Json};
 use crate::plan_view::PlanView;
 use crate::value_json::{Shape, index_json, known, sensitive, unknown};
@@ -45,7 +45,7 @@ pub(crate) fn argument_rows(view: &PlanView<'_>, invocation: &ActionInvocation) 
         before_sensitive: Json::Bool(false),
         ..arguments(view, invocation, &block)
     };
-    of_block(&new, &block).rows("", true)
+    diff_block(&new, &block).rows("", true)
 }
 
 /// One block of rows for each action that the change of an instance invokes, in order.
@@ -80,7 +80,7 @@ pub(crate) fn opens_invocation(row: &DiffRow) -> bool {
 pub(crate) fn text(view: &PlanView<'_>, invocation: &ActionInvocation, colour: Colour) -> String {
     let block = block(view.plan, invocation);
     let config =
-        of_block(&arguments(view, invocation, &block), &block).render(0, Style::shown(colour));
+        diff_block(&arguments(view, invocation, &block), &block).render(0, Style::shown(colour));
     let action = &invocation.address.action;
     let mut out = format!("    action \"{}\" \"{}\" {{\n", action.ty, action.name);
     for (at, line) in format!("config {config}").lines().enumerate() {
@@ -102,7 +102,9 @@ pub(crate) fn around(view: &PlanView<'_>, address: &ResourceInstance, colour: Co
             continue;
         }
         out.push_str(&format!("\n    # Actions to be invoked {word} this change in order:\n"));
-        invocations.for_each(|invocation| out.push_str(&text(view, invocation, colour)));
+        for invocation in invocations {
+            out.push_str(&text(view, invocation, colour));
+        }
     }
     out
 }

@@ -107,7 +107,9 @@ fn push_head(report: &RunReport, options: CommentOptions<'_>, out: &mut String) 
     ));
     if let Some(plan) = &report.plan {
         out.push_str(&format!(": {}", summary_line(plan)));
-        plan.limits().for_each(|limit| out.push_str(&format!("; {limit}")));
+        for limit in plan.limits() {
+            out.push_str(&format!("; {limit}"));
+        }
     }
     out.push_str("**");
     if let Some(commit) = options.commit {

@@ -7,7 +7,7 @@ use engine_model::plan::deferral::{DeferralReason, Deferred, DeferredChanges};
 use std::io::{self, Write};
 
 /// The reason, as a clause that follows "because".
-pub(crate) fn because(reason: DeferralReason) -> &'static str {
+pub(crate) fn describe_reason(reason: DeferralReason) -> &'static str {
     match reason {
         DeferralReason::InstanceCountUnknown => "its instances are not known yet",
         DeferralReason::ResourceConfigUnknown => "its provider needs values that are not known yet",
@@ -49,7 +49,11 @@ pub(crate) fn write_text(
             }
             _ => "[bold]  # {}[reset] was deferred\n  # (because {})",
         };
-        writeln!(out, "{}", colour.paint(template, &[&subject.to_string(), because(*reason)]))?;
+        writeln!(
+            out,
+            "{}",
+            colour.paint(template, &[&subject.to_string(), describe_reason(*reason)])
+        )?;
     }
     Ok(())
 }
@@ -75,7 +79,9 @@ pub(crate) fn json(subject: &Deferred, reason: DeferralReason) -> Option<Json> {
         ("name", Json::string(&resource.name)),
         ("change", Json::object(change)),
     ];
-    fields.extend((!module.is_empty()).then(|| ("module_address", Json::string(module))));
+    if !module.is_empty() {
+        fields.push(("module_address", Json::string(module)));
+    }
     fields.extend(index.map(|index| ("index", index)));
     Some(Json::object([
         ("reason", Json::string(word(reason))),

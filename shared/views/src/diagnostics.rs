@@ -33,11 +33,9 @@ pub fn write_text(
         Colour::Plain => Layout::Plain,
         Colour::Ansi => Layout::Coloured,
     };
-    diagnostics
-        .clone()
-        .sorted(sources)
-        .iter()
-        .try_for_each(|d| out.write_all(render(d, sources, options.width, layout).as_bytes()))
+    diagnostics.clone().sorted(sources).iter().try_for_each(|diagnostic| {
+        out.write_all(render(diagnostic, sources, options.width, layout).as_bytes())
+    })
 }
 
 /// Warnings of one kind: the first of them, and how many more there are.
@@ -67,8 +65,10 @@ pub fn grouped(warnings: Diagnostics, sources: &Sources) -> Vec<WarningGroup> {
 }
 
 fn is_grouped(warning: &Diagnostic) -> bool {
-    let is_about_check =
-        warning.condition.as_ref().is_some_and(|c| matches!(c.object, Checkable::Check(_)));
+    let is_about_check = warning
+        .condition
+        .as_ref()
+        .is_some_and(|condition| matches!(condition.object, Checkable::Check(_)));
     warning.subject.is_some() && !is_about_check
 }
 
@@ -101,14 +101,16 @@ pub fn write_validation(
     sources: &Sources,
     out: &mut dyn Write,
 ) -> io::Result<()> {
-    let errors = diagnostics.iter().filter(|d| d.is_error()).count();
+    let errors = diagnostics.iter().filter(|diagnostic| diagnostic.is_error()).count();
     let mut text = String::new();
     let mut fields = Fields::begin(&mut text, Escape::Html);
     fields.string("format_version", FORMAT_VERSION);
     fields.bool("valid", errors == 0);
     fields.raw("error_count", errors);
     fields.raw("warning_count", diagnostics.len() - errors);
-    write_array(diagnostics.iter(), fields.key("diagnostics"), |d, out| push(d, sources, out));
+    write_array(diagnostics.iter(), fields.key("diagnostics"), |diagnostic, out| {
+        push(diagnostic, sources, out)
+    });
     fields.end();
     // Terraform indents this document.
     writeln!(out, "{}", indent(&text))

@@ -34,7 +34,7 @@ impl Json {
     }
     /// Creates an object from keys and values.
     pub fn object<K: Into<Arc<str>>>(items: impl IntoIterator<Item = (K, Json)>) -> Json {
-        Json::Object(Arc::new(items.into_iter().map(|(k, v)| (k.into(), v)).collect()))
+        Json::Object(Arc::new(items.into_iter().map(|(key, value)| (key.into(), value)).collect()))
     }
     /// Whether it is `null`.
     pub fn is_null(&self) -> bool {
@@ -46,7 +46,7 @@ impl Json {
     }
     /// Whether it is a mask that marks a value or any part of it.
     pub(crate) fn marks_any(&self) -> bool {
-        deep(|| match self {
+        with_stack(|| match self {
             Json::Array(elements) => elements.iter().any(Json::marks_any),
             Json::Object(members) => members.values().any(Json::marks_any),
             _ => self.is_true(),
@@ -86,7 +86,7 @@ impl Json {
 
     /// Writes it compactly.
     pub fn write(&self, escape: Escape, out: &mut String) {
-        deep(|| match self {
+        with_stack(|| match self {
             Json::Null => out.push_str("null"),
             Json::Bool(b) => out.push_str(if *b { "true" } else { "false" }),
             Json::Number(n) => out.push_str(n),
@@ -130,7 +130,7 @@ impl Json {
             out.push('\n');
             out.extend(std::iter::repeat_n(' ', indent));
         };
-        deep(|| match self {
+        with_stack(|| match self {
             Json::Array(items) if !items.is_empty() => {
                 out.push('[');
                 for (i, item) in items.iter().enumerate() {
@@ -173,7 +173,7 @@ impl From<serde_json::Value> for Json {
                 Json::array(items.into_iter().map(Json::from).collect())
             }
             serde_json::Value::Object(items) => {
-                Json::object(items.into_iter().map(|(k, v)| (k, Json::from(v))))
+                Json::object(items.into_iter().map(|(key, value)| (key, Json::from(value))))
             }
         }
     }
@@ -273,6 +273,6 @@ pub(crate) fn write_array<T>(
 
 /// Runs one level of a recursion, growing the stack if needed, because values may be nested very
 /// deeply.
-pub(crate) fn deep<T>(run: impl FnOnce() -> T) -> T {
+pub(crate) fn with_stack<T>(run: impl FnOnce() -> T) -> T {
     stacker::maybe_grow(64 * 1024, 1024 * 1024, run)
 }

@@ -30,7 +30,8 @@ pub(crate) fn changed<'a>(
         let Some(node) = configuration.get(&module.path()) else { continue };
         let expressions = node.module.outputs.values().map(|output| &output.expression);
         // Instances that are deferred are missing from the plan, but may exist.
-        let changed = expressions.filter(|e| plan.is_partial() || !is_null(e, &module, &instances));
+        let changed = expressions
+            .filter(|expression| plan.is_partial() || !is_null(expression, &module, &instances));
         outputs.extend(changed.map(|expression| (module.clone(), expression)));
     }
     outputs
@@ -61,11 +62,11 @@ fn module_instances(
     configuration: &Configuration,
     instances: &BTreeSet<&ResourceInstance>,
 ) -> BTreeSet<ModuleInstance> {
-    let mut found = BTreeSet::new();
+    let mut modules = BTreeSet::new();
     let mut pending: Vec<_> = instances.iter().map(|address| address.module.clone()).collect();
     pending.push(ModuleInstance::root());
     while let Some(module) = pending.pop() {
-        if !found.insert(module.clone()) {
+        if !modules.insert(module.clone()) {
             continue;
         }
         pending.extend(module.parent());
@@ -77,7 +78,7 @@ fn module_instances(
             .filter(|(_, call)| call.count().or(call.for_each()).is_none());
         pending.extend(single.map(|(name, _)| module.child(name.clone(), InstanceKey::None)));
     }
-    found
+    modules
 }
 
 /// Whether an expression is certainly null. Recognizes `try(aws_vpc.this[0].id, null)`, the idiom

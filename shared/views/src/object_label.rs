@@ -12,13 +12,13 @@ pub(crate) struct Label {
 impl Label {
     /// ` [id=i-123]`, or nothing.
     pub(crate) fn suffix(label: Option<&Label>) -> String {
-        label.map(|l| format!(" [{}={}]", l.key, l.value)).unwrap_or_default()
+        label.map(|label| format!(" [{}={}]", label.key, label.value)).unwrap_or_default()
     }
 
     /// The `id` attribute, or `name` if there is no string `id`.
     pub(crate) fn id(object: &Value) -> Option<Label> {
         let map = object.as_map()?;
-        let key = ["id", "name"].into_iter().find(|k| map.get(*k).is_some_and(is_string))?;
+        let key = ["id", "name"].into_iter().find(|key| map.get(*key).is_some_and(is_string))?;
         shown(map.get(key), key)
     }
 
@@ -32,7 +32,8 @@ impl Label {
         if map.get("name").is_some_and(is_string) {
             return shown(map.get("name"), "name");
         }
-        let tags = map.get("tags").filter(|t| t.marks().is_empty() && t.is_wholly_known())?;
+        let tags =
+            map.get("tags").filter(|tags| tags.marks().is_empty() && tags.is_wholly_known())?;
         let tags = tags.as_map()?;
         if tags.contains_key("name") {
             shown(tags.get("name"), "tags.name")
@@ -48,6 +49,6 @@ fn is_string(value: &Value) -> bool {
 
 /// Sensitive and empty values are not used as labels.
 fn shown(value: Option<&Value>, key: &'static str) -> Option<Label> {
-    let text = value.filter(|v| v.marks().is_empty())?.as_str()?;
+    let text = value.filter(|value| value.marks().is_empty())?.as_str()?;
     (!text.is_empty()).then(|| Label { key, value: text.to_owned() })
 }

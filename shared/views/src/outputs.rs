@@ -1,6 +1,6 @@
 //! Renders root outputs as text, raw values and JSON.
 
-use crate::json::{Escape, Json, deep};
+use crate::json::{Escape, Json, with_stack};
 use crate::value_json::{known, type_json};
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -52,14 +52,15 @@ pub fn write_one(value: &Value, out: &mut dyn Write) -> io::Result<()> {
 /// # Errors
 /// If the writer fails.
 pub fn write_all_json(outputs: &BTreeMap<Arc<str>, Value>, out: &mut dyn Write) -> io::Result<()> {
-    let of = |value: &Value| {
+    let output_json = |value: &Value| {
         Json::object([
             ("sensitive", Json::Bool(value.marks().is_sensitive())),
             ("type", type_json(&value.ty())),
             ("value", known(value)),
         ])
     };
-    let document = Json::object(outputs.iter().map(|(name, value)| (name.clone(), of(value))));
+    let document =
+        Json::object(outputs.iter().map(|(name, value)| (name.clone(), output_json(value))));
     let mut text = String::new();
     document.write_indented(Escape::Html, 0, &mut text);
     writeln!(out, "{text}")
@@ -106,7 +107,7 @@ fn push_value(value: &Value, indent: usize, out: &mut String) {
     if value.marks().is_ephemeral() {
         return out.push_str("(ephemeral value)");
     }
-    deep(|| match value.kind() {
+    with_stack(|| match value.kind() {
         Kind::Unknown(..) => out.push_str("(known after apply)"),
         Kind::Null(ty) => push_null(ty, out),
         Kind::Bool(b) => out.push_str(if *b { "true" } else { "false" }),

@@ -1,6 +1,6 @@
 //! A plan with the additional information needed to render it.
 
-use crate::diff::{Change, Diff, Paths, of_block};
+use crate::diff::{Change, Diff, Paths, diff_block};
 use crate::json::Json;
 use crate::order::by_address;
 use crate::value_json::{Shape, known, sensitive, unknown};
@@ -121,7 +121,7 @@ impl<'a> PlanView<'a> {
 
     pub(crate) fn diff(&self, change: &ResourceInstanceChange, relevant: Paths) -> Diff {
         let difference = self.difference(change, relevant);
-        of_block(&difference, self.block(change).unwrap_or(&Block::default()))
+        diff_block(&difference, self.block(change).unwrap_or(&Block::default()))
     }
 
     pub(crate) fn import(&self, change: &ResourceInstanceChange) -> Option<&Import> {
@@ -143,8 +143,9 @@ impl<'a> PlanView<'a> {
     pub(crate) fn relevant_paths(&self, address: &ResourceInstance) -> Paths {
         match &self.relevant {
             Some(relevant) if self.plan.mode != PlanMode::RefreshOnly => {
-                let own_attributes = relevant.iter().filter(|r| r.resource == *address);
-                Paths::new(own_attributes.map(|r| &r.path), true)
+                let own_attributes =
+                    relevant.iter().filter(|attribute| attribute.resource == *address);
+                Paths::new(own_attributes.map(|attribute| &attribute.path), true)
             }
             _ => Paths::All,
         }

@@ -30,8 +30,9 @@ pub fn relevant_attributes(configuration: &Configuration, plan: &Plan) -> Vec<Re
     };
     let changed = plan.changes.resources.iter().filter(|change| change.action != Action::NoOp);
     // All instances of one resource have the same references.
-    let changed: BTreeSet<_> =
-        changed.map(|c| (c.address.module.clone(), c.address.resource.clone())).collect();
+    let changed: BTreeSet<_> = changed
+        .map(|change| (change.address.module.clone(), change.address.resource.clone()))
+        .collect();
     for (module, resource) in &changed {
         walk.resource(module, resource, &[]);
     }
@@ -118,7 +119,8 @@ impl<'a> Walk<'a> {
         match &reference.subject {
             Subject::Variable(name) => {
                 let (Some(step), Some(caller)) = (module.0.last(), module.parent()) else { return };
-                let call = self.module(&caller).and_then(|m| m.module_calls.get(&step.name));
+                let call =
+                    self.module(&caller).and_then(|module| module.module_calls.get(&step.name));
                 if let Some(argument) = call.and_then(|call| call.config.attribute(name)) {
                     self.expression(&caller, None, &argument.expression);
                 }
@@ -168,12 +170,14 @@ impl<'a> Walk<'a> {
     /// Adds what a resource's configuration refers to, at the argument or block that `steps` lead
     /// to.
     fn resource(&mut self, module: &ModuleInstance, resource: &Resource, steps: &[TraversalStep]) {
-        let Some(block) = self.module(module).and_then(|m| m.resources.get(resource)) else {
+        let Some(block) = self.module(module).and_then(|module| module.resources.get(resource))
+        else {
             return;
         };
         let address = resource.in_module(&module.path());
         let provider = self.configuration.provider_for(&address).map(|config| config.provider);
-        let schema = provider.and_then(|p| self.plan.schemas.get(&p, resource.mode, &resource.ty));
+        let schema = provider
+            .and_then(|provider| self.plan.schemas.get(&provider, resource.mode, &resource.ty));
         let Some(schema) = schema else { return };
         let body = interpreted(&block.config, &schema.block);
         let name = match steps.first() {

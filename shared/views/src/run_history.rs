@@ -61,7 +61,7 @@ pub fn write_run(run: &RunHistory, out: &mut dyn Write) -> io::Result<()> {
     }
     let transaction = run.transaction.as_ref();
     let approved = transaction
-        .and_then(|t| t.approved_by.as_ref())
+        .and_then(|transaction| transaction.approved_by.as_ref())
         .or_else(|| run.attempts.iter().find_map(|a| a.approved_by.as_ref()));
     if let Some(approved) = approved {
         writeln!(out, "approved by  {approved}")?;
@@ -170,7 +170,7 @@ fn plan(run: &RunHistory) -> Option<&str> {
 }
 
 fn principal(run: &RunHistory) -> String {
-    let transaction = run.transaction.as_ref().map(|t| &t.principal);
+    let transaction = run.transaction.as_ref().map(|transaction| &transaction.principal);
     let attempt = run.attempts.first().map(|attempt| &attempt.principal);
     let decision = run.decision.as_ref().map(|decision| &decision.principal);
     transaction.or(attempt).or(decision).map_or_else(String::new, ToString::to_string)

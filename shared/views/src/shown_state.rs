@@ -71,8 +71,12 @@ impl ShownState {
                 (plan.is_partial() || unread) && !plan.refreshed.contains_key(*address)
             })
             .filter_map(|(address, instance)| recorded(address, instance, plan));
-        let mut outputs: BTreeMap<Arc<str>, Value> =
-            plan.previous.outputs.iter().map(|(k, o)| (k.clone(), o.value.clone())).collect();
+        let mut outputs: BTreeMap<Arc<str>, Value> = plan
+            .previous
+            .outputs
+            .iter()
+            .map(|(name, output)| (name.clone(), output.value.clone()))
+            .collect();
         if plan.mode == PlanMode::Destroy && !plan.is_partial() {
             // An output that is now null has no change, and is left out.
             outputs.retain(|name, _| plan.changes.outputs.contains_key(name));
@@ -139,7 +143,9 @@ fn recorded(
         provider: provider.clone(),
         schema: schema.clone(),
         current: instance.current.as_ref().and_then(decoded),
-        deposed: deposed.filter_map(|(k, o)| Some((k.clone(), decoded(o)?))).collect(),
+        deposed: deposed
+            .filter_map(|(key, object)| Some((key.clone(), decoded(object)?)))
+            .collect(),
     })
 }
 
@@ -152,9 +158,9 @@ impl Dependencies {
     pub(crate) fn from_state(state: &ShownState) -> Dependencies {
         let mut direct = BTreeMap::<ConfigResource, BTreeSet<ConfigResource>>::new();
         for instance in &state.instances {
-            let of = direct.entry(instance.address.config()).or_default();
+            let direct_dependencies = direct.entry(instance.address.config()).or_default();
             for (_, object) in instance.objects() {
-                of.extend(object.dependencies.iter().cloned());
+                direct_dependencies.extend(object.dependencies.iter().cloned());
             }
         }
         let mut closure = BTreeMap::new();
@@ -167,8 +173,15 @@ impl Dependencies {
     /// All dependencies of an object: its own, and theirs.
     pub(crate) fn all(&self, object: &Object, resource: &ConfigResource) -> BTreeSet<String> {
         let direct = object.dependencies.iter();
-        let indirect = direct.clone().filter_map(|d| self.closure.get(d)).flat_map(|c| c.iter());
-        direct.chain(indirect).filter(|d| *d != resource).map(ToString::to_string).collect()
+        let indirect = direct
+            .clone()
+            .filter_map(|dependency| self.closure.get(dependency))
+            .flat_map(|reached| reached.iter());
+        direct
+            .chain(indirect)
+            .filter(|dependency| *dependency != resource)
+            .map(ToString::to_string)
+            .collect()
     }
 }
 
@@ -190,7 +203,9 @@ fn close(
         let open: Vec<_> = if entered.insert(resource) {
             own_dependencies
                 .iter()
-                .filter(|d| !closure.contains_key(d) && !entered.contains(d))
+                .filter(|dependency| {
+                    !closure.contains_key(dependency) && !entered.contains(dependency)
+                })
                 .collect()
         } else {
             Vec::new()
@@ -202,7 +217,8 @@ fn close(
         stack.pop();
         let mut all_dependencies = own_dependencies.clone();
         for dependency in own_dependencies {
-            all_dependencies.extend(closure.get(dependency).iter().flat_map(|c| c.iter()).cloned());
+            all_dependencies
+                .extend(closure.get(dependency).iter().flat_map(|reached| reached.iter()).cloned());
         }
         closure.insert(resource.clone(), Arc::new(all_dependencies));
     }

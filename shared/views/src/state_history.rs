@@ -24,7 +24,8 @@ pub fn write_points(
             write!(out, "  commit {}", named(commit.get(..12).unwrap_or(commit)))?;
         }
         writeln!(out, "{}", if point.intact { "" } else { "  (cannot be restored)" })?;
-        let is_start = point.changes.first().is_some_and(|c| c.kind == ChangeKind::Present);
+        let is_start =
+            point.changes.first().is_some_and(|change| change.kind == ChangeKind::Present);
         if point.changes.is_empty() {
             writeln!(out, "  no changes")?;
         } else if is_start && selection.is_everything() {

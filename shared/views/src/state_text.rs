@@ -1,7 +1,7 @@
 //! Renders a state as text.
 
 use crate::colour::Colour;
-use crate::diff::{Change, Style, of_block, of_type, quoted};
+use crate::diff::{Change, Style, diff_block, diff_type, quoted};
 use crate::json::Json;
 use crate::order::by_address;
 use crate::shown_state::{ShownInstance, ShownState};
@@ -36,7 +36,7 @@ pub fn write_state(state: &ShownState, colour: Colour, out: &mut dyn Write) -> i
     write!(out, "\n\nOutputs:\n\n")?;
     for (name, value) in &state.outputs {
         let hidden = Json::Bool(value.deep_marks().is_secret());
-        let diff = of_type(&Change::shown(known(value), hidden), &value.ty());
+        let diff = diff_type(&Change::shown(known(value), hidden), &value.ty());
         writeln!(out, "{name} = {}", diff.render(0, Style::shown(colour)))?;
     }
     Ok(())
@@ -80,7 +80,7 @@ fn write_object(
     let resource = &address.resource;
     let marked = mark_for_display(&resource.ty, &upstream_secrets::marked(resource, object));
     let hidden = sensitive(&marked, Shape::Block(block));
-    let diff = of_block(&Change::shown(known(&object.value), hidden).of_provider(), block);
+    let diff = diff_block(&Change::shown(known(&object.value), hidden).with_legacy_nulls(), block);
     let kind = if resource.mode == ResourceMode::Managed { "resource" } else { "data" };
     writeln!(
         out,

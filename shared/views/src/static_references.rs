@@ -36,7 +36,7 @@ pub(crate) fn path_step(step: &TraversalStep) -> Option<PathStep> {
         }
         TraversalStep::Index { key: IndexKey::Number(digits), .. } => match digits.parse() {
             Ok(index) => Some(PathStep::Index(index)),
-            Err(_) => Number::parse(digits).map(|n| PathStep::Element(Value::number(n))),
+            Err(_) => Number::parse(digits).map(|index| PathStep::Element(Value::number(index))),
         },
         TraversalStep::Index { .. } | TraversalStep::Splat { .. } => None,
     }

@@ -1,6 +1,6 @@
 //! Splits a value as a plan's JSON does: its known part, its unknown mask and its sensitive mask.
 
-use crate::json::{Json, deep};
+use crate::json::{Json, with_stack};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use values::address::InstanceKey;
@@ -19,7 +19,7 @@ pub(crate) fn index_json(key: &InstanceKey) -> Option<Json> {
 /// The known part of a value. Unknown attributes and map elements are left out, unknown elements of
 /// sequences are null, and so is a value that is unknown as a whole.
 pub(crate) fn known(value: &Value) -> Json {
-    deep(|| match value.kind() {
+    with_stack(|| match value.kind() {
         Kind::Null(_) | Kind::Unknown(..) => Json::Null,
         Kind::Bool(b) => Json::Bool(*b),
         Kind::Number(n) => Json::number(n),
@@ -29,20 +29,20 @@ pub(crate) fn known(value: &Value) -> Json {
         }
         Kind::Map(_, e) | Kind::Object(e) => {
             let members = e.iter().filter(|(_, v)| v.is_known());
-            Json::object(members.map(|(k, v)| (k.clone(), known(v))))
+            Json::object(members.map(|(key, member)| (key.clone(), known(member))))
         }
     })
 }
 
 /// A known value, with its sensitive parts replaced by null.
 pub(crate) fn disclosed(value: &Value) -> Json {
-    deep(|| match value.kind() {
+    with_stack(|| match value.kind() {
         _ if value.marks().is_sensitive() => Json::Null,
         Kind::List(_, e) | Kind::Set(_, e) | Kind::Tuple(e) => {
             Json::array(e.iter().map(disclosed).collect())
         }
         Kind::Map(_, e) | Kind::Object(e) => {
-            Json::object(e.iter().map(|(k, v)| (k.clone(), disclosed(v))))
+            Json::object(e.iter().map(|(key, member)| (key.clone(), disclosed(member))))
         }
         _ => known(value),
     })
@@ -50,14 +50,14 @@ pub(crate) fn disclosed(value: &Value) -> Json {
 
 /// `true` where a value is unknown; known attributes and map elements are left out.
 pub(crate) fn unknown(value: &Value) -> Json {
-    deep(|| match value.kind() {
+    with_stack(|| match value.kind() {
         Kind::Unknown(..) => Json::Bool(true),
         Kind::Null(_) | Kind::Bool(_) | Kind::Number(_) | Kind::String(_) => Json::Bool(false),
         Kind::List(_, e) | Kind::Set(_, e) | Kind::Tuple(e) => {
             Json::array(e.iter().map(unknown).collect())
         }
         Kind::Map(_, e) | Kind::Object(e) => {
-            let members = e.iter().map(|(k, v)| (k.clone(), unknown(v)));
+            let members = e.iter().map(|(key, member)| (key.clone(), unknown(member)));
             Json::object(members.filter(|(_, unknown)| *unknown != Json::Bool(false)))
         }
     })
@@ -118,7 +118,7 @@ pub(crate) fn sensitive(value: &Value, shape: Shape<'_>) -> Json {
         return Json::Bool(true);
     }
     let shape = if shape.collects_singly() { shape.element() } else { shape };
-    deep(|| match value.kind() {
+    with_stack(|| match value.kind() {
         Kind::Unknown(t, _) => match t {
             Type::List(_) | Type::Set(_) | Type::Tuple(_) => Json::array(Vec::new()),
             Type::Map(_) | Type::Object(_) => Json::object::<Arc<str>>([]),
@@ -126,10 +126,10 @@ pub(crate) fn sensitive(value: &Value, shape: Shape<'_>) -> Json {
         },
         Kind::Null(_) | Kind::Bool(_) | Kind::Number(_) | Kind::String(_) => Json::Bool(false),
         Kind::List(_, e) | Kind::Tuple(e) => {
-            Json::array(e.iter().map(|v| sensitive(v, shape.element())).collect())
+            Json::array(e.iter().map(|item| sensitive(item, shape.element())).collect())
         }
         Kind::Set(_, e) => {
-            let items: Vec<Json> = e.iter().map(|v| sensitive(v, shape.element())).collect();
+            let items: Vec<Json> = e.iter().map(|item| sensitive(item, shape.element())).collect();
             if items.iter().any(holds_true) { Json::Bool(true) } else { Json::array(items) }
         }
         Kind::Map(_, e) | Kind::Object(e) => sensitive_members(e, shape),
@@ -148,7 +148,7 @@ fn sensitive_members(members: &BTreeMap<Arc<str>, Value>, shape: Shape<'_>) -> J
 }
 
 pub(crate) fn holds_true(json: &Json) -> bool {
-    deep(|| match json {
+    with_stack(|| match json {
         Json::Bool(b) => *b,
         Json::Array(items) => items.iter().any(holds_true),
         Json::Object(items) => items.values().any(holds_true),
@@ -158,19 +158,19 @@ pub(crate) fn holds_true(json: &Json) -> bool {
 
 /// A type in the form that Terraform's JSON has it: `"string"`, `["list","string"]`.
 pub fn type_json(ty: &Type) -> Json {
-    let of = |kind: &str, item: Json| Json::array(vec![Json::string(kind), item]);
+    let tagged = |kind: &str, item: Json| Json::array(vec![Json::string(kind), item]);
     match ty {
         Type::Dynamic => Json::string("dynamic"),
         Type::Bool => Json::string("bool"),
         Type::Number => Json::string("number"),
         Type::String => Json::string("string"),
-        Type::List(t) => of("list", type_json(t)),
-        Type::Set(t) => of("set", type_json(t)),
-        Type::Map(t) => of("map", type_json(t)),
-        Type::Tuple(ts) => of("tuple", Json::array(ts.iter().map(type_json).collect())),
+        Type::List(t) => tagged("list", type_json(t)),
+        Type::Set(t) => tagged("set", type_json(t)),
+        Type::Map(t) => tagged("map", type_json(t)),
+        Type::Tuple(ts) => tagged("tuple", Json::array(ts.iter().map(type_json).collect())),
         Type::Object(o) => {
             let attributes =
-                Json::object(o.attributes.iter().map(|(k, t)| (k.clone(), type_json(t))));
+                Json::object(o.attributes.iter().map(|(name, ty)| (name.clone(), type_json(ty))));
             let mut items = vec![Json::string("object"), attributes];
             if !o.optional.is_empty() {
                 items.push(Json::array(o.optional.iter().map(Json::string).collect()));

@@ -34,19 +34,26 @@ impl PlanVerdicts<'_> {
     /// The worst outcome, ignoring stages that were not checked. `NotChecked` if none was.
     pub fn result(&self) -> Outcome {
         let most_severe = |verdicts: &[Verdict]| {
-            verdicts.iter().map(|v| v.outcome).filter(|o| *o != Outcome::NotChecked).max()
+            verdicts
+                .iter()
+                .map(|verdict| verdict.outcome)
+                .filter(|outcome| *outcome != Outcome::NotChecked)
+                .max()
         };
         most_severe(self.verdicts).unwrap_or(Outcome::NotChecked)
     }
 
     /// The kind of the first rejection.
     pub fn code(&self) -> Option<RejectCode> {
-        self.sorted().into_iter().filter(|v| v.outcome == Outcome::Reject).find_map(|v| v.code)
+        self.sorted()
+            .into_iter()
+            .filter(|verdict| verdict.outcome == Outcome::Reject)
+            .find_map(|verdict| verdict.code)
     }
 
     fn sorted(&self) -> Vec<&Verdict> {
         let mut verdicts: Vec<_> = self.verdicts.iter().collect();
-        verdicts.sort_by_key(|v| v.stage);
+        verdicts.sort_by_key(|verdict| verdict.stage);
         verdicts
     }
 
@@ -58,19 +65,22 @@ impl PlanVerdicts<'_> {
         let verdicts = self.sorted();
         writeln!(out, "Plan {}", self.plan)?;
         for stage in STAGES {
-            let stage_verdicts: Vec<_> = verdicts.iter().filter(|v| v.stage == stage).collect();
-            let Some(most_severe) = stage_verdicts.iter().max_by_key(|v| v.outcome) else {
+            let stage_verdicts: Vec<_> =
+                verdicts.iter().filter(|verdict| verdict.stage == stage).collect();
+            let Some(most_severe) = stage_verdicts.iter().max_by_key(|verdict| verdict.outcome)
+            else {
                 continue;
             };
             let name = format!("{:12}", stage.to_string());
             let says = match stage_verdicts.as_slice() {
                 [only] if !has_finding(only) => only.message.clone(),
-                _ => findings(stage_verdicts.iter().filter(|v| has_finding(v)).count()),
+                _ => findings(stage_verdicts.iter().filter(|verdict| has_finding(verdict)).count()),
             };
             let line = colour.paint(line_template(most_severe.outcome), &[&name, &says]);
             writeln!(out, "{}", line.trim_end())?;
-            for verdict in
-                stage_verdicts.iter().filter(|v| stage_verdicts.len() > 1 || has_finding(v))
+            for verdict in stage_verdicts
+                .iter()
+                .filter(|verdict| stage_verdicts.len() > 1 || has_finding(verdict))
             {
                 write_finding(verdict, out)?;
             }
@@ -102,7 +112,9 @@ impl PlanVerdicts<'_> {
         let mut fields = Fields::begin(out, Escape::Minimal);
         fields.string("format_version", FORMAT_VERSION);
         fields.string("plan", self.plan);
-        write_array(self.sorted(), fields.key("verdicts"), |v, out| out.push_str(&json(v)));
+        write_array(self.sorted(), fields.key("verdicts"), |verdict, out| {
+            out.push_str(&json(verdict))
+        });
         fields.raw("result", json(&self.result()));
         if let Some(code) = self.code() {
             fields.raw("code", json(&code));

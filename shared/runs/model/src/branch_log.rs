@@ -248,7 +248,9 @@ impl BranchLog {
     }
 
     pub fn retain_followers(&mut self, follows: impl Fn(&str) -> bool) {
-        self.followers.iter_mut().for_each(|estates| estates.retain(|estate| follows(estate)));
+        if let Some(estates) = &mut self.followers {
+            estates.retain(|estate| follows(estate));
+        }
     }
 
     /// Notes a webhook. Repeating it changes nothing.

@@ -91,10 +91,10 @@ impl HoldReason {
                 "Run {run} was stopped, and this plan may include the changes that it has left."
             ),
             HoldReason::Renamed(Predecessor { name }) => {
-                let other = name.as_ref().map_or_else(
-                    || "an earlier estate".to_owned(),
-                    |name| format!("the estate {}", name.0),
-                );
+                let other = match name {
+                    Some(name) => format!("the estate {}", name.0),
+                    None => "an earlier estate".to_owned(),
+                };
                 format!(
                     "It has no records, and seems to take the place of {other}. Records stay under \
                      the old name, so this plan may create every object a second time. If the \

@@ -51,7 +51,9 @@ impl UsedPaths {
         match self.listed.get_mut(&directory) {
             Some(known_names) => known_names.retain(|name| subdirectories.contains(name)),
             None if subdirectories.len() > MAX_SUBDIRECTORIES => self.add(directory),
-            None => drop(self.listed.insert(directory, subdirectories)),
+            None => {
+                self.listed.insert(directory, subdirectories);
+            }
         }
     }
 

@@ -178,7 +178,7 @@ impl StepError {
                 FunctionEnvironmentError::Artifact(ArtifactError::Store(error)) => {
                     is_transient(error)
                 }
-                FunctionEnvironmentError::Estate(error) => of_estate(error),
+                FunctionEnvironmentError::Estate(error) => is_transient_estate_error(error),
                 FunctionEnvironmentError::Mirror(MirrorError::Store(error)) => is_transient(error),
                 FunctionEnvironmentError::Mirror(MirrorError::Unavailable(_)) => true,
                 FunctionEnvironmentError::Stores(StoresError::Eks { may_pass, .. }) => *may_pass,
@@ -192,8 +192,10 @@ impl StepError {
             StepError::Artifact(ArtifactError::Store(error)) => is_transient(error),
             StepError::Run(error) => match &**error {
                 RunError::Interrupted => true,
-                RunError::Estate(error) => of_estate(error),
-                RunError::Transaction(TransactionError::Estate(error)) => of_estate(error),
+                RunError::Estate(error) => is_transient_estate_error(error),
+                RunError::Transaction(TransactionError::Estate(error)) => {
+                    is_transient_estate_error(error)
+                }
                 RunError::Contract(ContractError::Store(error)) => is_transient(error),
                 RunError::Signing(error) | RunError::SavedPlan(SavedPlanError::Signing(error)) => {
                     kms_key::is_transient(error)
@@ -277,7 +279,7 @@ impl StepError {
     }
 }
 
-fn of_estate(error: &EstateError) -> bool {
+fn is_transient_estate_error(error: &EstateError) -> bool {
     match error {
         EstateError::Store(error) => is_transient(error),
         EstateError::Contended { .. } => true,

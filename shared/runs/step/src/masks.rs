@@ -45,7 +45,9 @@ impl Masks {
             for text in texts(&value) {
                 if !seen.contains(text) {
                     seen.insert(text.to_owned());
-                    digests.extend((redactor.conceal(text) != text).then(|| digest(text)));
+                    if redactor.conceal(text) != text {
+                        digests.insert(digest(text));
+                    }
                 }
             }
             value.for_each_child(|_, child| open.push(child.clone()));

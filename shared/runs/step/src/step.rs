@@ -191,7 +191,9 @@ impl Step<'_> {
     /// Redacts the estate's secrets from here on. Call it again after providers ran, because they
     /// may have renewed credentials.
     pub fn redact(&mut self, inputs: &EstateInputs) {
-        inputs.secrets().iter().for_each(|secret| self.redactor.of_secret(secret));
+        for secret in &inputs.secrets() {
+            self.redactor.of_secret(secret);
+        }
     }
 
     pub fn plan(&self) -> Result<&PlanReference, StepError> {

@@ -36,12 +36,9 @@ pub fn for_configuration(bundle: &OpenBundle, configuration: &Configuration) -> 
             recorder.add(&node.module.directory);
         }
     }
-    bundle
-        .settings
-        .var_files
-        .iter()
-        .chain(&bundle.settings.backend_files)
-        .for_each(|file| recorder.add(file));
+    for file in bundle.settings.var_files.iter().chain(&bundle.settings.backend_files) {
+        recorder.add(file);
+    }
     for path in [&*bundle.settings.directory, Path::new(project_settings::FILE)] {
         recorder.add(&bundle.root.join(path));
     }
@@ -66,7 +63,9 @@ impl Observer {
 
     /// Adds files or directories that were read before planning.
     pub fn add(&self, paths: &[PathBuf]) {
-        paths.iter().for_each(|path| self.0.add(path));
+        for path in paths {
+            self.0.add(path);
+        }
     }
 
     /// What was used for a plan, apart from its configuration. The caller knows whether the plan
@@ -75,7 +74,9 @@ impl Observer {
         // Resources are taken from the plan, because a provider is not asked about those that are
         // known to be unchanged.
         let plan = &saved.plan;
-        plan.changes.resources.iter().for_each(|change| self.0.add_arguments(&change.after));
+        for change in &plan.changes.resources {
+            self.0.add_arguments(&change.after);
+        }
         let has_all_files = saved.inputs().is_none_or(|inputs| !inputs.has_unknown_files);
         let paths = self.0.paths();
         PlanUsage { read: Some(paths.clone()), paths, is_complete: plan.complete && has_all_files }

@@ -148,11 +148,13 @@ fn refusal(module: &Module, variable: &Variable, secret: &Secret) -> Option<Diag
     // Parse it separately and discard the diagnostics, because they would quote the secret.
     let mut alone = RootValues::default();
     alone.insert_text(name.clone(), secret.expose().to_owned(), ValueSource::Caller);
-    alone.resolve(module, &Sources::new()).1.has_errors().then(|| {
-        let detail = format!(
-            "The type of \"{name}\" requires a constant expression, as with -var, but the secret \
+    let (_, diagnostics) = alone.resolve(module, &Sources::new());
+    if !diagnostics.has_errors() {
+        return None;
+    }
+    let detail = format!(
+        "The type of \"{name}\" requires a constant expression, as with -var, but the secret \
              in deployment.toml is not one. Correct the secret or the variable's type."
-        );
-        Diagnostic::error("Invalid secret value for variable", detail).at(variable.span)
-    })
+    );
+    Some(Diagnostic::error("Invalid secret value for variable", detail).at(variable.span))
 }

@@ -131,11 +131,9 @@ impl Checkout {
         let copy = self.bundle.root.join(&unit.directory);
         let original = std::mem::replace(&mut self.bundle.directory, copy);
         let table = &mut self.bundle.settings;
-        table
-            .var_files
-            .iter_mut()
-            .chain(&mut table.backend_files)
-            .for_each(|file| *file = original.join(&*file));
+        for file in table.var_files.iter_mut().chain(&mut table.backend_files) {
+            *file = original.join(&*file);
+        }
         Ok(())
     }
 

@@ -112,6 +112,8 @@ fn declared_state(
     let written = BackendSettings::of_storage(storage);
     let defined = estate_backend(table, storage.map(|_| written.kind.as_str()), &files).ok()?;
     let mut backend = written.overridden_by(defined);
-    settings.backend_config.iter().for_each(|(name, value)| backend.set(name, value));
+    for (name, value) in &settings.backend_config {
+        backend.set(name, value);
+    }
     Some(StateName::new(&backend, workspace, &directory, &bundle.root))
 }

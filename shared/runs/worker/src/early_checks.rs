@@ -37,7 +37,9 @@ pub(crate) fn check(
     let mut diagnostics = Diagnostics::new();
     for (name, variable) in module.variables.iter().filter(|(name, _)| !is_unknown(name)) {
         match final_value(variable, variables.get(name), sources) {
-            Ok(value) => drop(values.insert(name.clone(), value)),
+            Ok(value) => {
+                values.insert(name.clone(), value);
+            }
             Err(error) => diagnostics.push(*error),
         }
     }

@@ -140,7 +140,9 @@ impl LiveLog {
         redactor: &mut Redactor,
     ) {
         // Providers may have renewed their credentials.
-        inputs.secrets().iter().for_each(|secret| redactor.of_secret(secret));
+        for secret in &inputs.secrets() {
+            redactor.of_secret(secret);
+        }
         log.catch_up(&self.lines, redactor);
     }
 }

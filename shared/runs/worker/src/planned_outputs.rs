@@ -147,6 +147,8 @@ fn listed(entries: impl IntoIterator<Item = impl Display>, separator: &str) -> S
     let mut shown: Vec<String> =
         entries.by_ref().take(MAX_LISTED_ENTRIES).map(|entry| entry.to_string()).collect();
     let omitted = entries.count();
-    shown.extend((omitted > 0).then(|| format!("and {omitted} more")));
+    if omitted > 0 {
+        shown.push(format!("and {omitted} more"));
+    }
     shown.join(separator)
 }

@@ -128,7 +128,9 @@ impl Resolution<'_> {
                     ObjectRequest { source, variables, address: address.clone(), id: id.clone() };
                 return Ok(Box::pin(adopt::adopt_object(self.context, request, &by)).await?.1);
             }
-            (None, Some(_)) => drop(adopt::adopt_stray(estate, address, run.as_ref(), &by).await?),
+            (None, Some(_)) => {
+                adopt::adopt_stray(estate, address, run.as_ref(), &by).await?;
+            }
             (None, None) => {
                 dismiss::dismiss(estate, address, run.as_ref(), &by, &self.context.terms).await?;
             }

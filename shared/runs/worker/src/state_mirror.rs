@@ -61,8 +61,8 @@ pub(crate) async fn keep(
     };
     // Use half of the remaining time, and a quarter to unlock. The rest is for reporting the
     // apply's result.
-    let left = deadline.end.duration_since(context.environment.clock.now());
-    let time_left = Duration::try_from(left).unwrap_or_default();
+    let until_deadline = deadline.end.duration_since(context.environment.clock.now());
+    let time_left = Duration::try_from(until_deadline).unwrap_or_default();
     let mut opened = None;
     let kept = async {
         let place = match &mirror.s3 {

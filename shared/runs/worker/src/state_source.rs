@@ -277,7 +277,9 @@ fn backend(
     let kind = module.settings.storage.as_ref().map(|_| backend.kind.as_str());
     let defined = estate_backend(&bundle.settings, kind, &*bundle.files());
     backend = backend.overridden_by(defined.map_err(FunctionEnvironmentError::Project)?);
-    settings.estate.backend_config.iter().for_each(|(name, value)| backend.set(name, value));
+    for (name, value) in &settings.estate.backend_config {
+        backend.set(name, value);
+    }
     Ok(backend.with_variables(|name| inputs.variable(name)))
 }
 

@@ -52,8 +52,9 @@ pub(crate) async fn find(
         let mut explanations =
             Explanations::for_questions(open.iter().map(|suspect| &suspect.question));
         explanations.add_state(&state);
-        open.iter_mut()
-            .for_each(|suspect| explanations.answer_for_other_estate(&mut suspect.question));
+        for suspect in &mut open {
+            explanations.answer_for_other_estate(&mut suspect.question);
+        }
         open.retain(|suspect| suspect.question.is_open());
         if !open.iter().any(|suspect| suspect.question.concerns_other_estates()) {
             break;
@@ -107,6 +108,8 @@ fn masked_findings(step: &Step<'_>, saved: &SavedPlan, suspects: Vec<Suspect>) -
     let drift = changes.iter().map(|change| change.difference.clone()).collect();
     let plan = Plan { drift, ..saved.plan.clone() };
     let masked = Masks::from_plan(&plan, &step.redactor).applied_to(&plan).drift;
-    changes.iter_mut().zip(masked).for_each(|(change, masked)| change.difference = masked);
+    for (change, masked) in changes.iter_mut().zip(masked) {
+        change.difference = masked;
+    }
     findings::unconfigured(saved, &changes)
 }

@@ -1,7 +1,7 @@
 //! Converts expressions and block bodies to the JSON of a plan's `configuration`.
 
 use super::{Object, set};
-use crate::json::{Json, deep};
+use crate::json::{Json, with_stack};
 use crate::value_json::known;
 use indexmap::IndexMap;
 use language::decode::interpreted;
@@ -78,13 +78,14 @@ fn named(reference: &Reference) -> (&[TraversalStep], &[TraversalStep]) {
 
 /// The arguments of a module call that name variables of the module.
 pub(super) fn arguments(body: &Body, variables: &IndexMap<Arc<str>, Variable>) -> Json {
-    let arguments = body.attributes.iter().filter(|a| variables.contains_key(&a.name));
+    let arguments =
+        body.attributes.iter().filter(|attribute| variables.contains_key(&attribute.name));
     Json::object(arguments.map(|a| (a.name.clone(), expression(&a.expression))))
 }
 
 /// The arguments and blocks of a body that its schema declares. Dynamic blocks are left out.
 pub(super) fn body(body: &Body, schema: Option<&schema::Block>) -> Json {
-    deep(|| match schema {
+    with_stack(|| match schema {
         Some(schema) => by_schema(&interpreted(body, schema), schema),
         None => as_written(body),
     })

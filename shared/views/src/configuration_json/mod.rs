@@ -56,7 +56,7 @@ impl Writer<'_> {
     fn module(&self, node: &ModuleNode) -> Json {
         let module = &node.module;
         let mut object = Object::new();
-        let outputs = module.outputs.values().map(|o| (o.name.clone(), output(o)));
+        let outputs = module.outputs.values().map(|block| (block.name.clone(), output(block)));
         set(&mut object, "outputs", Json::object(outputs));
         // Ephemeral resources are not shown, as in Terraform.
         let modes = [ResourceMode::Managed, ResourceMode::Data];
@@ -74,10 +74,11 @@ impl Writer<'_> {
         set(&mut object, "resources", Json::array(resources.collect()));
         let calls = module.module_calls.values().filter_map(|call| {
             let child = node.children.get(&call.name)?;
-            Some((call.name.clone(), crate::json::deep(|| self.module_call(call, child))))
+            Some((call.name.clone(), crate::json::with_stack(|| self.module_call(call, child))))
         });
         set(&mut object, "module_calls", Json::object(calls));
-        let variables = module.variables.values().map(|v| (v.name.clone(), variable(v)));
+        let variables =
+            module.variables.values().map(|block| (block.name.clone(), variable(block)));
         set(&mut object, "variables", Json::object(variables));
         let mut actions: Vec<&ActionBlock> = module.actions.values().collect();
         actions.sort_by_key(|block| block.address.to_string());

@@ -104,7 +104,7 @@ impl ProviderConfigs {
                 };
                 self.0.insert(key(&in_child, &child.path), entry);
             }
-            crate::json::deep(|| self.add(child, Some(&node.path)));
+            crate::json::with_stack(|| self.add(child, Some(&node.path)));
         }
     }
 
@@ -119,16 +119,16 @@ impl ProviderConfigs {
 
     /// Follows `source` links from `start`, and returns the last key that has the same provider.
     fn source(&self, start: String, provider: &str) -> Option<String> {
-        let mut found = None;
+        let mut last_key = None;
         let mut next = Some(start);
         while let Some(key) = next {
             let Some(config) = self.0.get(&key).filter(|config| config.provider == provider) else {
                 break;
             };
             next = config.source.clone();
-            found = Some(key);
+            last_key = Some(key);
         }
-        found
+        last_key
     }
 
     /// The key of the original configuration behind a module's local provider name.

@@ -1,13 +1,13 @@
 //! Computes the differences of attributes, guided by their types or nested schemas.
 
 use super::change::Change;
-use super::dynamic::of_dynamic;
+use super::dynamic::diff_dynamic;
 use super::hidden::{sensitive, unknown};
 use super::paths::Paths;
 use super::sequence::align_elements;
 use super::sets::pair_up;
 use super::tree::{Diff, DiffKind, combine};
-use crate::json::{Json, deep};
+use crate::json::{Json, with_stack};
 use engine_model::plan::changes::Action;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -15,7 +15,7 @@ use values::Type;
 use values::schema::{Attribute, AttributeType, NestedAttributes, Nesting};
 
 /// The difference of an attribute. `parent` is the action of the block or object that holds it.
-pub(super) fn of_attribute(change: &Change, attribute: &Attribute, parent: Action) -> Diff {
+pub(super) fn diff_attribute(change: &Change, attribute: &Attribute, parent: Action) -> Diff {
     if attribute.write_only {
         // A write-only value is not stored, so a change cannot be detected. As in Terraform, it is
         // shown as unchanged in an update.
@@ -23,63 +23,63 @@ pub(super) fn of_attribute(change: &Change, attribute: &Attribute, parent: Actio
         return Diff::new(DiffKind::WriteOnly, action, change.replace.matches());
     }
     match &attribute.ty {
-        AttributeType::Plain(ty) => of_type(change, ty),
-        AttributeType::Nested(nested) => of_nested(change, nested, nested.nesting),
+        AttributeType::Plain(ty) => diff_type(change, ty),
+        AttributeType::Nested(nested) => diff_nested(change, nested, nested.nesting),
     }
 }
 
 /// The difference of a value of a declared type.
-pub(crate) fn of_type(change: &Change, ty: &Type) -> Diff {
+pub(crate) fn diff_type(change: &Change, ty: &Type) -> Diff {
     if *ty == Type::Dynamic {
-        return of_dynamic(change);
+        return diff_dynamic(change);
     }
     let change = &change.without_empty_strings();
-    deep(|| {
-        sensitive(change, |bare| of_type(bare, ty))
-            .or_else(|| unknown(change, Json::Bool(false), |before| of_type(before, ty)))
-            .unwrap_or_else(|| of_known(change, ty))
+    with_stack(|| {
+        sensitive(change, |bare| diff_type(bare, ty))
+            .or_else(|| unknown(change, Json::Bool(false), |before| diff_type(before, ty)))
+            .unwrap_or_else(|| diff_known(change, ty))
     })
 }
 
-fn of_known(change: &Change, ty: &Type) -> Diff {
+fn diff_known(change: &Change, ty: &Type) -> Diff {
     let replace = change.replace.matches();
     let before = change.before.clone();
     let after = change.after.clone();
     match ty {
-        Type::Dynamic => of_dynamic(change),
+        Type::Dynamic => diff_dynamic(change),
         Type::Bool | Type::Number => {
             Diff::new(DiffKind::Scalar { before, after }, change.action(), replace)
         }
         Type::String => Diff::new(DiffKind::Text { before, after }, change.action(), replace),
         Type::Object(object) => {
             let (attributes, action) =
-                of_object(change, &object.attributes, |change, ty, _| of_type(change, ty));
+                diff_object(change, &object.attributes, |change, ty, _| diff_type(change, ty));
             Diff::new(DiffKind::Object { attributes, schema: false }, action, replace)
         }
         Type::Map(element) => {
             let (elements, action) =
-                of_map(change, change.all_keys(), |change| of_type(change, element));
+                diff_map(change, change.all_keys(), |change| diff_type(change, element));
             Diff::new(DiffKind::Map { elements, schema: false }, action, replace)
         }
-        Type::List(element) => of_list(change, element),
+        Type::List(element) => diff_list(change, element),
         Type::Tuple(types) => {
             let mut action = change.initial_action();
             let mut elements = Vec::with_capacity(types.len());
             for (i, ty) in types.iter().enumerate() {
-                let element = of_type(&change.elements(Some(i), Some(i)).unless_irrelevant(), ty);
+                let element = diff_type(&change.elements(Some(i), Some(i)).unless_irrelevant(), ty);
                 action = combine(action, element.action);
                 elements.push(element);
             }
             Diff::new(DiffKind::List { elements, context: true }, action, replace)
         }
         Type::Set(element) => {
-            let (elements, action) = of_set(change, |change| of_type(change, element));
+            let (elements, action) = diff_set(change, |change| diff_type(change, element));
             Diff::new(DiffKind::Set { elements, schema: false }, action, replace)
         }
     }
 }
 
-fn of_list(change: &Change, element: &Type) -> Diff {
+fn diff_list(change: &Change, element: &Type) -> Diff {
     let mut action = change.container_action();
     let mut elements = Vec::new();
     let objects = matches!(element, Type::Object(_));
@@ -89,7 +89,7 @@ fn of_list(change: &Change, element: &Type) -> Diff {
         |b, a| {
             // If a list is relevant, all its elements are.
             let child = Change { relevant: Paths::All, ..change.elements(b, a) };
-            let diff = of_type(&child, element);
+            let diff = diff_type(&child, element);
             action = combine(action, diff.action);
             elements.push(diff);
         },
@@ -99,7 +99,7 @@ fn of_list(change: &Change, element: &Type) -> Diff {
 }
 
 /// Attributes of an object; those that are null before and after are left out.
-fn of_object<T>(
+fn diff_object<T>(
     change: &Change,
     attributes: &BTreeMap<Arc<str>, T>,
     inner: impl Fn(&Change, &T, Action) -> Diff,
@@ -119,7 +119,7 @@ fn of_object<T>(
 }
 
 /// Elements of a map under the given keys.
-pub(super) fn of_map(
+pub(super) fn diff_map(
     change: &Change,
     keys: impl IntoIterator<Item = Arc<str>>,
     inner: impl Fn(&Change) -> Diff,
@@ -137,7 +137,7 @@ pub(super) fn of_map(
 }
 
 /// Elements of a set: the old ones first, then the added ones.
-pub(super) fn of_set(change: &Change, inner: impl Fn(&Change) -> Diff) -> (Vec<Diff>, Action) {
+pub(super) fn diff_set(change: &Change, inner: impl Fn(&Change) -> Diff) -> (Vec<Diff>, Action) {
     let mut action = change.initial_action();
     let elements = pair_up(change)
         .into_iter()
@@ -151,7 +151,7 @@ pub(super) fn of_set(change: &Change, inner: impl Fn(&Change) -> Diff) -> (Vec<D
 }
 
 /// Elements of a list, paired by position.
-pub(super) fn of_positions(
+pub(super) fn diff_positions(
     change: &Change,
     inner: impl Fn(&Change) -> Diff,
 ) -> (Vec<Diff>, Action) {
@@ -168,33 +168,33 @@ pub(super) fn of_positions(
 }
 
 /// The difference of a nested attribute.
-fn of_nested(change: &Change, nested: &NestedAttributes, nesting: Nesting) -> Diff {
-    let inner = |change: &Change| of_nested(change, nested, nesting);
-    deep(|| {
+fn diff_nested(change: &Change, nested: &NestedAttributes, nesting: Nesting) -> Diff {
+    let inner = |change: &Change| diff_nested(change, nested, nesting);
+    with_stack(|| {
         sensitive(change, inner)
             .or_else(|| unknown(change, all_unknown(nested.attributes.keys()), inner))
-            .unwrap_or_else(|| of_nested_known(change, nested, nesting))
+            .unwrap_or_else(|| diff_known_nested(change, nested, nesting))
     })
 }
 
-fn of_nested_known(change: &Change, nested: &NestedAttributes, nesting: Nesting) -> Diff {
+fn diff_known_nested(change: &Change, nested: &NestedAttributes, nesting: Nesting) -> Diff {
     let replace = change.replace.matches();
-    let diff_element = |change: &Change| of_nested(change, nested, Nesting::Single);
+    let diff_element = |change: &Change| diff_nested(change, nested, Nesting::Single);
     match nesting {
         Nesting::Single | Nesting::Group => {
-            let (attributes, action) = of_object(change, &nested.attributes, of_attribute);
+            let (attributes, action) = diff_object(change, &nested.attributes, diff_attribute);
             Diff::new(DiffKind::Object { attributes, schema: true }, action, replace)
         }
         Nesting::Map => {
-            let (elements, action) = of_map(change, change.explicit_keys(), diff_element);
+            let (elements, action) = diff_map(change, change.explicit_keys(), diff_element);
             Diff::new(DiffKind::Map { elements, schema: true }, action, replace)
         }
         Nesting::List => {
-            let (elements, action) = of_positions(change, diff_element);
+            let (elements, action) = diff_positions(change, diff_element);
             Diff::new(DiffKind::List { elements, context: false }, action, replace)
         }
         Nesting::Set => {
-            let (elements, action) = of_set(change, diff_element);
+            let (elements, action) = diff_set(change, diff_element);
             Diff::new(DiffKind::Set { elements, schema: true }, action, replace)
         }
     }

@@ -1,10 +1,10 @@
 //! Computes the differences of blocks, guided by their schema.
 
-use super::attributes::{all_unknown, of_attribute, of_map, of_positions, of_set};
+use super::attributes::{all_unknown, diff_attribute, diff_map, diff_positions, diff_set};
 use super::change::Change;
 use super::hidden::{sensitive_inner, unknown};
 use super::tree::{BlockItems, Blocks, Diff, DiffKind, combine};
-use crate::json::deep;
+use crate::json::with_stack;
 use engine_model::plan::changes::Action;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -12,12 +12,12 @@ use values::Type;
 use values::schema::{Attribute, AttributeType, Block, NestedBlock, Nesting};
 
 /// The difference of a block.
-pub(crate) fn of_block(change: &Change, block: &Block) -> Diff {
+pub(crate) fn diff_block(change: &Change, block: &Block) -> Diff {
     let change = &Change { legacy: change.legacy && !is_modern(block), ..change.clone() };
-    deep(|| {
+    with_stack(|| {
         sensitive_block(change, block)
             .or_else(|| unknown_block(change, block))
-            .unwrap_or_else(|| of_known_block(change, block))
+            .unwrap_or_else(|| diff_known_block(change, block))
     })
 }
 
@@ -35,7 +35,7 @@ fn is_modern(block: &Block) -> bool {
 }
 
 fn sensitive_block(change: &Change, block: &Block) -> Option<Diff> {
-    let (inner, action) = sensitive_inner(change, |bare| of_block(bare, block))?;
+    let (inner, action) = sensitive_inner(change, |bare| diff_block(bare, block))?;
     let before = change.is_before_sensitive();
     let after = change.is_after_sensitive();
     let kind = DiffKind::SensitiveBlock { inner: inner.action, before, after };
@@ -43,10 +43,10 @@ fn sensitive_block(change: &Change, block: &Block) -> Option<Diff> {
 }
 
 fn unknown_block(change: &Change, block: &Block) -> Option<Diff> {
-    unknown(change, all_unknown(block.attributes.keys()), |before| of_block(before, block))
+    unknown(change, all_unknown(block.attributes.keys()), |before| diff_block(before, block))
 }
 
-fn of_known_block(change: &Change, block: &Block) -> Diff {
+fn diff_known_block(change: &Change, block: &Block) -> Diff {
     let mut action = change.initial_action();
     let mut attributes = BTreeMap::new();
     // Write-only attributes take the block's action, so they come last.
@@ -88,7 +88,7 @@ fn of_known_block(change: &Change, block: &Block) -> Diff {
 
 fn attribute_diff(change: Change, attribute: &Attribute, parent: Action) -> Option<Diff> {
     let change = change.unless_irrelevant().implicit();
-    let diff = of_attribute(&change, attribute, parent);
+    let diff = diff_attribute(&change, attribute, parent);
     let nothing = diff.action == Action::NoOp && change.is_null() && !attribute.write_only;
     (!nothing).then_some(diff)
 }
@@ -101,7 +101,7 @@ fn unknown_blocks(change: &Change) -> Diff {
 
 /// The differences of the blocks of one type, and their combined action.
 fn blocks_diff(change: &Change, nested: &NestedBlock) -> (BlockItems, Action) {
-    let diff_element = |change: &Change| of_block(change, &nested.block);
+    let diff_element = |change: &Change| diff_block(change, &nested.block);
     match nested.nesting {
         Nesting::Single | Nesting::Group if change.is_null() => {
             (BlockItems::List(Vec::new()), Action::NoOp)
@@ -112,15 +112,15 @@ fn blocks_diff(change: &Change, nested: &NestedBlock) -> (BlockItems, Action) {
             (BlockItems::Single(Box::new(diff)), action)
         }
         Nesting::List => {
-            let (items, action) = of_positions(change, diff_element);
+            let (items, action) = diff_positions(change, diff_element);
             (BlockItems::List(items), action)
         }
         Nesting::Set => {
-            let (items, action) = of_set(change, diff_element);
+            let (items, action) = diff_set(change, diff_element);
             (BlockItems::Set(items), action)
         }
         Nesting::Map => {
-            let (items, action) = of_map(change, change.explicit_keys(), diff_element);
+            let (items, action) = diff_map(change, change.explicit_keys(), diff_element);
             (BlockItems::Map(items), action)
         }
     }

@@ -43,7 +43,7 @@ impl Change {
     }
     /// Marks the values as coming from a provider, which may not distinguish an empty string from
     /// null.
-    pub(crate) fn of_provider(self) -> Change {
+    pub(crate) fn with_legacy_nulls(self) -> Change {
         Change { legacy: true, ..self }
     }
     /// Replaces empty strings with null, if the provider may treat them alike.
@@ -141,7 +141,7 @@ impl Change {
 
     /// The change of an attribute or map element.
     pub(crate) fn key(&self, key: &str) -> Change {
-        let child = |json: &Json| json.as_object().and_then(|o| o.get(key)).cloned();
+        let child = |json: &Json| json.as_object().and_then(|object| object.get(key)).cloned();
         let before = child(&self.before);
         let after = child(&self.after);
         Change {
@@ -204,5 +204,9 @@ impl Change {
 }
 
 fn keys<const N: usize>(trees: [&Json; N]) -> BTreeSet<Arc<str>> {
-    trees.into_iter().filter_map(Json::as_object).flat_map(|o| o.keys().cloned()).collect()
+    trees
+        .into_iter()
+        .filter_map(Json::as_object)
+        .flat_map(|object| object.keys().cloned())
+        .collect()
 }

@@ -5,31 +5,31 @@ use super::hidden::{sensitive, unknown};
 use super::paths::Paths;
 use super::sequence::align_elements;
 use super::tree::{Diff, DiffKind, combine};
-use crate::json::{Json, deep};
+use crate::json::{Json, with_stack};
 use engine_model::plan::changes::Action;
 use std::mem::discriminant;
 
 /// The difference of a value, guided by the types of the values themselves. Only a value that is
 /// wholly sensitive or unknown shows whether it forces a replacement.
-pub(crate) fn of_dynamic(change: &Change) -> Diff {
-    sensitive(change, of_dynamic)
-        .or_else(|| unknown(change, Json::Bool(false), of_dynamic))
+pub(crate) fn diff_dynamic(change: &Change) -> Diff {
+    sensitive(change, diff_dynamic)
+        .or_else(|| unknown(change, Json::Bool(false), diff_dynamic))
         .unwrap_or_else(|| transform(&Change { replace: Paths::none(), ..change.clone() }))
 }
 
 fn transform(change: &Change) -> Diff {
-    deep(|| {
+    with_stack(|| {
         sensitive(change, transform)
             .or_else(|| {
                 // An explicit null that becomes unknown still counts as created.
                 let change = Change { before_explicit: false, ..change.clone() };
                 unknown(&change, Json::Bool(false), transform)
             })
-            .unwrap_or_else(|| of_known(change))
+            .unwrap_or_else(|| diff_known(change))
     })
 }
 
-fn of_known(change: &Change) -> Diff {
+fn diff_known(change: &Change) -> Diff {
     let is_same_kind = discriminant(&change.before) == discriminant(&change.after);
     let deleted = change.after.is_null() && !change.after_explicit;
     let created = change.before.is_null() && !change.before_explicit;

@@ -22,10 +22,10 @@ mod sets;
 mod subsequence;
 mod tree;
 
-pub(crate) use attributes::of_type;
-pub(crate) use blocks::of_block;
+pub(crate) use attributes::diff_type;
+pub(crate) use blocks::diff_block;
 pub(crate) use change::Change;
-pub(crate) use dynamic::of_dynamic;
+pub(crate) use dynamic::diff_dynamic;
 pub(crate) use folding::fold_context;
 pub(crate) use long_lines::fold_long_lines;
 pub(crate) use paths::Paths;

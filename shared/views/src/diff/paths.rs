@@ -30,7 +30,7 @@ impl Paths {
     pub(crate) fn matches(&self) -> bool {
         match self {
             Paths::All => true,
-            Paths::Some { paths, .. } => paths.iter().any(|p| p.is_empty()),
+            Paths::Some { paths, .. } => paths.iter().any(|path| path.is_empty()),
         }
     }
     /// Whether the set contains the current position or one below it.

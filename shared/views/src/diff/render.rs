@@ -2,7 +2,7 @@
 
 use super::tree::{Diff, DiffKind};
 use crate::colour::Colour;
-use crate::json::{Json, deep};
+use crate::json::{Json, with_stack};
 use engine_model::plan::changes::Action;
 pub(crate) use values::quote::quoted;
 
@@ -82,7 +82,7 @@ const MAX_DEPTH: usize = 200;
 /// The rendered text starts at the value's position, so its first line is not indented.
 impl Diff {
     pub(crate) fn render(&self, indent: usize, style: Style) -> String {
-        deep(|| self.render_level(indent, style))
+        with_stack(|| self.render_level(indent, style))
     }
 
     fn render_level(&self, indent: usize, style: Style) -> String {

@@ -70,10 +70,14 @@ impl Blocks {
         let unknown = self.unknown.iter().map(|diff| (String::new(), &**diff, style));
         let known_blocks = match &self.items {
             BlockItems::Single(diff) => vec![(String::new(), &**diff, style)],
-            BlockItems::List(diffs) => diffs.iter().map(|d| (String::new(), d, style)).collect(),
-            BlockItems::Set(diffs) => diffs.iter().map(|d| (String::new(), d, set_style)).collect(),
+            BlockItems::List(diffs) => {
+                diffs.iter().map(|diff| (String::new(), diff, style)).collect()
+            }
+            BlockItems::Set(diffs) => {
+                diffs.iter().map(|diff| (String::new(), diff, set_style)).collect()
+            }
             BlockItems::Map(diffs) => {
-                diffs.iter().map(|(k, d)| (format!(" {}", quoted(k)), d, style)).collect()
+                diffs.iter().map(|(key, diff)| (format!(" {}", quoted(key)), diff, style)).collect()
             }
         };
         unknown.chain(known_blocks).collect()

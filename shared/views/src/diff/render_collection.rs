@@ -46,7 +46,7 @@ pub(super) fn push_attributes(
     styles: [Style; 3],
 ) {
     let [style, inner, warning] = styles;
-    let names: Vec<String> = attributes.keys().map(|k| attribute_name(k)).collect();
+    let names: Vec<String> = attributes.keys().map(|key| attribute_name(key)).collect();
     let width = names.iter().map(String::len).max().unwrap_or_default();
     let mut hidden = 0;
     for ((key, diff), name) in attributes.iter().zip(&names) {
@@ -102,7 +102,7 @@ impl Diff {
         if elements.is_empty() {
             return self.render_empty("{}", replace, style);
         }
-        let names: Vec<String> = elements.keys().map(|k| quoted(k)).collect();
+        let names: Vec<String> = elements.keys().map(|key| quoted(key)).collect();
         let width =
             if schema { 0 } else { names.iter().map(String::len).max().unwrap_or_default() };
         let inner = Style {

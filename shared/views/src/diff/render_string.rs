@@ -1,7 +1,7 @@
 //! Writes differences of single-line, multi-line and JSON strings.
 
 use super::change::Change;
-use super::dynamic::of_dynamic;
+use super::dynamic::diff_dynamic;
 use super::paths::Paths;
 use super::render::{Style, quoted, spaces};
 use super::sequence::align;
@@ -185,7 +185,7 @@ impl Diff {
 
 /// The difference between two parsed JSON strings.
 pub(super) fn json_difference(action: Action, before: &Json, after: &Json) -> Diff {
-    of_dynamic(&Change {
+    diff_dynamic(&Change {
         before: before.clone(),
         after: after.clone(),
         before_explicit: action != Action::Create,

@@ -9,7 +9,7 @@ use super::row::{DiffRow, KNOWN_AFTER_APPLY, Mark, Part, RowValue};
 use super::sequence::align;
 use super::tree::{BlockItems, Blocks, Diff, DiffKind};
 use crate::colour::Colour;
-use crate::json::{Json, deep};
+use crate::json::{Json, with_stack};
 use engine_model::plan::changes::Action;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -60,7 +60,10 @@ impl Diff {
         fold_long_lines(&mut rows.rows, MAX_VALUE_CHARS);
         for row in &mut rows.rows {
             match &mut row.value {
-                RowValue::Change(old, new) => [old, new].into_iter().for_each(shorten),
+                RowValue::Change(old, new) => {
+                    shorten(old);
+                    shorten(new);
+                }
                 RowValue::Text(text) | RowValue::Line(text) => shorten(text),
                 _ => {}
             }
@@ -119,10 +122,10 @@ impl Rows {
                 diff.replace,
             );
         }
-        deep(|| self.of_kind(diff, layout));
+        with_stack(|| self.push_kind(diff, layout));
     }
 
-    fn of_kind(&mut self, diff: &Diff, layout: RowLayout) {
+    fn push_kind(&mut self, diff: &Diff, layout: RowLayout) {
         let mark = Mark::for_action(diff.action);
         let text = |text: &str| RowValue::Text(text.to_owned());
         match &diff.kind {
@@ -255,8 +258,10 @@ impl Rows {
         let mut rest = lines.as_slice();
         let mut first = true;
         while let Some((line_mark, line)) = rest.first() {
-            let unchanged_count =
-                rest.iter().take_while(|(m, _)| *m == Mark::Same && mark != Mark::Same).count();
+            let unchanged_count = rest
+                .iter()
+                .take_while(|(next_mark, _)| *next_mark == Mark::Same && mark != Mark::Same)
+                .count();
             let head = if first { 0 } else { CONTEXT };
             let tail = if unchanged_count == rest.len() { 0 } else { CONTEXT };
             if unchanged_count > head + tail + 1 {

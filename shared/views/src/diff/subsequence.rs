@@ -51,17 +51,17 @@ pub(super) fn common<T: Eq + Hash>(before: &[T], after: &[T]) -> Vec<usize> {
 
 /// Myers's algorithm, restarted after every [`MAX_EDITS`] edits.
 fn by_edits(mut old: &[Element], mut new: &[Element]) -> Vec<usize> {
-    let mut found = Vec::new();
+    let mut common_elements = Vec::new();
     while !old.is_empty() && !new.is_empty() {
         let (runs, best) = search(old, new);
         let path: Vec<Run> =
             std::iter::successors(Some(best), |run| Some(runs[run.previous?])).collect();
         let equal = path.iter().rev().flat_map(|run| &old[run.old_end - run.length..run.old_end]);
-        found.extend(equal.map(|element| element.index));
+        common_elements.extend(equal.map(|element| element.index));
         old = &old[best.old_end..];
         new = &new[best.new_end..];
     }
-    found
+    common_elements
 }
 
 /// The equal elements that follow an edit, possibly none.
@@ -115,17 +115,17 @@ fn search(old: &[Element], new: &[Element]) -> (Vec<Run>, Run) {
 
 /// Like [`by_edits`], but pairs the [`anchors`] first, as a patience diff does.
 fn between_anchors(old: &[Element], new: &[Element]) -> Vec<usize> {
-    let mut found = Vec::new();
+    let mut common_elements = Vec::new();
     let mut old_start = 0;
     let mut new_start = 0;
     for (x, y) in anchors(old, new) {
-        found.extend(by_edits(&old[old_start..x], &new[new_start..y]));
-        found.push(old[x].index);
+        common_elements.extend(by_edits(&old[old_start..x], &new[new_start..y]));
+        common_elements.push(old[x].index);
         old_start = x + 1;
         new_start = y + 1;
     }
-    found.extend(by_edits(&old[old_start..], &new[new_start..]));
-    found
+    common_elements.extend(by_edits(&old[old_start..], &new[new_start..]));
+    common_elements
 }
 
 /// Pairs the positions of the elements that occur equally often on both sides, and returns the

@@ -1,7 +1,7 @@
 //! Finds the parts of an object that a change modifies.
 
 use super::one_line::{is_sensitive_at, one_line};
-use crate::json::{Json, deep};
+use crate::json::{Json, with_stack};
 use crate::plan_view::PlanView;
 use engine_model::plan::changes::ResourceInstanceChange;
 use std::collections::BTreeSet;
@@ -97,15 +97,15 @@ impl Search<'_> {
             (Some(b), Some(a)) => self.parts(path, b, a),
             _ => None,
         };
-        let Some(parts) = parts else { return self.found(path, before, after) };
+        let Some(parts) = parts else { return self.record_difference(path, before, after) };
         let count = self.found.len();
         for (step, before, after) in parts {
             let path = path.child(step);
-            deep(|| self.compare(&path, before.as_ref(), after.as_ref()));
+            with_stack(|| self.compare(&path, before.as_ref(), after.as_ref()));
         }
         // No part differs, so the difference is in the marks or type of the whole.
         if self.found.len() == count && !path.is_root() {
-            self.found(path, before, after);
+            self.record_difference(path, before, after);
         }
     }
 
@@ -166,7 +166,7 @@ impl Search<'_> {
         whole(&self.before) || whole(&self.after)
     }
 
-    fn found(&mut self, path: &Path, before: Option<&Value>, after: Option<&Value>) {
+    fn record_difference(&mut self, path: &Path, before: Option<&Value>, after: Option<&Value>) {
         let sensitive = is_sensitive_at(&self.before, path) || is_sensitive_at(&self.after, path);
         let forces =
             |forcing_path: &Path| path.starts_with(forcing_path) || forcing_path.starts_with(path);

@@ -137,7 +137,7 @@ pub fn explain(
     let shown = if refresh_only { index.drift(&address) } else { change };
     let action = shown.map_or(Action::NoOp, |change| change.action);
     let attributes = shown.map(|change| index.attributes(change, refresh_only)).unwrap_or_default();
-    let because = reasons::because(&index, &address, shown, &attributes);
+    let because = reasons::describe_causes(&index, &address, shown, &attributes);
     let declared = index.block(&address.config()).map(|block| index.place(block.span));
     let (depends_on, dependents, outputs) = if refresh_only {
         Default::default()

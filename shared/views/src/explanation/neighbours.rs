@@ -59,9 +59,13 @@ impl PlanIndex<'_> {
                 } else {
                     Some(decided(block, &difference.path, difference.is_removed))
                 };
-                let place = None;
-                let from = Vec::new();
-                return ExplainedAttribute { difference, place, decided, outside, from };
+                return ExplainedAttribute {
+                    difference,
+                    place: None,
+                    decided,
+                    outside,
+                    from: Vec::new(),
+                };
             };
             let from = self.trace_argument(&scope, references, Some(change), &difference.path);
             ExplainedAttribute { difference, place, decided: None, outside, from }
@@ -125,13 +129,16 @@ impl PlanIndex<'_> {
         change: Option<&ResourceInstanceChange>,
     ) -> Vec<Neighbour> {
         let mut neighbours = BTreeMap::new();
-        let goes = change.is_some_and(|c| matches!(c.action, Action::Delete | Action::Forget));
+        let goes =
+            change.is_some_and(|change| matches!(change.action, Action::Delete | Action::Forget));
         if goes || self.block(&address.config()).is_none() {
             let changes = change
                 .iter()
                 .flat_map(|change| change.dependencies.iter())
                 .flat_map(|resource| self.changes_of(resource));
-            for other in changes.filter(|c| c.action != Action::NoOp && c.address != *address) {
+            for other in
+                changes.filter(|change| change.action != Action::NoOp && change.address != *address)
+            {
                 add(&mut neighbours, &other.address, other.action, false, None);
             }
             return neighbours.into_values().collect();
@@ -158,7 +165,8 @@ impl PlanIndex<'_> {
         let mut neighbours = BTreeMap::new();
         let own_block = address.config();
         for resource in self.resources().filter(|resource| **resource != own_block) {
-            let changed = self.changes_of(resource).iter().filter(|c| c.action != Action::NoOp);
+            let changed =
+                self.changes_of(resource).iter().filter(|change| change.action != Action::NoOp);
             let mut by_module = BTreeMap::<&ModuleInstance, Vec<&ResourceInstanceChange>>::new();
             for change in changed {
                 by_module.entry(&change.address.module).or_default().push(change);

@@ -330,10 +330,10 @@ impl PlanIndex<'_> {
         let write_set = &self.saved.write_set;
         let read_set = &self.saved.read_set;
         let mut looked_at = false;
-        let mut any = false;
-        for change in self.changes_of(&address).iter().filter(|c| is_meant(&c.address)) {
+        let mut has_instance = false;
+        for change in self.changes_of(&address).iter().filter(|change| is_meant(&change.address)) {
             let address = &change.address;
-            any = true;
+            has_instance = true;
             looked_at |= write_set.contains_key(address) || read_set.contains_key(address);
             let outcome = |action, difference, outside| InstanceOutcome {
                 address: address.clone(),
@@ -355,7 +355,7 @@ impl PlanIndex<'_> {
         if resource.mode == ResourceMode::Data {
             origin.fates.extend(self.changed_data_sources(&address, is_meant, &path));
         }
-        origin.ignored = any && !looked_at && resource.mode != ResourceMode::Ephemeral;
+        origin.ignored = has_instance && !looked_at && resource.mode != ResourceMode::Ephemeral;
     }
 
     /// The data source instances whose refreshed value differs from the stored one.
@@ -437,18 +437,26 @@ impl PlanIndex<'_> {
         &self,
         block: &ResourceBlock,
     ) -> Vec<(&'static str, Span, References)> {
-        let mut found = Vec::new();
+        let mut meta_arguments = Vec::new();
         let name = repetition_name(&block.repetition);
         if let Some(expression) = block.repetition.expression() {
-            found.push((name, expression.span, references_in(expression)));
+            meta_arguments.push((name, expression.span, references_in(expression)));
         }
         for expression in &block.lifecycle.replace_triggered_by {
-            found.push(("replace_triggered_by", expression.span, references_in(expression)));
+            meta_arguments.push((
+                "replace_triggered_by",
+                expression.span,
+                references_in(expression),
+            ));
         }
         for traversal in &block.depends_on {
-            found.push(("depends_on", traversal.root_span, vec![Reference::parse(traversal)]));
+            meta_arguments.push((
+                "depends_on",
+                traversal.root_span,
+                vec![Reference::parse(traversal)],
+            ));
         }
-        found
+        meta_arguments
     }
 }
 
@@ -463,7 +471,8 @@ pub(super) fn repetition_name(repetition: &Repetition) -> &'static str {
 
 /// Builds the tree from the nodes' parent links.
 fn tree(nodes: Vec<Node>) -> Vec<Origin> {
-    let mut nodes: Vec<_> = nodes.into_iter().map(|n| (n.parent, Some(n.origin))).collect();
+    let mut nodes: Vec<_> =
+        nodes.into_iter().map(|node| (node.parent, Some(node.origin))).collect();
     let mut roots = Vec::new();
     // A node comes after its parent, so in reverse order each is complete when it is moved.
     for at in (0..nodes.len()).rev() {
@@ -481,13 +490,13 @@ fn tree(nodes: Vec<Node>) -> Vec<Origin> {
 
 /// Every changed instance that the origins lead to, with the reference to it.
 pub(super) fn fates(origins: &[Origin]) -> Vec<(&str, &InstanceOutcome)> {
-    let mut found = Vec::new();
+    let mut outcomes = Vec::new();
     let mut waiting: Vec<&Origin> = origins.iter().rev().collect();
     while let Some(origin) = waiting.pop() {
-        found.extend(origin.fates.iter().map(|outcome| (origin.reference.as_str(), outcome)));
+        outcomes.extend(origin.fates.iter().map(|outcome| (origin.reference.as_str(), outcome)));
         waiting.extend(origin.from.iter().rev());
     }
-    found
+    outcomes
 }
 
 /// The subexpression that the steps select, as far as object literals allow.

@@ -17,7 +17,7 @@ const NAMED: usize = 6;
 const AS_READ: &str = "that the object exists, and has not changed in a way that alters the plan";
 
 /// The reasons why an instance changes, or does not.
-pub(super) fn because(
+pub(super) fn describe_causes(
     index: &PlanIndex<'_>,
     address: &ResourceInstance,
     change: Option<&ResourceInstanceChange>,
@@ -69,7 +69,8 @@ pub(super) fn because(
             ));
         }
     }
-    for other in index.saved.plan.changes.resources.iter().filter(|c| c.address == *address) {
+    for other in index.saved.plan.changes.resources.iter().filter(|other| other.address == *address)
+    {
         let outcome = match other.action {
             Action::Delete => "deleted",
             Action::Forget => "forgotten",
@@ -102,7 +103,8 @@ fn not_planned(index: &PlanIndex<'_>, address: &ResourceInstance, sentences: &mu
     let block = index.block(&address.config());
     let recorded = plan.prior.instances.contains_key(address);
     if let Some(reason) = reason_of(&plan.changes.deferred, address) {
-        sentences.push(format!("it is deferred because {}", crate::deferred::because(reason)));
+        sentences
+            .push(format!("it is deferred because {}", crate::deferred::describe_reason(reason)));
     } else if plan.mode == PlanMode::RefreshOnly {
         sentences
             .push("this is a refresh-only plan, and the remote object matches the state".into());
@@ -184,17 +186,18 @@ fn read(index: &PlanIndex<'_>, change: &ResourceInstanceChange, sentences: &mut 
 
 /// The changing instances that the `depends_on` of the enclosing module calls name.
 fn module_call_dependencies(index: &PlanIndex<'_>, module: &ModuleInstance) -> Vec<String> {
-    let mut found = Vec::new();
+    let mut addresses = Vec::new();
     let mut module = module.clone();
     while let (Some(step), Some(caller)) = (module.0.last().cloned(), module.parent()) {
-        let call = index.module(&caller.path()).and_then(|m| m.module_calls.get(&step.name));
+        let call =
+            index.module(&caller.path()).and_then(|parent| parent.module_calls.get(&step.name));
         if let Some(call) = call {
             let references = call.depends_on.iter().map(Reference::parse).collect();
-            found.extend(changing_addresses(index, &Scope::module(&caller), references));
+            addresses.extend(changing_addresses(index, &Scope::module(&caller), references));
         }
         module = caller;
     }
-    found
+    addresses
 }
 
 type References = Vec<Result<Reference, Box<language::diagnostics::Diagnostic>>>;

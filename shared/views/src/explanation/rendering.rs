@@ -136,7 +136,8 @@ fn attribute_line(colour: Colour, attribute: &ExplainedAttribute, text: &mut Str
 
 /// Writes the origins as an indented tree.
 fn origins(origins: &[Origin], text: &mut String) {
-    let mut waiting: Vec<(usize, &Origin)> = origins.iter().rev().map(|o| (4, o)).collect();
+    let mut waiting: Vec<(usize, &Origin)> =
+        origins.iter().rev().map(|origin| (4, origin)).collect();
     while let Some((indent, origin)) = waiting.pop() {
         let _ = write!(text, "{:indent$}from {}", "", origin.reference);
         if let Some((value, from)) = &origin.given {

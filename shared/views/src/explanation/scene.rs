@@ -45,7 +45,8 @@ impl<'a> PlanIndex<'a> {
         given: &'a GivenVariables,
     ) -> PlanIndex<'a> {
         let mut by_resource = HashMap::<_, Vec<_>>::new();
-        for change in saved.plan.changes.resources.iter().filter(|c| c.deposed.is_none()) {
+        for change in saved.plan.changes.resources.iter().filter(|change| change.deposed.is_none())
+        {
             by_resource.entry(change.address.config()).or_default().push(change);
         }
         let drift = saved

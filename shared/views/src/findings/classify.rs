@@ -6,7 +6,7 @@
 
 use super::difference::{changed_paths, leaves, overlaps};
 use super::{ConfigurationEdit, Finding, FindingKind, short_digest};
-use crate::diff::{DiffRow, Paths, fold_context, of_block, of_dynamic};
+use crate::diff::{DiffRow, Paths, diff_block, diff_dynamic, fold_context};
 use crate::plan_view::{PlanView, is_moved, output_difference};
 use engine_model::plan::changes::{Action, ResourceInstanceChange};
 use engine_model::saved_plan::SavedPlan;
@@ -55,7 +55,7 @@ pub(super) fn sort(findings: &mut Vec<Finding>) {
 /// may have any mode and configuration.
 pub fn outside_changes(saved: &SavedPlan) -> BTreeSet<(String, String)> {
     let classifier = Classifier::new(saved);
-    let mut found = BTreeSet::new();
+    let mut changes = BTreeSet::new();
     for drift in &saved.plan.drift {
         let recorded = drift.before.unmark_deep();
         let real = drift.after.unmark_deep();
@@ -69,9 +69,9 @@ pub fn outside_changes(saved: &SavedPlan) -> BTreeSet<(String, String)> {
             )
         };
         let findings = paths.iter().map(|path| classifier.identified(kind, drift, path));
-        found.extend(findings.map(|finding| (finding.id, finding.fingerprint)));
+        changes.extend(findings.map(|finding| (finding.id, finding.fingerprint)));
     }
-    found
+    changes
 }
 
 pub(super) struct Classifier<'a> {
@@ -108,7 +108,7 @@ impl Classifier<'_> {
             if action == Action::Create {
                 kind = FindingKind::Deleted;
                 configuration =
-                    Some(ConfigurationEdit::of_deletion(drift).for_instance(&drift.address));
+                    Some(ConfigurationEdit::for_deletion(drift).for_instance(&drift.address));
                 self.revert(drift, Path::root());
             }
             let finding = self.finding(kind, drift, action, &Path::root());
@@ -259,7 +259,7 @@ impl Classifier<'_> {
                     fingerprint: self.fingerprint(kind, output.action, Some(after)),
                     action: output.action,
                     rows: limited(
-                        of_dynamic(&output_difference(&self.view, output)).rows("", false),
+                        diff_dynamic(&output_difference(&self.view, output)).rows("", false),
                     ),
                     ..Finding::new(kind, &address, None, self.saved.created)
                 });
@@ -298,7 +298,7 @@ impl Classifier<'_> {
     ) -> Finding {
         let relevant = if path.is_root() { Paths::All } else { Paths::new([path], true) };
         let difference = self.view.difference(change, relevant);
-        let diff = of_block(&difference, self.view.block(change).unwrap_or(&Block::default()));
+        let diff = diff_block(&difference, self.view.block(change).unwrap_or(&Block::default()));
         Finding {
             action,
             rows: limited(diff.rows("", false)),

@@ -35,7 +35,7 @@ impl ConfigurationEdit {
     }
 
     /// For an object that was deleted.
-    pub(super) fn of_deletion(drift: &ResourceInstanceChange) -> ConfigurationEdit {
+    pub(super) fn for_deletion(drift: &ResourceInstanceChange) -> ConfigurationEdit {
         let instruction = match drift.address.key {
             InstanceKey::None => "Remove the resource block, and the references to it.",
             InstanceKey::Int(_) => {

@@ -6,7 +6,7 @@ use values::{Kind, Path, PathStep, Value};
 /// The paths at which two unmarked values differ. Null equals an empty value, and an unknown part
 /// of `after` equals anything. No path leads into a set, or into lists of different lengths.
 pub fn changed_paths(before: &Value, after: &Value) -> Vec<Path> {
-    let mut found = Vec::new();
+    let mut paths = Vec::new();
     let mut open = vec![(Path::root(), before.clone(), after.clone())];
     while let Some((path, before, after)) = open.pop() {
         if !after.is_known() || before == after || is_blank(&before) && is_blank(&after) {
@@ -25,7 +25,7 @@ pub fn changed_paths(before: &Value, after: &Value) -> Vec<Path> {
                     match maps.map(|map| map.and_then(|map| map.get(name))) {
                         [Some(old), Some(new)] => open.push((path, old.clone(), new.clone())),
                         // A key counts even if its value is empty.
-                        _ => found.push(path),
+                        _ => paths.push(path),
                     }
                 }
             }
@@ -37,10 +37,10 @@ pub fn changed_paths(before: &Value, after: &Value) -> Vec<Path> {
                 }));
             }
             (Kind::Set(..), Kind::Set(..)) if elements(&before) == elements(&after) => {}
-            _ => found.push(path),
+            _ => paths.push(path),
         }
     }
-    found
+    paths
 }
 
 /// Whether one of the paths is this one, leads to it, or lies within it.

@@ -72,10 +72,10 @@ pub fn unconfigured<'a>(
             identify_nested(&mut finding, saved, change);
         }
         let argument = unset_argument(change);
-        let manage = manager.map_or_else(
-            || "add it to the configuration".to_owned(),
-            |ty| format!("manage it with a separate `{ty}` resource"),
-        );
+        let manage = match manager {
+            Some(ty) => format!("manage it with a separate `{ty}` resource"),
+            None => "add it to the configuration".to_owned(),
+        };
         let instruction = format!(
             "Undo it where it was made. No apply would revert this change, because the \
              configuration does not set {argument}. To keep it, {manage}, or accept it by \

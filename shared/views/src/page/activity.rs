@@ -38,7 +38,9 @@ pub enum RunPhase {
 impl Site {
     pub(super) fn run_control(&self, activity: &RunActivity) -> Markup {
         html! {
-            @if let Some(form) = &activity.control { div class="actions control" { (self.inline_form(form)) } }
+            @if let Some(form) = &activity.control {
+                div class="actions control" { (self.inline_form(form)) }
+            }
         }
     }
 }
@@ -61,7 +63,9 @@ pub(super) fn earlier(activity: &RunActivity) -> Markup {
     if activity.phase != RunPhase::Idle || activity.lines.is_empty() {
         return Markup::default();
     }
-    let content = html! { details class="more" { summary { "Show the progress of each resource" } (lines(activity)) } };
+    let content = html! {
+        details class="more" { summary { "Show the progress of each resource" } (lines(activity)) }
+    };
     section("log", "Log", content)
 }
 
@@ -70,6 +74,8 @@ fn lines(activity: &RunActivity) -> Markup {
         @if activity.is_shortened {
             p class="note" { "These are the last lines. Run " code { "plumb logs" } " to see all of them." }
         }
-        div class="log" id="log" role="group" aria-label="Log lines" tabindex="0" { pre { (activity.lines.trim_end()) } }
+        div class="log" id="log" role="group" aria-label="Log lines" tabindex="0" {
+            pre { (activity.lines.trim_end()) }
+        }
     }
 }

@@ -136,7 +136,9 @@ pub(super) fn by_module(plan: &PlanReport, list_room: usize, budget: &mut Budget
             @for (module, changes) in modules {
                 section class="m" {
                     (budget.spend(module_heading(module, changes.len())))
-                    @for (i, change) in changes { (details(Some(i), change, Naming::Local, Fold::for_changes(plan.changes.len()), budget)) }
+                    @for (i, change) in changes {
+                        (details(Some(i), change, Naming::Local, Fold::for_changes(plan.changes.len()), budget))
+                    }
                 }
             }
             @if has_filters {
@@ -150,7 +152,10 @@ pub(super) fn by_module(plan: &PlanReport, list_room: usize, budget: &mut Budget
 
 fn module_heading(module: &str, count: usize) -> Markup {
     html! {
-        h3 { @if module.is_empty() { "Root module" } @else { code { (module) } } " " span class="n" { (count) } }
+        h3 {
+            @if module.is_empty() { "Root module" } @else { code { (module) } }
+            " " span class="n" { (count) }
+        }
     }
 }
 
@@ -186,16 +191,22 @@ pub(super) fn details(
 ) -> Markup {
     let markup = html! {
         details class={ "c " (kind_of(change)) } id=[position.map(|position| format!("c{position}"))]
-            data-a=(change.verb()) data-t=(change.ty) data-m=(change.module) data-d[change.danger > Danger::None] open[fold == Fold::Open]
+            data-a=(change.verb()) data-t=(change.ty) data-m=(change.module)
+            data-d[change.danger > Danger::None] open[fold == Fold::Open]
         {
             summary {
                 (action(change))
                 span class="w" {
-                    code { @if naming == Naming::Full { (change.address) } @else { (change.local_address()) } }
+                    code {
+                        @if naming == Naming::Full { (change.address) }
+                        @else { (change.local_address()) }
+                    }
                     @if let Some(key) = &change.deposed { " " span class="tag" { "deposed " (key) } }
                     @if change.data { " " span class="tag" { "data source" } }
                     (data_tag(change))
-                    @if let Some(from) = &change.moved_from { " " span class="y" { "moved from " code { (from) } } }
+                    @if let Some(from) = &change.moved_from {
+                        " " span class="y" { "moved from " code { (from) } }
+                    }
                     @if let Some(id) = &change.imported {
                         " " span class="y" { "imported" @if !id.is_empty() { " from " code { (id) } } }
                     }
@@ -205,7 +216,9 @@ pub(super) fn details(
             @if change.rows.is_empty() {
                 p class="note" { "No attribute changes." }
             } @else if budget.is_exhausted() {
-                p class="note" { "Attributes are omitted to limit the page size. Run " code { "plumb show" } " to see them." }
+                p class="note" {
+                    "Attributes are omitted to limit the page size. Run " code { "plumb show" } " to see them."
+                }
             } @else {
                 (rows(&change.rows))
             }
@@ -229,13 +242,15 @@ fn filters(listed: &[(usize, &ChangeReport)]) -> Markup {
         form class="filters js-only" role="search" aria-label="Filter changes" {
             label class="find" {
                 span class="hide" { "Search" }
-                input type="search" id="q" placeholder="Search addresses and attributes" autocomplete="off" spellcheck="false";
+                input type="search" id="q" placeholder="Search addresses and attributes"
+                    autocomplete="off" spellcheck="false";
                 kbd aria-hidden="true" { "/" }
             }
             div class="chips" role="group" aria-label="Actions" {
                 @for (count, first) in VERBS.iter().filter_map(|verb| verbs.get(verb)) {
                     button type="button" class={ "chip " (kind_of(first)) } data-a=(first.verb()) aria-pressed="false" {
-                        span class="s" aria-hidden="true" { (first.symbol()) } " " (first.verb()) " " span class="n" { (count) }
+                        span class="s" aria-hidden="true" { (first.symbol()) }
+                        " " (first.verb()) " " span class="n" { (count) }
                     }
                 }
                 @if dangerous > 0 {
@@ -249,7 +264,9 @@ fn filters(listed: &[(usize, &ChangeReport)]) -> Markup {
                 (select("type", "Type", "All types", &types))
                 span class="count" role="status" id="count" {}
                 button type="button" id="all" { "Expand all" }
-                button type="button" id="keys" aria-haspopup="dialog" { "Shortcuts " kbd aria-hidden="true" { "?" } }
+                button type="button" id="keys" aria-haspopup="dialog" {
+                    "Shortcuts " kbd aria-hidden="true" { "?" }
+                }
             }
         }
     }
@@ -262,7 +279,9 @@ fn select(id: &str, label: &str, all_label: &str, counts: &BTreeMap<&str, usize>
             select id=(id) {
                 option value="*" { (all_label) }
                 @for (name, count) in counts {
-                    option value=(name) { @if name.is_empty() { "root module" } @else { (name) } " (" (count) ")" }
+                    option value=(name) {
+                        @if name.is_empty() { "root module" } @else { (name) } " (" (count) ")"
+                    }
                 }
             }
         }

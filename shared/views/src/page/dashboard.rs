@@ -92,7 +92,9 @@ impl Site {
                         (self.rollouts(&waiting_for_user, &mut budget))
                     }
                 } @else if self.loading == 0 {
-                    (section("mine", "Waiting for you", html! { p class="empty" { "No run needs your approval." } }))
+                    (section("mine", "Waiting for you", html! {
+                        p class="empty" { "No run needs your approval." }
+                    }))
                 }
                 @if !waiting_for_others.is_empty() {
                     (section("others", "Waiting for others", self.rollouts(&waiting_for_others, &mut budget)))
@@ -138,7 +140,12 @@ impl Site {
                         td {}
                     }
                     td { (self.drift_status(&estate.name, estate.has_drifted, estate.last_check.as_ref())) }
-                    td { span class="y" { span class="narrow-only" { "Applied commit: " } (applied.get(&estate.name).map_or("unknown", String::as_str)) } }
+                    td {
+                        span class="y" {
+                            span class="narrow-only" { "Applied commit: " }
+                            (applied.get(&estate.name).map_or("unknown", String::as_str))
+                        }
+                    }
                 }
             }
         })

@@ -63,7 +63,9 @@ pub(super) fn form(decision: &Decision<'_>, choices: Choices, caution: Option<&s
                     (data_loss([*plan]))
                 }
             }
-            button type="submit" formaction={ (run) "/reject" } formnovalidate[choices == Choices::OverrideOrReject] { "Reject" }
+            button type="submit" formaction={ (run) "/reject" } formnovalidate[choices == Choices::OverrideOrReject] {
+                "Reject"
+            }
         }
     }
 }

@@ -116,7 +116,9 @@ fn estate_list(
         li {
             strong { (name(estate, site)) }
             (recent_checks(&estate.estate, &estate.looks, site))
-            @if !estate.recovered.is_empty() { span class="y" { (estate.recovered.len()) " drifted previously" } }
+            @if !estate.recovered.is_empty() {
+                span class="y" { (estate.recovered.len()) " drifted previously" }
+            }
             (FindingList { estate: &estate.estate, served }.quiet(&estate.findings, &mut Budget(share)))
         }
     });
@@ -161,7 +163,9 @@ fn drifted_objects(estate: &EstateDrift, budget: &mut Budget) -> Markup {
         @for object in &estate.drifted {
             div class="drifted" {
                 (budget.spend(html! {
-                    p class="y" { "since " (time(object.since)) ", in " (object.seen) " of " (object.looks) " checks" }
+                    p class="y" {
+                        "since " (time(object.since)) ", in " (object.seen) " of " (object.looks) " checks"
+                    }
                 }))
                 (details(None, &object.change, Naming::Local, Fold::Closed, budget))
             }
@@ -173,7 +177,9 @@ fn drifted_objects(estate: &EstateDrift, budget: &mut Budget) -> Markup {
                 @for (i, address) in estate.recovered.iter().take(MAX_CHECKS_SHOWN).enumerate() {
                     @if i > 0 { ", " } code { (address) }
                 }
-                @if estate.recovered.len() > MAX_CHECKS_SHOWN { " and " (estate.recovered.len() - MAX_CHECKS_SHOWN) " more" }
+                @if estate.recovered.len() > MAX_CHECKS_SHOWN {
+                    " and " (estate.recovered.len() - MAX_CHECKS_SHOWN) " more"
+                }
             }
         }
     }
@@ -231,11 +237,20 @@ fn trend(trend: &[DriftDay]) -> Markup {
             summary { "Show as a table" }
             table {
                 thead {
-                    tr { @for name in ["Day", "Estates", "Drifted objects", "Not checked"] { th scope="col" { (name) } } }
+                    tr {
+                        @for name in ["Day", "Estates", "Drifted objects", "Not checked"] {
+                            th scope="col" { (name) }
+                        }
+                    }
                 }
                 tbody {
                     @for day in days {
-                        tr { th scope="row" { (day.day) } td { (day.estates) } td { (day.objects) } td { (day.not_checked) } }
+                        tr {
+                            th scope="row" { (day.day) }
+                            td { (day.estates) }
+                            td { (day.objects) }
+                            td { (day.not_checked) }
+                        }
                     }
                 }
             }

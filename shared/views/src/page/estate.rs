@@ -105,7 +105,9 @@ impl Site {
                     }
                 }))
                 @if !estate.operations.is_empty() {
-                    (section("operations", "Operations", html! { @for form in &estate.operations { (self.form(form)) } }))
+                    (section("operations", "Operations", html! {
+                        @for form in &estate.operations { (self.form(form)) }
+                    }))
                 }
                 (outputs(&estate.inventory, &mut budget))
                 (resources(self, estate, &mut budget))

@@ -49,7 +49,9 @@ impl FindingList<'_> {
         html! {
             (self.list(first, budget))
             @if !rest.is_empty() {
-                details class="more" { summary { (rest.len()) " more that need attention" } (self.list(rest, budget)) }
+                details class="more" {
+                    summary { (rest.len()) " more that need attention" } (self.list(rest, budget))
+                }
             }
         }
     }
@@ -87,15 +89,23 @@ impl FindingList<'_> {
                     }
                     span class="w" {
                         code { (finding.address) }
-                        @if let Some(attribute) = &finding.attribute { " " code class="attribute" { (attribute) } }
+                        @if let Some(attribute) = &finding.attribute {
+                            " " code class="attribute" { (attribute) }
+                        }
                         @if let Some(loss) = loss(finding) { " " span class="tag bad" { (loss) } }
                         @match finding.automatic_revert {
-                            Some(AutomaticRevert::Started { .. }) => { " " span class="tag" { "automatic revert started" } }
-                            Some(AutomaticRevert::LimitReached { .. }) => { " " span class="tag bad" { "keeps coming back" } }
+                            Some(AutomaticRevert::Started { .. }) => {
+                                " " span class="tag" { "automatic revert started" }
+                            }
+                            Some(AutomaticRevert::LimitReached { .. }) => {
+                                " " span class="tag bad" { "keeps coming back" }
+                            }
                             None => {}
                         }
                         @if let Some(attribution) = &finding.attribution { (attributed(attribution)) }
-                        @if let Some(acknowledgement) = &finding.acknowledgement { (acknowledged(acknowledgement)) }
+                        @if let Some(acknowledgement) = &finding.acknowledgement {
+                            (acknowledged(acknowledgement))
+                        }
                     }
                 }
                 p class="note" {
@@ -105,11 +115,15 @@ impl FindingList<'_> {
                         " CloudTrail event " code { (event) } "."
                     }
                 }
-                @if let Some(revert) = &finding.automatic_revert { p class="note" { (self.automatic_revert(revert)) } }
+                @if let Some(revert) = &finding.automatic_revert {
+                    p class="note" { (self.automatic_revert(revert)) }
+                }
                 @if !finding.rows.is_empty() { (rows(&finding.rows)) }
                 @if buttons_lead { (self.forms(finding)) }
                 @if let Some(edit) = &finding.configuration {
-                    @if finding.is_unconfigured() { div class="keep" { p { (with_code(&edit.instruction)) } } }
+                    @if finding.is_unconfigured() {
+                        div class="keep" { p { (with_code(&edit.instruction)) } }
+                    }
                     @else { (configuration_edit(edit)) }
                 }
                 @if !buttons_lead { (self.forms(finding)) }
@@ -219,10 +233,14 @@ fn configuration_edit(ConfigurationEdit { instruction, hcl, .. }: &Configuration
             @if let Some(hcl) = hcl {
                 div class="cmd" {
                     code { (hcl) }
-                    button type="button" class="copy js-only" { "Copy" span class="hide" { " the configuration" } }
+                    button type="button" class="copy js-only" {
+                        "Copy" span class="hide" { " the configuration" }
+                    }
                 }
             }
-            p class="y" { "Until then, the next apply reverts the change, even if you accept it into the records." }
+            p class="y" {
+                "Until then, the next apply reverts the change, even if you accept it into the records."
+            }
         }
     }
 }

@@ -88,18 +88,27 @@ fn control(FormField { name, label, kind }: &FormField) -> Markup {
             FieldKind::Hidden(value) => { input type="hidden" name=(name) value=(value); }
             FieldKind::Optional | FieldKind::Required => {
                 label class="field" {
-                    (label) input type="text" name=(name) spellcheck="false" required[*kind == FieldKind::Required];
+                    (label)
+                    input type="text" name=(name) spellcheck="false"
+                        required[*kind == FieldKind::Required];
                 }
             }
             FieldKind::Number { value, most } => {
-                label class="field number" { (label) input type="number" name=(name) value=(value) min="1" max=(most) required; }
+                label class="field number" {
+                    (label)
+                    input type="number" name=(name) value=(value) min="1" max=(most) required;
+                }
             }
             FieldKind::Choice(choices) => {
                 label class="field" {
-                    (label) select name=(name) { @for (value, text) in choices { option value=(value) { (text) } } }
+                    (label) select name=(name) {
+                        @for (value, text) in choices { option value=(value) { (text) } }
+                    }
                 }
             }
-            FieldKind::Lines => { label class="field" { (label) textarea name=(name) rows="2" spellcheck="false" {} } }
+            FieldKind::Lines => {
+                label class="field" { (label) textarea name=(name) rows="2" spellcheck="false" {} }
+            }
             FieldKind::Checkbox => { label { input type="checkbox" name=(name) value="true"; " " (label) } }
         }
     }

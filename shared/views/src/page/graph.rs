@@ -36,10 +36,14 @@ pub(super) fn dependencies(plan: &PlanReport) -> Markup {
         } @else {
             @let modules = modules(&resource_nodes);
             @if fits(&modules) && modules.len() > 1 {
-                p class="note" { (resource_nodes.len()) " resources change, too many to draw individually. Each box is a module." }
+                p class="note" {
+                    (resource_nodes.len()) " resources change, too many to draw individually. Each box is a module."
+                }
                 (figure(&modules))
             } @else {
-                p class="note" { (resource_nodes.len()) " resources change, too many to draw. See the list of changes." }
+                p class="note" {
+                    (resource_nodes.len()) " resources change, too many to draw. See the list of changes."
+                }
             }
         }
     };
@@ -49,7 +53,9 @@ pub(super) fn dependencies(plan: &PlanReport) -> Markup {
 /// The drawing, and the same information as a list for screen readers.
 fn figure(nodes: &[Node<'_>]) -> Markup {
     html! {
-        p class="note" { "Each arrow points from a dependency to what depends on it. Unchanged resources are not shown." }
+        p class="note" {
+            "Each arrow points from a dependency to what depends on it. Unchanged resources are not shown."
+        }
         div class="graph" role="region" aria-label="Dependency graph" tabindex="0" { (draw(nodes)) }
         details class="more" {
             summary { "Show as a list" }
@@ -164,7 +170,8 @@ fn draw(nodes: &[Node<'_>]) -> Markup {
     let drawing = lay_out(&graph);
     let boxes = nodes.iter().zip(&texts).zip(drawing.boxes.iter().zip(&graph.widths));
     html! {
-        svg role="group" aria-label="Changed resources and their dependencies" width=(drawing.width) height=(drawing.height)
+        svg role="group" aria-label="Changed resources and their dependencies" width=(drawing.width)
+            height=(drawing.height)
             viewBox={ "0 0 " (drawing.width) " " (drawing.height) }
         {
             @for line in &drawing.lines {

@@ -58,7 +58,7 @@ pub(super) fn lay_out(graph: &Graph) -> Drawing {
         }
     }
     let columns = ordered(&slots);
-    let (corners, width, height) = placed(&slots, &columns);
+    let (corners, width, height) = place_slots(&slots, &columns);
     let lines = routes.iter().map(|route| line(route, &slots, &corners)).collect();
     Drawing { width, height, boxes: corners[..graph.widths.len()].to_vec(), lines }
 }
@@ -84,7 +84,7 @@ fn line(route: &[usize], slots: &[Slot], corners: &[(u32, u32)]) -> Vec<(u32, u3
 /// cycle.
 fn reduced(depends_on: &[Vec<usize>]) -> Vec<Vec<usize>> {
     let order = topological(depends_on);
-    let position = |node: usize| order.iter().position(|n| *n == node).unwrap_or_default();
+    let position = |node: usize| order.iter().position(|other| *other == node).unwrap_or_default();
     let mut reachable = vec![0u128; depends_on.len()];
     let mut kept = vec![Vec::new(); depends_on.len()];
     for (at, node) in order.iter().enumerate() {
@@ -194,7 +194,7 @@ fn record_heights(column: &[usize], heights: &mut [f64]) {
     }
 }
 
-fn placed(slots: &[Slot], columns: &[Vec<usize>]) -> (Vec<(u32, u32)>, u32, u32) {
+fn place_slots(slots: &[Slot], columns: &[Vec<usize>]) -> (Vec<(u32, u32)>, u32, u32) {
     let height =
         columns.iter().map(|column| column_height(slots, column)).max().unwrap_or_default();
     let mut corners = vec![(0, 0); slots.len()];

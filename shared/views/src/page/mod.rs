@@ -236,7 +236,9 @@ fn outputs(report: &RunReport, plan: &PlanReport, mut budget: Budget) -> Markup 
     };
     let list = html! {
         @for output in outputs {
-            div class="output" { h3 { code { (output.name) } } (rows::rows_within(&output.rows, &mut budget)) }
+            div class="output" {
+                h3 { code { (output.name) } } (rows::rows_within(&output.rows, &mut budget))
+            }
         }
     };
     section("outputs", title, list)

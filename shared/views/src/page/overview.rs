@@ -18,7 +18,8 @@ pub(super) fn header(report: &RunReport, headline: Option<&Headline>, links: &Ma
             }
             p class="sum" {
                 @if let Some(headline) = headline {
-                    "By " strong { (headline.who) } " in " strong { (report.estate) } @if report.plan.is_some() { ": " }
+                    "By " strong { (headline.who) } " in " strong { (report.estate) }
+                    @if report.plan.is_some() { ": " }
                 }
                 @if let Some(plan) = &report.plan {
                     (summary_line(plan))
@@ -66,7 +67,9 @@ pub(super) fn next_step(next: Option<&NextStep>, decision: Option<&Markup>) -> M
             @if let Some(next) = next { p { (next.sentence) } }
             @if let Some(decision) = decision {
                 (decision)
-                @if !commands.0.is_empty() { details class="more" { summary { "Use the command line instead" } (commands) } }
+                @if !commands.0.is_empty() {
+                    details class="more" { summary { "Use the command line instead" } (commands) }
+                }
             } @else {
                 (commands)
             }
@@ -133,7 +136,11 @@ pub(super) fn verdicts(verdicts: &[Verdict], room: usize) -> Markup {
         .into_iter()
         .partition(|(_, all)| all.iter().all(|verdict| verdict.outcome == Outcome::Pass));
     let list = |stages: &[(Stage, Vec<&Verdict>)]| {
-        html! { ul class="stages" { @for (stage, verdicts) in stages { (stage_item(*stage, verdicts, Budget(share))) } } }
+        html! {
+            ul class="stages" {
+                @for (stage, verdicts) in stages { (stage_item(*stage, verdicts, Budget(share))) }
+            }
+        }
     };
     let content = html! {
         @if let Some(refusal) = &refusal {
@@ -189,7 +196,7 @@ fn stage_item(stage: Stage, verdicts: &[&Verdict], mut budget: Budget) -> Markup
     // Rejections are shown above the list.
     let remarks = Vec::from_iter(verdicts.iter().filter(|verdict| !verdict.is_reject()));
     let (findings, left) = budget.fit(&remarks, |verdict| finding(verdict));
-    let worst = verdicts.iter().map(|v| v.outcome).max().unwrap_or(Outcome::NotChecked);
+    let worst = verdicts.iter().map(|verdict| verdict.outcome).max().unwrap_or(Outcome::NotChecked);
     let (class, sign) = match worst {
         Outcome::Pass => ("good", "✓"),
         Outcome::NotChecked => ("neutral", "–"),
@@ -247,6 +254,8 @@ fn messages<'m>(
     class: &str,
     messages: impl Iterator<Item = &'m Message>,
 ) -> Markup {
-    let list = html! { @for message in messages { div class={ "message " (class) } { (message.text.trim()) } } };
+    let list = html! {
+        @for message in messages { div class={ "message " (class) } { (message.text.trim()) } }
+    };
     if list.0.is_empty() { list } else { section(id, heading, list) }
 }

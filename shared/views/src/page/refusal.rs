@@ -34,7 +34,11 @@ fn content(why: &str, back: Option<RunPage<'_>>) -> Markup {
     let reason = html! {
         p class="message bad" { (why) }
         @if let Some(RunPage { estate, run }) = back {
-            p { a href={ "../" (percent_encoded(run)) "?estate=" (percent_encoded(estate)) } { "Back to the run" } }
+            p {
+                a href={ "../" (percent_encoded(run)) "?estate=" (percent_encoded(estate)) } {
+                    "Back to the run"
+                }
+            }
         }
     };
     html! {

@@ -72,11 +72,15 @@ impl Site {
                 (section("identity", "Identity", html! {
                     p class="note" { "As of " (time(resource.as_of)) }
                     dl class="facts" {
-                        @for (label, value) in &resource.facts { div { dt { (label) } dd { code { (value) } } } }
+                        @for (label, value) in &resource.facts {
+                            div { dt { (label) } dd { code { (value) } } }
+                        }
                     }
                 }))
                 (section("drift", "Drift", html! {
-                    @if findings.is_empty() { p class="empty" { "No drift check has an open finding for this resource." } }
+                    @if findings.is_empty() {
+                        p class="empty" { "No drift check has an open finding for this resource." }
+                    }
                     (list.urgent(findings, &mut budget))
                     (list.quiet(findings, &mut budget))
                 }))
@@ -105,13 +109,19 @@ impl Site {
                     }
                     td {
                         @match &row.author {
-                            Some(author) if row.is_found => { span class="y" { "unknown, recorded by a run of " (author) } }
+                            Some(author) if row.is_found => {
+                                span class="y" { "unknown, recorded by a run of " (author) }
+                            }
                             Some(author) => { (author) }
                             None => { span class="y" { "unknown" } }
                         }
                         @if !row.is_found {
-                            @if !row.commit_authors.is_empty() { ", with commits by " (row.commit_authors.join(", ")) }
-                            @if let Some(approver) = &row.approver { span class="y" { ", approved by " (approver) } }
+                            @if !row.commit_authors.is_empty() {
+                                ", with commits by " (row.commit_authors.join(", "))
+                            }
+                            @if let Some(approver) = &row.approver {
+                                span class="y" { ", approved by " (approver) }
+                            }
                         }
                     }
                     td { span class="y" { @for link in &row.links { (self.link(link)) " " } } }

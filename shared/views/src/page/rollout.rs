@@ -128,7 +128,11 @@ impl Site {
                 }
             }
         });
-        html! { @if !failed.is_empty() { (section("errors", "What went wrong", html! { (list) (omitted(left_out)) })) } }
+        html! {
+            @if !failed.is_empty() {
+                (section("errors", "What went wrong", html! { (list) (omitted(left_out)) }))
+            }
+        }
     }
 
     fn estate_table(&self, page: &RolloutPage, budget: &mut Budget) -> Markup {
@@ -160,9 +164,13 @@ impl Site {
         let content = html! {
             @if !page.estates.is_empty() { (list) }
             @if !page.unaffected.is_empty() {
-                p class="note" { "Not affected: " (names(page.unaffected.iter().map(String::as_str).collect())) }
+                p class="note" {
+                    "Not affected: " (names(page.unaffected.iter().map(String::as_str).collect()))
+                }
             }
-            @if page.hidden > 0 { p class="note" { "You may not read " (count(page.hidden, "other estate")) "." } }
+            @if page.hidden > 0 {
+                p class="note" { "You may not read " (count(page.hidden, "other estate")) "." }
+            }
         };
         section("estates", "Estates", content)
     }
@@ -193,7 +201,9 @@ impl Site {
         });
         let content = html! {
             @if !others.is_empty() {
-                p class="note" { "Planning or validating: " (names(others.iter().map(|estate| &*estate.name).collect())) }
+                p class="note" {
+                    "Planning or validating: " (names(others.iter().map(|estate| &*estate.name).collect()))
+                }
             }
             (logs)
         };
@@ -235,10 +245,16 @@ impl Site {
                 h2 id="h-next" { "Next step" }
                 @if !offers.is_empty() {
                     @if !plain.is_empty() {
-                        p { "Review the changes of " (names(plain.iter().map(|(estate, ..)| &*estate.name).collect())) " below." }
+                        p {
+                            "Review the changes of "
+                            (names(plain.iter().map(|(estate, ..)| &*estate.name).collect()))
+                            " below."
+                        }
                     }
                     @if offers.iter().any(|(estate, ..)| estate.is_early) {
-                        p { "An estate that waits for another is planned again in its turn, and asks again if its changes differ." }
+                        p {
+                            "An estate that waits for another is planned again in its turn, and asks again if its changes differ."
+                        }
                     }
                     form class="decide" method="post" aria-label="Approve these plans" autocomplete="off"
                         action={ (self.root) "rollouts/" (percent_encoded(&page.commit)) "/approve" }
@@ -246,7 +262,8 @@ impl Site {
                         @for (_, offer, _) in &plain { input type="hidden" name="plan" value=(offer.field); }
                         @for (estate, offer, _) in &overrides {
                             label class="override" {
-                                input type="checkbox" name="override" value=(offer.field) required[offers.len() == 1];
+                                input type="checkbox" name="override" value=(offer.field)
+                                    required[offers.len() == 1];
                                 " Approve " (estate.name) " although an earlier stage has not applied this commit"
                             }
                         }
@@ -259,7 +276,9 @@ impl Site {
                                 @if !stages.is_empty() { " in " (names(stages)) }
                                 ": " (total(plain.iter().map(|(.., plan)| *plan)))
                             }
-                            @for (caution, estates) in cautions { " " small { "Includes the " (caution) " of " (names(estates)) } }
+                            @for (caution, estates) in cautions {
+                                " " small { "Includes the " (caution) " of " (names(estates)) }
+                            }
                             (data_loss(offers.iter().map(|(.., plan)| *plan)))
                         }
                     }

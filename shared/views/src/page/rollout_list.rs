@@ -57,10 +57,14 @@ impl Site {
                         "By " (headline.who) " · " (time(first.requested))
                         @if let Some(commit) = commit { " · " code { (format!("{commit:.7}")) } }
                     }
-                    @for alike in runs.chunk_by(|a, b| a.status == b.status) { (self.estates_with_status(alike, *turn)) }
+                    @for alike in runs.chunk_by(|a, b| a.status == b.status) {
+                        (self.estates_with_status(alike, *turn))
+                    }
                 }
                 @if *turn == Turn::User {
-                    a class="review" href=(url) { "Review" span class="hide" { " " (headline.what) " in " (first.estate) } }
+                    a class="review" href=(url) {
+                        "Review" span class="hide" { " " (headline.what) " in " (first.estate) }
+                    }
                 }
             }
         }

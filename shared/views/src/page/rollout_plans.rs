@@ -99,7 +99,9 @@ fn shared_section(estates: &[RolloutEstate], mut room: usize) -> (Markup, Vec<Sh
         }
     }
     let markup = html! {
-        @if !groups.is_empty() { (section("shared", "Shared changes", html! { @for group in &groups { (group) } })) }
+        @if !groups.is_empty() {
+            (section("shared", "Shared changes", html! { @for group in &groups { (group) } }))
+        }
     };
     (markup, shared)
 }
@@ -134,15 +136,19 @@ fn body(estate: &RolloutEstate, shared: &SharedNames, budget: &mut Budget) -> Op
             div class="output" { h3 { "Output " code { (output.name) } } (rows(&output.rows)) }
         }
     });
-    (!budget.is_exhausted()).then(|| {
-        html! {
-            p class="note" {
-                @if estate.is_early { "Early plan: " } (summary_line(plan)) "."
-                @if !shared.is_empty() { " That includes " (shared.len()) " of the " a href="#h-shared" { "shared changes" } "." }
-                @if let Some(by) = &estate.approved_by { " Approved by " (by) "." }
+    if budget.is_exhausted() {
+        return None;
+    }
+    Some(html! {
+        p class="note" {
+            @if estate.is_early { "Early plan: " } (summary_line(plan)) "."
+            @if !shared.is_empty() {
+                " That includes " (shared.len()) " of the "
+                a href="#h-shared" { "shared changes" } "."
             }
-            (messages) (changes) (outputs)
-            @if !plan.drift.is_empty() { h3 { "Changed outside of Plumbline" } (drift) }
+            @if let Some(by) = &estate.approved_by { " Approved by " (by) "." }
         }
+        (messages) (changes) (outputs)
+        @if !plan.drift.is_empty() { h3 { "Changed outside of Plumbline" } (drift) }
     })
 }

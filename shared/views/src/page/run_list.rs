@@ -84,7 +84,8 @@ pub(super) fn table<T>(
     html! {
         @if items.len() > SEARCH_ABOVE {
             div class="find search js-only" {
-                input type="search" id={ (id) "-search" } data-rows=(id) placeholder="Filter" aria-label="Filter the table"
+                input type="search" id={ (id) "-search" } data-rows=(id) placeholder="Filter"
+                    aria-label="Filter the table"
                     autocomplete="off" spellcheck="false";
                 span id={ (id) "-count" } class="count" role="status" {}
             }

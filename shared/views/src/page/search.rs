@@ -49,7 +49,8 @@ impl Site {
     pub(super) fn search_form(&self, query: &str) -> Markup {
         let form = html! {
             form class="find" role="search" aria-label="Resources" method="get" action={ (self.root) "search" } {
-                input type="search" id="resource-query" name="q" value=(query) required placeholder="Address, ID or ARN"
+                input type="search" id="resource-query" name="q" value=(query) required
+                    placeholder="Address, ID or ARN"
                     aria-label="Address, ID or ARN" autocomplete="off" spellcheck="false";
                 button type="submit" { "Search" }
             }
@@ -60,7 +61,9 @@ impl Site {
     fn search_results(&self, rows: &[SearchRow], budget: &mut Budget) -> Markup {
         if rows.is_empty() {
             return html! {
-                p class="empty" { "No resource matches in the estates that you may search. Only whole words match." }
+                p class="empty" {
+                    "No resource matches in the estates that you may search. Only whole words match."
+                }
             };
         }
         table("results", &["Address", "Estate", "ID and ARN"], rows, budget, |row| {

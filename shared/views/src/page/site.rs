@@ -124,7 +124,10 @@ impl Site {
                 a href={ (self.root) "drift" } { "Drift" }
                 span class="user" title=(self.principal) { (self.user) }
                 @if let Some(version) = &self.live_version {
-                    label class="js-only" { input type="checkbox" id="live" data-version=(version) checked; " Live updates" }
+                    label class="js-only" {
+                        input type="checkbox" id="live" data-version=(version) checked;
+                        " Live updates"
+                    }
                     span id="announcement" class="hide" role="status" {}
                 }
                 @if self.has_session {

@@ -101,14 +101,17 @@ fn push_plan(view: &PlanView<'_>, document: &PlanDocument, out: &mut String) {
 
 fn push_variables(view: &PlanView<'_>, document: &PlanDocument, fields: &mut Fields<'_>) {
     let mut variables = document.variable_defaults.clone();
-    variables.extend(view.plan.variables.iter().map(|(k, v)| (k.clone(), v.clone())));
+    variables.extend(view.plan.variables.iter().map(|(name, value)| (name.clone(), value.clone())));
     // Ephemeral values must not outlive this run.
     variables.retain(|_, value| !value.marks().is_ephemeral());
     if variables.is_empty() {
         return;
     }
-    let of = |value: &Value| Json::object([("value", known(value))]);
-    fields.json("variables", &Json::object(variables.iter().map(|(k, v)| (k.clone(), of(v)))));
+    let variable_json = |value: &Value| Json::object([("value", known(value))]);
+    fields.json(
+        "variables",
+        &Json::object(variables.iter().map(|(name, value)| (name.clone(), variable_json(value)))),
+    );
 }
 
 fn push_output_changes(outputs: &BTreeMap<Arc<str>, OutputChange>, fields: &mut Fields<'_>) {
@@ -123,8 +126,13 @@ fn push_output_changes(outputs: &BTreeMap<Arc<str>, OutputChange>, fields: &mut 
 }
 
 fn push_relevant_attributes(view: &PlanView<'_>, fields: &mut Fields<'_>) {
-    let Some(relevant) = view.relevant.as_ref().filter(|r| !r.is_empty()) else { return };
-    let mut sorted: Vec<_> = relevant.iter().map(|r| (r.resource.to_string(), &r.path)).collect();
+    let Some(relevant) = view.relevant.as_ref().filter(|attributes| !attributes.is_empty()) else {
+        return;
+    };
+    let mut sorted: Vec<_> = relevant
+        .iter()
+        .map(|attribute| (attribute.resource.to_string(), &attribute.path))
+        .collect();
     sorted.sort_by(|a, b| a.0.cmp(&b.0));
     write_array(sorted, fields.key("relevant_attributes"), |(resource, path), out| {
         let mut fields = Fields::begin(out, Escape::Html);
@@ -148,6 +156,6 @@ fn push_path(path: &Path, out: &mut String) {
 
 fn timestamp(seconds: i64) -> String {
     jiff::Timestamp::from_second(seconds)
-        .map(|t| t.strftime("%Y-%m-%dT%H:%M:%SZ").to_string())
+        .map(|time| time.strftime("%Y-%m-%dT%H:%M:%SZ").to_string())
         .unwrap_or_default()
 }

@@ -12,12 +12,16 @@ use std::sync::Arc;
 pub(super) fn push(view: &PlanView<'_>, out: &mut String) {
     let mut fields = Fields::begin(out, Escape::Html);
     let outputs = &view.plan.changes.outputs;
-    if outputs.values().any(|o| o.action != Action::Delete) {
+    if outputs.values().any(|output| output.action != Action::Delete) {
         push_outputs(outputs, &mut fields);
     }
     let remains = |c: &&ResourceInstanceChange| c.deposed.is_none() && c.action != Action::Delete;
-    let mut changes: Vec<_> =
-        view.changes().into_iter().filter(remains).map(|c| (c.address.to_string(), c)).collect();
+    let mut changes: Vec<_> = view
+        .changes()
+        .into_iter()
+        .filter(remains)
+        .map(|change| (change.address.to_string(), change))
+        .collect();
     changes.sort_by(|a, b| a.0.cmp(&b.0));
     let mut tree = ModuleTree::root();
     for (_, change) in changes {
@@ -47,14 +51,14 @@ fn push_resource(view: &PlanView<'_>, change: &ResourceInstanceChange, out: &mut
     let mut fields = Fields::begin(out, Escape::Html);
     push_address(&change.address, &mut fields);
     fields.string("provider_name", &change.provider.provider.to_string());
-    fields.raw("schema_version", schema.map_or(0, |s| s.version));
+    fields.raw("schema_version", schema.map_or(0, |schema| schema.version));
     match known(&change.after) {
         Json::Null => {}
         // Terraform omits `values` if none is known yet.
         Json::Object(attributes) if attributes.is_empty() => {}
         values => fields.json("values", &values),
     }
-    let shape = schema.map_or(Shape::Plain, |s| Shape::Block(&s.block));
+    let shape = schema.map_or(Shape::Plain, |schema| Shape::Block(&schema.block));
     fields.json("sensitive_values", &sensitive(&change.after, shape));
     fields.end();
 }

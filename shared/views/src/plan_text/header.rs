@@ -99,7 +99,9 @@ fn reason(change: &ResourceInstanceChange) -> Option<String> {
         None => "",
     };
     let why = match change.action {
-        Action::Read | Action::Delete => change.reason.and_then(|r| because(change, r)),
+        Action::Read | Action::Delete => {
+            change.reason.and_then(|reason| describe_reason(change, reason))
+        }
         Action::Forget => {
             let margin = "\n # (destroy = false is set in the configuration)";
             return Some(format!("{margin}{}", left_over.replacen("\n  #", "\n #", 1)));
@@ -115,7 +117,10 @@ fn reason(change: &ResourceInstanceChange) -> Option<String> {
 }
 
 /// The reason why an object is read or deleted, as text.
-pub(crate) fn because(change: &ResourceInstanceChange, reason: ActionReason) -> Option<String> {
+pub(crate) fn describe_reason(
+    change: &ResourceInstanceChange,
+    reason: ActionReason,
+) -> Option<String> {
     let address = &change.address;
     let previous = change.previous_address.as_ref().unwrap_or(address);
     Some(match reason {

@@ -3,7 +3,7 @@
 mod header;
 mod sections;
 
-pub(crate) use header::because;
+pub(crate) use header::describe_reason;
 
 use crate::colour::Colour;
 use crate::layout::{DEFAULT_WIDTH, rule, wrap};

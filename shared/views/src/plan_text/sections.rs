@@ -4,7 +4,7 @@ use super::TextOptions;
 use super::header::{Cause, comment};
 use crate::actions::{around, text, to_invoke};
 use crate::deferred;
-use crate::diff::{Diff, Paths, Style, action_symbol, attribute_name, of_dynamic};
+use crate::diff::{Diff, Paths, Style, action_symbol, attribute_name, diff_dynamic};
 use crate::layout::{rule, wrap};
 use crate::plan_view::{PlanView, is_moved, output_difference};
 use crate::product::{COMMAND, NAME};
@@ -53,8 +53,8 @@ impl Sections<'_, '_> {
         if drift {
             writeln!(out, "{}", self.rule())?;
         }
-        let count = |action| changes.iter().filter(|c| c.action == action).count();
-        let acting = changes.iter().any(|c| c.action != Action::NoOp);
+        let count = |action| changes.iter().filter(|change| change.action == action).count();
+        let acting = changes.iter().any(|change| change.action != Action::NoOp);
         if acting {
             let text = format!(
                 "\n{NAME} used the selected providers to generate the following execution plan. \
@@ -83,7 +83,8 @@ impl Sections<'_, '_> {
                     write!(out, "{}", around(self.view, &change.address, self.options.colour))?;
                 }
             }
-            let imported = changes.iter().filter(|c| self.view.import(c).is_some()).count();
+            let imported =
+                changes.iter().filter(|change| self.view.import(change).is_some()).count();
             let replaced = count(Action::DeleteThenCreate) + count(Action::CreateThenDelete);
             let imports = match imported {
                 0 => String::new(),
@@ -181,20 +182,21 @@ impl Sections<'_, '_> {
 
     fn outputs(&self) -> String {
         let outputs = &self.view.plan.changes.outputs;
-        let width = outputs.keys().map(|k| attribute_name(k).len()).max().unwrap_or_default();
+        let width = outputs.keys().map(|name| attribute_name(name).len()).max().unwrap_or_default();
         let lines: Vec<String> = outputs
             .iter()
             .filter(|(_, output)| output.action != Action::NoOp)
             .filter_map(|(name, output)| {
-                let diff = of_dynamic(&output_difference(self.view, output));
-                (diff.action != Action::NoOp).then(|| {
-                    format!(
-                        "{} {:width$} = {}",
-                        action_symbol(self.options.colour, diff.action),
-                        attribute_name(name),
-                        diff.render(0, Style::new(self.options.colour))
-                    )
-                })
+                let diff = diff_dynamic(&output_difference(self.view, output));
+                if diff.action == Action::NoOp {
+                    return None;
+                }
+                Some(format!(
+                    "{} {:width$} = {}",
+                    action_symbol(self.options.colour, diff.action),
+                    attribute_name(name),
+                    diff.render(0, Style::new(self.options.colour))
+                ))
             })
             .collect();
         lines.join("\n")

@@ -6,7 +6,7 @@
 
 use super::ChangeReport;
 use crate::diff::{Change, Paths};
-use crate::json::{Escape, Json, deep};
+use crate::json::{Escape, Json, with_stack};
 use crate::plan_view::PlanView;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -98,12 +98,12 @@ fn add(name: &str, change: &Change, extent: Extent, hash: &mut Sha256) -> Option
         }
     }
     for key in change.all_keys() {
-        deep(|| add(&key, &change.key(&key), extent, hash))?;
+        with_stack(|| add(&key, &change.key(&key), extent, hash))?;
     }
     // An element has no name, so its other values and its neighbours say which one changes.
     let extent = if length > 1 { Extent::All } else { extent };
     for at in 0..length {
-        deep(|| add(&at.to_string(), &change.elements(Some(at), Some(at)), extent, hash))?;
+        with_stack(|| add(&at.to_string(), &change.elements(Some(at), Some(at)), extent, hash))?;
     }
     hash.update(")");
     Some(())

@@ -4,8 +4,8 @@ use super::{
     ChangeReport, Counts, Danger, OutputReport, PlanKind, PlanReport, ResourceReport, stateful,
 };
 use crate::actions::{argument_rows, triggered_rows};
-use crate::diff::{Change, Diff, Paths, of_dynamic};
-use crate::plan_text::because;
+use crate::diff::{Change, Diff, Paths, diff_dynamic};
+use crate::plan_text::describe_reason;
 use crate::plan_view::{PlanView, is_moved, output_difference};
 use crate::value_json::known;
 use engine_model::plan::PlanMode;
@@ -74,7 +74,7 @@ impl OutputReport {
             // Any sensitive part hides the whole value, as for the outputs of a plan.
             let sensitive = value.deep_marks().is_secret();
             let change = Change::shown(known(value), crate::json::Json::Bool(sensitive));
-            OutputReport { name: name.to_string(), rows: of_dynamic(&change).rows("", true) }
+            OutputReport { name: name.to_string(), rows: diff_dynamic(&change).rows("", true) }
         };
         outputs.iter().map(report).collect()
     }
@@ -188,7 +188,7 @@ fn reason(change: &ResourceInstanceChange) -> Option<String> {
             Some("triggered by replace_triggered_by".to_owned())
         }
         (action, _) if action.is_replace() => cannot_update(&change.requires_replace),
-        (_, Some(reason)) => because(change, reason),
+        (_, Some(reason)) => describe_reason(change, reason),
         (_, None) => None,
     }
 }
@@ -210,7 +210,7 @@ fn cannot_update(paths: &[Path]) -> Option<String> {
 fn outputs(view: &PlanView<'_>) -> Vec<OutputReport> {
     let changed = view.plan.changes.outputs.iter().filter(|(_, o)| o.action != Action::NoOp);
     let report = |(name, output): (&Arc<str>, &engine_model::plan::changes::OutputChange)| {
-        let diff = of_dynamic(&output_difference(view, output));
+        let diff = diff_dynamic(&output_difference(view, output));
         let report = OutputReport { name: name.to_string(), rows: diff.rows("", false) };
         (diff.action != Action::NoOp).then_some(report)
     };

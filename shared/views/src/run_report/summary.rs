@@ -34,8 +34,11 @@ pub fn summary_line(plan: &PlanReport) -> String {
         (forget, "to forget"),
         (moved, "to move"),
     ];
-    let mut parts: Vec<String> =
-        parts.iter().filter(|(n, _)| *n > 0).map(|(n, label)| format!("{n} {label}")).collect();
+    let mut parts: Vec<String> = parts
+        .iter()
+        .filter(|(count, _)| *count > 0)
+        .map(|(count, label)| format!("{count} {label}"))
+        .collect();
     if parts.is_empty() && !plan.outputs.is_empty() {
         parts.push(match plan.outputs.len() {
             1 => "1 output changes".to_owned(),

@@ -142,7 +142,8 @@ impl Stream {
         }
         for (subject, reason) in &view.plan.changes.deferred {
             if let Some(change) = deferred::json(subject, *reason) {
-                let text = format!("{subject}: Deferred, because {}", deferred::because(*reason));
+                let text =
+                    format!("{subject}: Deferred, because {}", deferred::describe_reason(*reason));
                 self.write(
                     Message::new(text, "deferred_change")
                         .with_text("change", change.to_text(Escape::Minimal)),

@@ -80,7 +80,7 @@ impl Stream {
         });
         let message = Message::new(format!("{name}... {text}"), "test_file");
         let place = TestPlace { file: name, run: None };
-        self.write(placed(message, place).with_text("test_file", json));
+        self.write(with_test_place(message, place).with_text("test_file", json));
     }
 
     /// Reports the progress of a run.
@@ -101,7 +101,7 @@ impl Stream {
         });
         let message = Message::new(format!("  {run:?}... {text}"), "test_run");
         let place = TestPlace { file, run: Some(run) };
-        self.write(placed(message, place).with_text("test_run", json));
+        self.write(with_test_place(message, place).with_text("test_run", json));
     }
 
     /// The plan that a run has made, or the state that it has left.
@@ -121,7 +121,7 @@ impl Stream {
                 diagnostic_message(&warning, &Sources::new())
             }
         };
-        self.write(placed(message, place));
+        self.write(with_test_place(message, place));
     }
 
     /// Errors and warnings of a run.
@@ -132,7 +132,7 @@ impl Stream {
         sources: &Sources,
     ) {
         for diagnostic in diagnostics {
-            self.write(placed(diagnostic_message(diagnostic, sources), place));
+            self.write(with_test_place(diagnostic_message(diagnostic, sources), place));
         }
     }
 
@@ -146,7 +146,7 @@ impl Stream {
         );
         let message = Message::new(text, "test_cleanup").level(Level::Error);
         let place = TestPlace { file, run: Some(run) };
-        self.write(placed(message, place).with_text("test_cleanup", json));
+        self.write(with_test_place(message, place).with_text("test_cleanup", json));
     }
 
     /// Reports the objects that remain after tests were interrupted.
@@ -157,7 +157,7 @@ impl Stream {
         );
         let message = Message::new(text, "test_interrupt").level(Level::Error);
         let place = TestPlace { file, run: Some(run) };
-        self.write(placed(message, place).with_text("test_interrupt", json));
+        self.write(with_test_place(message, place).with_text("test_interrupt", json));
     }
 
     /// Reports the counts of runs by status.
@@ -174,7 +174,7 @@ impl Stream {
     }
 }
 
-fn placed(message: Message, place: TestPlace<'_>) -> Message {
+fn with_test_place(message: Message, place: TestPlace<'_>) -> Message {
     let message = message.with("@testfile", Json::string(place.file));
     match place.run {
         Some(run) => message.with("@testrun", Json::string(run)),

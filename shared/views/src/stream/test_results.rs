@@ -18,10 +18,14 @@ pub(super) fn planned(plan: &Plan) -> io::Result<Value> {
     let view = PlanView::new(plan);
     let mut document = read(|out| plan_json::write_plan(&view, &PlanDocument::default(), out))?;
     for name in ["resource_changes", "resource_drift"] {
-        members(&mut document[name]).for_each(|resource| hide_change(&mut resource["change"]));
+        for resource in members(&mut document[name]) {
+            hide_change(&mut resource["change"]);
+        }
     }
     hide_import_keys(plan, &mut document["resource_changes"]);
-    members(&mut document["output_changes"]).for_each(hide_change);
+    for change in members(&mut document["output_changes"]) {
+        hide_change(change);
+    }
     let mut message_body = schemas(plan)?;
     message_body.insert("plan_format_version".into(), plan_json::FORMAT_VERSION.into());
     Ok(with_parts(
@@ -102,11 +106,9 @@ fn hide_import_keys(plan: &Plan, changes: &mut Value) {
         .collect();
     for change in members(changes) {
         if change["address"].as_str().is_some_and(|address| addresses.contains(address)) {
-            change
-                .pointer_mut("/change/importing")
-                .into_iter()
-                .flat_map(members)
-                .for_each(|key| *key = Value::Null);
+            for key in change.pointer_mut("/change/importing").into_iter().flat_map(members) {
+                *key = Value::Null;
+            }
         }
     }
 }
@@ -116,7 +118,9 @@ fn hide_module(module: &mut Value) {
         let sensitive = resource["sensitive_values"].clone();
         hide(resource.get_mut("values"), &sensitive);
     }
-    module.get_mut("child_modules").into_iter().flat_map(members).for_each(hide_module);
+    for child in module.get_mut("child_modules").into_iter().flat_map(members) {
+        hide_module(child);
+    }
 }
 
 /// A part that is sensitive on one side is hidden on both, since it may be the same value.
@@ -132,10 +136,14 @@ fn hide(value: Option<&mut Value>, sensitive: &Value) {
     match sensitive {
         Value::Bool(true) => *value = Value::Null,
         Value::Array(items) => {
-            items.iter().enumerate().for_each(|(at, item)| hide(value.get_mut(at), item))
+            for (at, item) in items.iter().enumerate() {
+                hide(value.get_mut(at), item);
+            }
         }
         Value::Object(fields) => {
-            fields.iter().for_each(|(name, field)| hide(value.get_mut(name), field))
+            for (name, field) in fields {
+                hide(value.get_mut(name), field);
+            }
         }
         _ => {}
     }

@@ -291,8 +291,8 @@ output "same" {
     });
     let mut plan = crate::reader::read_plan(&plan, &json!({"provider_schemas": {}}));
     plan.schemas = schemas();
-    let found = relevant_attributes(&loaded, &plan);
-    let attributes: Vec<String> = found
+    let relevant = relevant_attributes(&loaded, &plan);
+    let attributes: Vec<String> = relevant
         .iter()
         .map(|attribute| format!("{} {}", attribute.resource, attribute.path))
         .collect();
@@ -359,8 +359,8 @@ output "empty" {
     });
     let mut plan = crate::reader::read_plan(&plan, &json!({"provider_schemas": {}}));
     plan.schemas = schemas();
-    let found = relevant_attributes(&loaded, &plan);
-    let attributes: Vec<String> = found
+    let relevant = relevant_attributes(&loaded, &plan);
+    let attributes: Vec<String> = relevant
         .iter()
         .map(|attribute| format!("{} {}", attribute.resource, attribute.path))
         .collect();

@@ -55,7 +55,7 @@ fn programs_get_every_finding_in_order() {
     assert_eq!(json["allow_insecure"], serde_json::json!(["versioning"]));
     let findings = json["findings"].as_array().unwrap();
     let names: Vec<_> = findings.iter().map(|f| f["setting"].as_str().unwrap()).collect();
-    let expected: Vec<_> = StoreKind::S3.settings().iter().map(|s| s.name()).collect();
+    let expected: Vec<_> = StoreKind::S3.settings().iter().map(|setting| setting.name()).collect();
     assert_eq!(names, expected);
     assert_eq!(findings[0]["outcome"], "failed");
     assert_eq!((&findings[0]["waived"], &findings[0]["waivable"]), (&true.into(), &true.into()));

@@ -136,7 +136,7 @@ fn programs_follow_the_stream() {
     stream.change_summary(stream.done(), Operation::Apply);
     stream.outputs(&outputs());
     let text = sink.text();
-    assert!(text.lines().all(|l| serde_json::from_str::<serde_json::Value>(l).is_ok()));
+    assert!(text.lines().all(|line| serde_json::from_str::<serde_json::Value>(line).is_ok()));
     assert!(!text.contains("hunter2"));
     insta::assert_snapshot!(text);
 }
@@ -187,7 +187,7 @@ fn programs_follow_ephemeral_resources() {
     let text = sink.text();
     let messages: Vec<_> = text
         .lines()
-        .map(|l| serde_json::from_str::<serde_json::Value>(l).unwrap())
+        .map(|line| serde_json::from_str::<serde_json::Value>(line).unwrap())
         .map(|m| {
             assert_eq!(m["hook"]["resource"]["addr"], "ephemeral.aws_token.t[0]");
             let text = |value: &serde_json::Value| value.as_str().unwrap().to_owned();

@@ -242,7 +242,9 @@ fn frames_are_drawn_no_more_often_than_ten_times_a_second() {
     stage.shows(&["working"]);
     stage.terminal.draw();
     let before = stage.sink.text().len();
-    (0..100).for_each(|n| stage.say(&format!("line {n}\n")));
+    for n in 0..100 {
+        stage.say(&format!("line {n}\n"));
+    }
     assert_eq!(stage.sink.text().len(), before, "what is said waits for the next frame");
     stage.terminal.draw();
     assert!(stage.screen().ends_with("line 99\n\nworking"));
@@ -331,7 +333,13 @@ fn the_board_knows_what_waits_for_what() {
         board.post_apply(&object, action, &null, error);
     };
     let waits = || -> Vec<(String, Vec<String>)> {
-        board.progressing().unwrap().waiting.into_iter().map(|w| (w.name, w.on)).collect()
+        board
+            .progressing()
+            .unwrap()
+            .waiting
+            .into_iter()
+            .map(|waiting| (waiting.name, waiting.on))
+            .collect()
     };
     let waiting_on = |name: &str, on: &[&str]| {
         (name.to_owned(), on.iter().map(|on| (*on).to_owned()).collect::<Vec<_>>())

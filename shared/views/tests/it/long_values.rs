@@ -11,10 +11,10 @@ use views::plan_text::{TextOptions, write_plan};
 use views::run_report::{PlanReport, RunReport};
 
 fn update(before: Json, after: Json, unknown: Json) -> Plan {
-    let of = |ty: Json| json!({"type": ty, "optional": true, "computed": true});
+    let optional_attribute = |ty: Json| json!({"type": ty, "optional": true, "computed": true});
     let block = json!({"attributes": {
-        "echo": of(json!("string")), "text": of(json!("string")),
-        "list": of(json!(["list", "string"])), "set": of(json!(["set", "string"])),
+        "echo": optional_attribute(json!("string")), "text": optional_attribute(json!("string")),
+        "list": optional_attribute(json!(["list", "string"])), "set": optional_attribute(json!(["set", "string"])),
     }});
     let provider = "registry.terraform.io/hashicorp/x";
     let schemas = json!({"resource_schemas": {"x_vm": {"version": 0, "block": block}}});
@@ -97,7 +97,9 @@ fn values_with_nothing_in_order_are_compared() {
 fn context_does_not_push_changed_lines_out_of_comments_and_pages() {
     let mut lines = items(0..2_500);
     let old = lines.join("\n");
-    lines.iter_mut().step_by(200).for_each(|line| line.push_str("-edited"));
+    for line in lines.iter_mut().step_by(200) {
+        line.push_str("-edited");
+    }
     let plan = update(
         json!({"echo": old, "list": [old, old]}),
         json!({"list": [old, lines.join("\n")]}),

@@ -179,9 +179,9 @@ fn drift_is_shown_where_it_matters() {
 #[test]
 fn a_plan_that_does_nothing_says_so() {
     let empty = plan(json!([]), json!([]));
-    let of = |mode| Plan { mode, ..empty.clone() };
+    let with_mode = |mode| Plan { mode, ..empty.clone() };
     let texts = [PlanMode::Normal, PlanMode::Destroy, PlanMode::RefreshOnly]
-        .map(|mode| text(&PlanView::new(&of(mode))));
+        .map(|mode| text(&PlanView::new(&with_mode(mode))));
     let failed = Plan { complete: false, ..empty.clone() };
     let targeted = PlanView { targeted: true, ..PlanView::new(&empty) };
     insta::assert_snapshot!(

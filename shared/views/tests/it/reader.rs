@@ -48,7 +48,10 @@ pub(crate) fn read_plan(plan: &Json, schemas: &Json) -> Plan {
         changes: Changes {
             deferred: Default::default(),
             resources: changes("resource_changes"),
-            outputs: outputs.iter().map(|(k, o)| (k.as_str().into(), read_output(k, o))).collect(),
+            outputs: outputs
+                .iter()
+                .map(|(name, output)| (name.as_str().into(), read_output(name, output)))
+                .collect(),
             ..Changes::default()
         },
         drift: changes("resource_drift"),
@@ -67,8 +70,8 @@ pub(crate) fn read_plan(plan: &Json, schemas: &Json) -> Plan {
 
 fn read_variables(variables: &Json) -> BTreeMap<Arc<str>, Value> {
     let entries = variables.as_object().cloned().unwrap_or_default();
-    let of = |v: &Json| read_value(&v["value"], &Type::Dynamic, &Json::Bool(false));
-    entries.iter().map(|(k, v)| (k.as_str().into(), of(v))).collect()
+    let read_variable = |v: &Json| read_value(&v["value"], &Type::Dynamic, &Json::Bool(false));
+    entries.iter().map(|(name, variable)| (name.as_str().into(), read_variable(variable))).collect()
 }
 
 fn read_change(change: &Json, schemas: &Schemas) -> ResourceInstanceChange {
@@ -211,26 +214,31 @@ pub(crate) fn read_value(known: &Json, ty: &Type, unknown: &Json) -> Value {
         ),
         (Type::Map(t), Json::Object(items)) => {
             let unknown_keys = unknown.as_object().into_iter().flatten();
-            let keys = items.keys().chain(unknown_keys.map(|(k, _)| k));
+            let keys = items.keys().chain(unknown_keys.map(|(key, _)| key));
             Value::map(
                 (**t).clone(),
-                keys.map(|k| {
-                    let unknown = unknown.get(k).unwrap_or(&none);
-                    (k.as_str(), read_value(items.get(k).unwrap_or(&none), t, unknown))
+                keys.map(|key| {
+                    let unknown = unknown.get(key).unwrap_or(&none);
+                    (key.as_str(), read_value(items.get(key).unwrap_or(&none), t, unknown))
                 }),
             )
         }
-        (Type::Object(object), _) => Value::object(object.attributes.iter().map(|(k, t)| {
-            let known = map.and_then(|m| m.get(&**k)).unwrap_or(&none);
-            (k.clone(), read_value(known, t, unknown.get(&**k).unwrap_or(&none)))
-        })),
+        (Type::Object(object), _) => {
+            Value::object(object.attributes.iter().map(|(name, attribute_type)| {
+                let known = map.and_then(|members| members.get(&**name)).unwrap_or(&none);
+                (
+                    name.clone(),
+                    read_value(known, attribute_type, unknown.get(&**name).unwrap_or(&none)),
+                )
+            }))
+        }
         (Type::Dynamic, Json::Array(_)) => Value::tuple(sequence(&Type::Dynamic)),
         (Type::Dynamic, Json::Object(items)) => {
-            let unknown_keys = unknown.as_object().into_iter().flatten().map(|(k, _)| k);
-            Value::object(items.keys().chain(unknown_keys).map(|k| {
-                let unknown = unknown.get(k).unwrap_or(&none);
-                let known = items.get(k).unwrap_or(&none);
-                (k.as_str(), read_value(known, &Type::Dynamic, unknown))
+            let unknown_keys = unknown.as_object().into_iter().flatten().map(|(key, _)| key);
+            Value::object(items.keys().chain(unknown_keys).map(|key| {
+                let unknown = unknown.get(key).unwrap_or(&none);
+                let known = items.get(key).unwrap_or(&none);
+                (key.as_str(), read_value(known, &Type::Dynamic, unknown))
             }))
         }
         (Type::Dynamic, Json::Bool(_)) => read_value(known, &Type::Bool, unknown),
@@ -253,13 +261,13 @@ pub(crate) fn mark(value: &Value, sensitive: &Json) -> Value {
                 PathStep::Attribute(k) | PathStep::Key(k) => k.clone(),
                 _ => return child.clone(),
             };
-            of.get(&*key).map_or_else(|| child.clone(), |s| mark(child, s))
+            of.get(&*key).map_or_else(|| child.clone(), |marks| mark(child, marks))
         }),
         Json::Array(of) => {
             let mut i = 0;
             value.map_children(&mut |_, child| {
                 i += 1;
-                of.get(i - 1).map_or_else(|| child.clone(), |s| mark(child, s))
+                of.get(i - 1).map_or_else(|| child.clone(), |marks| mark(child, marks))
             })
         }
         _ => value.clone(),
@@ -291,7 +299,11 @@ pub(crate) fn read_type(ty: &Json) -> Type {
             }
             _ => {
                 let attributes = a[1].as_object().unwrap();
-                Type::object(attributes.iter().map(|(k, t)| (k.as_str(), read_type(t))))
+                Type::object(
+                    attributes
+                        .iter()
+                        .map(|(name, attribute_type)| (name.as_str(), read_type(attribute_type))),
+                )
             }
         },
         other => panic!("no type: {other}"),
@@ -363,16 +375,18 @@ fn read_block(block: &Json) -> Block {
     let attributes = block["attributes"].as_object().into_iter().flatten();
     let blocks = block["block_types"].as_object().into_iter().flatten();
     Block {
-        attributes: attributes.map(|(k, a)| (k.as_str().into(), read_attribute(a))).collect(),
+        attributes: attributes
+            .map(|(name, attribute)| (name.as_str().into(), read_attribute(attribute)))
+            .collect(),
         blocks: blocks
-            .map(|(k, b)| {
+            .map(|(name, nested_json)| {
                 let nested = NestedBlock {
-                    nesting: read_nesting(&b["nesting_mode"]),
-                    min_items: b["min_items"].as_u64().unwrap_or_default(),
-                    max_items: b["max_items"].as_u64().unwrap_or_default(),
-                    block: read_block(&b["block"]),
+                    nesting: read_nesting(&nested_json["nesting_mode"]),
+                    min_items: nested_json["min_items"].as_u64().unwrap_or_default(),
+                    max_items: nested_json["max_items"].as_u64().unwrap_or_default(),
+                    block: read_block(&nested_json["block"]),
                 };
-                (k.as_str().into(), nested)
+                (name.as_str().into(), nested)
             })
             .collect(),
         ..Block::default()
@@ -391,7 +405,7 @@ fn read_attribute(a: &Json) -> Attribute {
                     .as_object()
                     .into_iter()
                     .flatten()
-                    .map(|(k, a)| (k.as_str().into(), read_attribute(a)))
+                    .map(|(name, attribute)| (name.as_str().into(), read_attribute(attribute)))
                     .collect(),
             }),
         },

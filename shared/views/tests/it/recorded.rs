@@ -15,7 +15,8 @@ use views::{Colour, Import, PlanView};
 
 fn cases() -> Vec<PathBuf> {
     let folder = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("tests/it/cases");
-    let mut cases: Vec<_> = std::fs::read_dir(folder).unwrap().map(|e| e.unwrap().path()).collect();
+    let mut cases: Vec<_> =
+        std::fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path()).collect();
     cases.sort();
     cases
 }
@@ -48,8 +49,9 @@ fn view<'a>(plan: &'a Plan, recorded: &Json) -> PlanView<'a> {
     let changes = recorded["resource_changes"].as_array().into_iter().flatten();
     for (change, recorded) in changes.flat_map(|c| {
         let address = c["address"].as_str();
-        let of = move |r: &&ResourceInstanceChange| Some(r.address.to_string().as_str()) == address;
-        plan.changes.resources.iter().find(of).map(|r| (r, c))
+        let has_address =
+            move |r: &&ResourceInstanceChange| Some(r.address.to_string().as_str()) == address;
+        plan.changes.resources.iter().find(has_address).map(|r| (r, c))
     }) {
         if let Some(id) = recorded["change"]["importing"]["id"].as_str() {
             let import = Import { key: ImportKey::Id(id.into()), generated_config: None };

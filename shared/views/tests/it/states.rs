@@ -117,7 +117,12 @@ fn programs_read_a_state() {
     let text = written(|out| views::state_json::write_state(&state(), out));
     let json: serde_json::Value = serde_json::from_str(&text).unwrap();
     let module = &json["values"]["root_module"];
-    let c = module["resources"].as_array().unwrap().iter().find(|r| r["name"] == "c").unwrap();
+    let c = module["resources"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .find(|resource| resource["name"] == "c")
+        .unwrap();
     assert_eq!(c["depends_on"], serde_json::json!(["x_vm.a", "x_vm.b"]));
     assert_eq!(
         c["sensitive_values"],

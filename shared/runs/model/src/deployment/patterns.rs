@@ -181,7 +181,9 @@ fn merge(base: &mut Value, other: Value, levels: &dyn Fn(&str) -> usize) {
             for (key, value) in other {
                 match (base.get_mut(&key), levels(&key).checked_sub(1)) {
                     (Some(old), Some(deeper)) => merge(old, value, &|_| deeper),
-                    _ => drop(base.insert(key, value)),
+                    _ => {
+                        base.insert(key, value);
+                    }
                 }
             }
         }
@@ -192,8 +194,16 @@ fn merge(base: &mut Value, other: Value, levels: &dyn Fn(&str) -> usize) {
 fn substitute(value: &mut Value, environment: &str) {
     match value {
         Value::String(text) => *text = text.replace(PLACEHOLDER, environment),
-        Value::Array(items) => items.iter_mut().for_each(|item| substitute(item, environment)),
-        Value::Table(table) => table.iter_mut().for_each(|(_, item)| substitute(item, environment)),
+        Value::Array(items) => {
+            for item in items {
+                substitute(item, environment);
+            }
+        }
+        Value::Table(table) => {
+            for (_, item) in table {
+                substitute(item, environment);
+            }
+        }
         _ => {}
     }
 }

@@ -112,7 +112,7 @@ impl Ledger {
             }
             return;
         }
-        self.note_overtaken(&open.run);
+        self.record_overtaken(&open.run);
         if ending.was_stopped {
             self.place_hold(HoldReason::Stopped { run: open.run.clone() }, Some(ending.now));
         } else {
@@ -140,7 +140,7 @@ impl Ledger {
         let Some(commit) = &open.commit else { return };
         let undoes = open.rollback.is_some() && (open.is_behind || self.goes_back(open.reach));
         if outcome == Outcome::PartlyApplied {
-            self.note_undone_pushes(open);
+            self.record_undone_pushes(open);
         }
         for change in &mut self.changes {
             let is_included = open.reach.touches(change);
@@ -172,8 +172,8 @@ impl Ledger {
         };
         let reach = open.reach;
         let is_empty = outcome == Outcome::Unchanged;
-        self.note_undone_pushes(open);
-        self.note_missed_pushes(open, is_empty);
+        self.record_undone_pushes(open);
+        self.record_missed_pushes(open, is_empty);
         if is_empty && self.goes_back(reach) && self.applied.is_some() {
             return;
         }

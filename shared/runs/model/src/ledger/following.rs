@@ -30,7 +30,7 @@ fn files_for<'m>(estate: Follower<'_>, step: &'m Move) -> Cow<'m, ChangedPaths> 
 impl Ledger {
     /// How a further change of these files affects an estate with these `paths`.
     pub fn impact(&self, paths: &[String], changed: &ChangedPaths) -> Impact {
-        if paths.is_empty() || !self.uses.own(paths, changed).is_empty() {
+        if paths.is_empty() || !self.uses.own_changes(paths, changed).is_empty() {
             Impact::Affected
         } else if changed.is_empty() || self.knows_all_files() {
             Impact::Unaffected
@@ -46,7 +46,9 @@ impl Ledger {
 
     /// Those of these files that the estate is known to use, other than `plumb.toml`.
     pub fn own_files(&self, paths: &[String], changed: &ChangedPaths) -> ChangedPaths {
-        self.uses.own(paths, changed).without(&ChangedPaths::from_iter([project_settings::FILE]))
+        self.uses
+            .own_changes(paths, changed)
+            .without(&ChangedPaths::from_iter([project_settings::FILE]))
     }
 
     pub fn has_used(&self, changed: &ChangedPaths) -> bool {
@@ -143,7 +145,7 @@ impl Ledger {
             _ if changed.is_empty() => return None,
             _ => Impact::Unknown,
         };
-        let files = self.uses.own(estate.paths, &changed);
+        let files = self.uses.own_changes(estate.paths, &changed);
         let mut change = Change {
             before: Some(step.before.clone()),
             commit: step.after.clone(),
@@ -267,7 +269,7 @@ impl Ledger {
             }
             let mut changed = std::mem::take(&mut change.other_files);
             changed.add(&change.files);
-            let used = self.uses.own(&self.paths, &changed);
+            let used = self.uses.own_changes(&self.paths, &changed);
             // A directory in a shortened list shows only that a used file may have changed.
             let is_vague = change.is_shortened && change.files.is_empty() && !used.is_empty();
             change.files = if change.is_shortened { change.files.within(&used) } else { used };

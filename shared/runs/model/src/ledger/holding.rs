@@ -92,7 +92,9 @@ impl Ledger {
         if applies_branch {
             // Runs in flight lack a commit that the ledger has not reached, so none is the exit.
             if run.commit.as_deref().is_some_and(|commit| self.reach_of_commit(commit).is_none()) {
-                self.runs.iter_mut().for_each(|open| open.is_behind = true);
+                for open in &mut self.runs {
+                    open.is_behind = true;
+                }
             }
             self.place_hold(reason, Some(now));
         }

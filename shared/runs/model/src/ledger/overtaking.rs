@@ -50,7 +50,7 @@ impl Ledger {
         self.overtaken.contains(run)
     }
 
-    pub(super) fn note_overtaken(&mut self, run: &RunId) {
+    pub(super) fn record_overtaken(&mut self, run: &RunId) {
         self.overtaken.push(run.clone());
         self.overtaken.drain(..self.overtaken.len().saturating_sub(MAX_OVERTAKEN_RUNS));
     }

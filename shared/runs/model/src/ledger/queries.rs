@@ -237,7 +237,9 @@ impl Ledger {
             self.changes.iter().take_while(|change| change.state == State::Applied).count();
         self.changes.drain(..applied.saturating_sub(1));
         self.commits.drain(..self.commits.len().saturating_sub(ABRIDGED_COMMITS));
-        self.runs.iter_mut().for_each(|open| open.files = Files::default());
+        for open in &mut self.runs {
+            open.files = Files::default();
+        }
         self.current_plans.clear();
         self
     }

@@ -195,7 +195,9 @@ impl ReleasedLedger {
             add_hold(&mut ledger, reason, since);
         }
         self.add_runs(&mut ledger, related);
-        related.current_plans.iter().for_each(|run| ledger.begin_plan(run));
+        for run in &related.current_plans {
+            ledger.begin_plan(run);
+        }
         add_overrides(&mut ledger, related);
         if let Some((base, until)) = &related.unaffected
             && ledger.position.as_ref() == Some(base)
@@ -368,7 +370,9 @@ fn add_hold(ledger: &mut Ledger, reason: HoldReason, since: Option<i64>) {
         last.may_rewind |= is_forced;
     }
     if reason == HoldReason::Unconfirmed {
-        ledger.changes.iter_mut().for_each(|change| change.is_expected = false);
+        for change in &mut ledger.changes {
+            change.is_expected = false;
+        }
     } else {
         ledger.place_hold(reason, since);
     }

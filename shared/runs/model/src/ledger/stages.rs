@@ -64,7 +64,7 @@ fn fixes_of(files: &ChangedPaths, pushes: &[(&str, ChangedPaths)]) -> Vec<(Strin
 }
 
 /// Replaces the note about a push with `new`.
-fn note_push(missed: &mut Vec<MissedPush>, push: &str, files: &ChangedPaths, new: MissedPush) {
+fn record_push(missed: &mut Vec<MissedPush>, push: &str, files: &ChangedPaths, new: MissedPush) {
     let old = missed.extract_if(.., |old| old.push == push).last();
     // A push that passes is listed only to correct an earlier note.
     if old.is_some() || new.is_dropped || !new.fixes.is_empty() {
@@ -93,7 +93,7 @@ impl MissedPush {
 impl Ledger {
     /// Notes the missed pushes whose files the estate may have lost again, because a run's commit
     /// lacks a push that was in place. Call it before the states of the changes are updated.
-    pub(super) fn note_undone_pushes(&mut self, open: &OpenRun) {
+    pub(super) fn record_undone_pushes(&mut self, open: &OpenRun) {
         let lacked = self.changes.iter().filter(|change| !open.reach.contains(change));
         let undone = pushes(lacked.filter(|change| change.is_in_place()));
         for old in &mut self.missed {
@@ -110,7 +110,7 @@ impl Ledger {
     }
 
     /// Call it before the changes of a successful run are marked as applied.
-    pub(super) fn note_missed_pushes(&mut self, open: &OpenRun, is_empty: bool) {
+    pub(super) fn record_missed_pushes(&mut self, open: &OpenRun, is_empty: bool) {
         let reach = open.reach;
         // A part of a merge may already have changed an earlier push's files.
         let touched = self.changes.iter().filter(|change| reach.touches(change));
@@ -129,7 +129,7 @@ impl Ledger {
                 let is_dropped =
                     is_empty || fixes.is_empty() || !self.unused_by(open, &files).is_empty();
                 let note = MissedPush { is_dropped, fixes, ..MissedPush::default() };
-                note_push(&mut missed, push, &files, note);
+                record_push(&mut missed, push, &files, note);
             }
         }
         for (index, (push, files)) in brought.iter().enumerate().rev().skip(1).rev() {
@@ -142,12 +142,12 @@ impl Ledger {
                 if may_be_restored { Vec::from_iter(open.commit.clone()) } else { Vec::new() };
             let note =
                 MissedPush { is_dropped, fixes, unused, retried_at, ..MissedPush::default() };
-            note_push(&mut missed, push, files, note);
+            record_push(&mut missed, push, files, note);
         }
         if reach.part_of.is_none()
             && let Some((push, files)) = pushes(reach.contained(&self.changes)).last()
         {
-            note_push(&mut missed, push, files, MissedPush::default());
+            record_push(&mut missed, push, files, MissedPush::default());
         }
         self.missed = missed;
     }

@@ -49,7 +49,7 @@ impl Files {
 
 impl Uses {
     /// Those of the `changed` files that an estate with these `paths` is known to use.
-    pub(super) fn own(&self, paths: &[String], changed: &ChangedPaths) -> ChangedPaths {
+    pub(super) fn own_changes(&self, paths: &[String], changed: &ChangedPaths) -> ChangedPaths {
         let mut own_paths = self.used_by(&self.files, changed);
         for path in paths.iter().map(|path| normalize(Path::new(path))) {
             let counts = |file: &&str| Path::new(file) == path || !self.is_foreign(file);

@@ -20,6 +20,7 @@ use crate::reference::Mode;
 use engine_model::record_format::key::EstateName;
 use engine_model::saved_plan::SavedPlan;
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
 
 /// The request header with the secret of a [`Grant`].
 pub const HEADER: &str = "plumb-trial";
@@ -94,7 +95,11 @@ impl Stage {
         RunOptions {
             variables: variables.collect(),
             new_estate: matches!(self, Stage::Preview | Stage::Create),
-            replace: (self == Stage::LongRunner).then(|| ADDRESS.to_owned()).into_iter().collect(),
+            replace: if self == Stage::LongRunner {
+                BTreeSet::from([ADDRESS.to_owned()])
+            } else {
+                BTreeSet::new()
+            },
             destroy: self == Stage::Destroy,
             ..RunOptions::default()
         }

@@ -55,7 +55,9 @@ fn a_part_of_a_fix_for_staging_alone_does_not_pass_the_missed_push() {
         apply(&mut production, "production", log, "start");
         push(log, "both", &["staging", "production"]);
         push(log, "merge", &["staging"]);
-        applied.iter().for_each(|commit| apply(&mut staging, "staging", log, commit));
+        for commit in applied {
+            apply(&mut staging, "staging", log, commit);
+        }
         push(log, "last", &["staging"]);
         apply(&mut staging, "staging", log, "last");
 

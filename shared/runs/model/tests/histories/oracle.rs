@@ -248,7 +248,7 @@ impl Oracle {
     /// A failed apply has changed the first object of its plan.
     pub(crate) fn partly_applied(&mut self, stage: Stage, run: &Shown) {
         let wanted = self.result(stage, run);
-        self.note_undoing(stage, run);
+        self.record_undoing(stage, run);
         let estate = &mut self.estates[stage as usize];
         if let Some((old, new)) = estate.objects.iter_mut().zip(wanted).find(|(a, b)| **a != *b) {
             *old = new;
@@ -261,7 +261,7 @@ impl Oracle {
         let wanted = self.wanted(stage, run);
         let result = self.result(stage, run);
         if result != wanted {
-            self.note_undoing(stage, run);
+            self.record_undoing(stage, run);
             self.estates[stage as usize].objects = result;
             return;
         }
@@ -280,7 +280,7 @@ impl Oracle {
             estate.disturbed.take_if(|time| run.commit == git.head && run.started >= *time);
         }
         if !is_empty || run.destroys {
-            self.note_undoing(stage, run);
+            self.record_undoing(stage, run);
         }
         let estate = &mut self.estates[stage as usize];
         estate.objects = wanted;
@@ -297,7 +297,7 @@ impl Oracle {
         }
     }
 
-    fn note_undoing(&mut self, stage: Stage, run: &Shown) {
+    fn record_undoing(&mut self, stage: Stage, run: &Shown) {
         let applied = self.estates[stage as usize].commit;
         let goes_back = !self.git.contains(run.commit, applied);
         if run.destroys || (run.is_old && goes_back && !self.is_like_head(stage, run.commit)) {

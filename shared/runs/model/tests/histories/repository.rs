@@ -113,7 +113,9 @@ impl Repository {
         match edit {
             Edit::Change(files) => self.commit(head, head, files),
             Edit::Commits(files) => {
-                files.iter().for_each(|file| self.commit(self.head, self.head, &[*file]));
+                for file in files {
+                    self.commit(self.head, self.head, &[*file]);
+                }
             }
             Edit::Revert(files) => self.commit(head, parent?, files),
             Edit::Reset => self.head = parent?,

@@ -358,12 +358,12 @@ impl<'a> InputReader<'a> {
     ) -> Result<BTreeMap<String, InputText>, SecretError> {
         let mut texts = BTreeMap::new();
         for (name, input) in inputs {
-            texts.insert(name.clone(), self.one(input).await?);
+            texts.insert(name.clone(), self.read_input(input).await?);
         }
         Ok(texts)
     }
 
-    async fn one(&mut self, input: &Input) -> Result<InputText, SecretError> {
+    async fn read_input(&mut self, input: &Input) -> Result<InputText, SecretError> {
         Ok(InputText::Secret(match input {
             Input::Plain(text) => return Ok(InputText::Plain(text.clone())),
             Input::Secret { secret, key: None } => self.secret(secret).await?,

@@ -38,9 +38,13 @@ impl<'a> MirroredArchive<'a> {
             .iter()
             .filter_map(|ArtifactEntry { key, size }| {
                 let rest = key.as_str().strip_prefix(self.key.as_str())?;
-                let mirror = self.mirror;
-                let companions = Vec::new();
-                Some((rest, MirroredArchive { mirror, key: key.clone(), size: *size, companions }))
+                let companion = MirroredArchive {
+                    mirror: self.mirror,
+                    key: key.clone(),
+                    size: *size,
+                    companions: Vec::new(),
+                };
+                Some((rest, companion))
             })
             .collect()
     }

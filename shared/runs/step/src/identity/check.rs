@@ -22,7 +22,7 @@ impl Identities {
     pub fn check(&self, saved: &SavedPlan, configuration: &Configuration) -> Diagnostics {
         let usage = Usage::from_plan(saved);
         let mut diagnostics = Diagnostics::new();
-        let outputs = Usage::of_outputs(saved);
+        let outputs = Usage::for_outputs(saved);
         for source in &CALLER_SOURCES {
             diagnostics.extend(self.check_unknown_caller(&usage, configuration, source));
             diagnostics.extend(self.check_unknown_caller(&outputs, configuration, source));
@@ -51,7 +51,7 @@ impl Identities {
             reads.retain(|read| !read.is_deferred());
             let arns: BTreeSet<_> = reads.iter().filter_map(|read| read.text("arn")).collect();
             reads.extend(contexts(usage, |arn| arns.contains(arn)));
-            usage.of_values(&reads, source.attributes)
+            usage.value_uses(&reads, source.attributes)
         };
         let replace = "Replace it with the value for the identity that applies, for example from \
                        a variable. If a module reads it, set the module's input for that identity, \
@@ -145,7 +145,7 @@ fn check_placeholders<'p>(
     let mut without_id = reads.to_vec();
     without_id.retain(|read| read.text("issuer_id") == Some(UNKNOWN_ROLE_ID));
     diagnostics.extend(unknown(
-        &usage.of_placeholder(&without_id, &["issuer_id"], UNKNOWN_ROLE_ID),
+        &usage.placeholder_uses(&without_id, &["issuer_id"], UNKNOWN_ROLE_ID),
         &format!(
             "The planning role could not read the applying role {role}. Allow it iam:GetRole on \
              that role, which must be in the same account, or replace the value with a variable \
@@ -154,7 +154,7 @@ fn check_placeholders<'p>(
     ));
     if !planning.is_same(applying) {
         diagnostics.extend(unknown(
-            &usage.of_placeholder(reads, &["user_id"], UNKNOWN_ROLE_ID),
+            &usage.placeholder_uses(reads, &["user_id"], UNKNOWN_ROLE_ID),
             &format!(
                 "It contains the unique ID of the applying role {role}, which only that role's own \
                  sessions report. Replace it with issuer_arn or issuer_id of an \
@@ -164,7 +164,7 @@ fn check_placeholders<'p>(
     }
     if *owner == RoleOwner::Function && !diagnostics.iter().any(Diagnostic::is_error) {
         diagnostics.extend(unknown(
-            &usage.of_placeholder(reads, &SESSION_ATTRIBUTES, FIXED_SESSION),
+            &usage.placeholder_uses(reads, &SESSION_ATTRIBUTES, FIXED_SESSION),
             &format!(
                 "It contains the name of the apply's session, which Lambda or CodeBuild chooses. \
                  Replace it with issuer_arn or issuer_name of an {SESSION_CONTEXT} data source, or \
@@ -185,21 +185,22 @@ fn report_applying_role<'p>(
     if planning.account != applying.account {
         attributes.extend(["account_id", "id"]);
     }
-    let mut used = usage.of_values(reads, &attributes).reaching;
+    let mut used = usage.value_uses(reads, &attributes).reaching;
     if used.is_empty() {
         let mut planned = reads.to_vec();
         planned.retain(|read| !read.only_configures());
-        used = usage.of_values(&planned, &attributes).read;
+        used = usage.value_uses(&planned, &attributes).read;
     }
-    (!used.is_empty() && !planning.is_same(applying)).then(|| {
-        let detail = format!(
-            "A change reads {}. The configuration was given the role that will apply, {}, instead \
+    if used.is_empty() || planning.is_same(applying) {
+        return None;
+    }
+    let detail = format!(
+        "A change reads {}. The configuration was given the role that will apply, {}, instead \
              of the role that made this plan.",
-            list(&used),
-            applying.arn
-        );
-        Diagnostic::warning("This plan uses the applying role's identity", detail)
-    })
+        list(&used),
+        applying.arn
+    );
+    Some(Diagnostic::warning("This plan uses the applying role's identity", detail))
 }
 
 /// An output changes no infrastructure, so a placeholder in one is only a warning.
@@ -216,15 +217,16 @@ fn check_outputs(saved: &SavedPlan) -> Option<Diagnostic> {
         })
         .map(|(name, _)| format!("output.{name}"))
         .collect();
-    (!names.is_empty()).then(|| {
-        let detail = format!(
-            "The caller's session name or unique ID is a placeholder in {}, so that it is the same \
+    if names.is_empty() {
+        return None;
+    }
+    let detail = format!(
+        "The caller's session name or unique ID is a placeholder in {}, so that it is the same \
              in every run. To grant access with it, use issuer_arn of an {SESSION_CONTEXT} data \
              source instead.",
-            list(&names)
-        );
-        Diagnostic::warning("An output has a placeholder for the caller", detail)
-    })
+        list(&names)
+    );
+    Some(Diagnostic::warning("An output has a placeholder for the caller", detail))
 }
 
 /// An error if an attribute reaches a change, or a warning if one is only known to be read.
@@ -234,26 +236,28 @@ fn unknown(Uses { reaching, read }: &Uses, reason_and_remedy: &str) -> Option<Di
         let detail = format!("A change depends on {}. {reason_and_remedy}", list(reaching));
         return Some(Diagnostic::error(SUMMARY, detail));
     }
-    (!read.is_empty()).then(|| {
-        let detail = format!(
-            "This plan reads {}, and the apply will be refused if that alters a change. \
+    if read.is_empty() {
+        return None;
+    }
+    let detail = format!(
+        "This plan reads {}, and the apply will be refused if that alters a change. \
              {reason_and_remedy}",
-            list(read)
-        );
-        Diagnostic::warning(SUMMARY, detail)
-    })
+        list(read)
+    );
+    Some(Diagnostic::warning(SUMMARY, detail))
 }
 
 /// An output changes no infrastructure, and is often only informative, so this is a warning.
 fn unknown_in_output(uses: &Uses, reason_and_remedy: &str) -> Option<Diagnostic> {
-    (!uses.reaching.is_empty()).then(|| {
-        let detail = format!(
-            "An output contains {}, which identifies the caller of this plan. Do not grant access \
+    if uses.reaching.is_empty() {
+        return None;
+    }
+    let detail = format!(
+        "An output contains {}, which identifies the caller of this plan. Do not grant access \
              with that output. {reason_and_remedy}",
-            list(&uses.reaching)
-        );
-        Diagnostic::warning("An output names the planning identity", detail)
-    })
+        list(&uses.reaching)
+    );
+    Some(Diagnostic::warning("An output names the planning identity", detail))
 }
 
 fn list(names: &[String]) -> String {

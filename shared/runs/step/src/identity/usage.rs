@@ -104,7 +104,7 @@ impl<'p> Usage<'p> {
     }
 
     /// The read set does not cover outputs, so every identity that the plan has read counts.
-    pub(super) fn of_outputs(saved: &'p SavedPlan) -> Usage<'p> {
+    pub(super) fn for_outputs(saved: &'p SavedPlan) -> Usage<'p> {
         static WHOLE: LookedAt = LookedAt::Whole;
         Usage::new(
             saved,
@@ -139,7 +139,7 @@ impl<'p> Usage<'p> {
 
     /// The uses of attributes with real values. One reaches a change if the change contains its
     /// value.
-    pub(super) fn of_values(&self, reads: &[&IdentityRead<'p>], attributes: &[&str]) -> Uses {
+    pub(super) fn value_uses(&self, reads: &[&IdentityRead<'p>], attributes: &[&str]) -> Uses {
         Uses {
             reaching: select(reads, attributes, |read, attribute| {
                 read.covers(attribute)
@@ -151,7 +151,7 @@ impl<'p> Usage<'p> {
 
     /// The uses of attributes that contain a placeholder. One also counts as reaching a change if
     /// an unknown value may hide it.
-    pub(super) fn of_placeholder(
+    pub(super) fn placeholder_uses(
         &self,
         reads: &[&IdentityRead<'p>],
         attributes: &[&str],

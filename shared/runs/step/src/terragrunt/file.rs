@@ -177,9 +177,15 @@ struct File<'a> {
 
 impl<'a> File<'a> {
     fn new(reader: &'a Reader<'a>, path: &'a Path, directory: &'a Path, body: &'a Body) -> Self {
-        let parents = Vec::new();
-        let include = Value::dynamic();
-        File { reader, path, directory, body, parents, include, locals: RefCell::default() }
+        File {
+            reader,
+            path,
+            directory,
+            body,
+            parents: Vec::new(),
+            include: Value::dynamic(),
+            locals: RefCell::default(),
+        }
     }
 
     fn settings(&self) -> Object {

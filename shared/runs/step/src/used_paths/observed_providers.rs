@@ -106,7 +106,9 @@ impl Provider for ObservedProvider {
         &self,
         request: CallFunctionRequest,
     ) -> Result<Result<Value, FunctionError>, ProviderError> {
-        request.arguments.iter().for_each(|argument| self.recorder.add_arguments(argument));
+        for argument in &request.arguments {
+            self.recorder.add_arguments(argument);
+        }
         self.provider.call_function(request).await
     }
 

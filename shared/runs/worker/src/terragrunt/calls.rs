@@ -73,7 +73,9 @@ impl Calls {
         loop {
             match listener.accept().await {
                 // If the connection breaks, the caller fails and Terragrunt reports that.
-                Ok((stream, _)) => drop(self.serve_one(stream).await),
+                Ok((stream, _)) => {
+                    let _ = self.serve_one(stream).await;
+                }
                 Err(error) => return error,
             }
         }

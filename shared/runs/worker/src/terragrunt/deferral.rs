@@ -43,7 +43,7 @@ impl Deferral {
         Ok((!awaited.is_empty()).then_some(Deferral { awaited, lacks_output }))
     }
 
-    pub(super) fn note(&self, inputs: &EstateInputs) {
+    pub(super) fn record_awaited(&self, inputs: &EstateInputs) {
         if let Some(overlay) = &inputs.overlay {
             overlay.upstream.record_awaited(self.awaited.iter().cloned());
         }

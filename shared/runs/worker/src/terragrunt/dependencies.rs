@@ -161,7 +161,9 @@ pub(crate) async fn check(
     for planned in dependencies {
         match planned.read(states, checkout, workspace).await {
             Ok(now) => {
-                now.outputs.values().for_each(|output| redactor.add_marked(output));
+                for output in now.outputs.values() {
+                    redactor.add_marked(output);
+                }
                 verdicts.extend(planned.verdicts(&now.dependency));
             }
             Err(problem) => verdicts.push(stale(problem)),

@@ -55,8 +55,8 @@ impl UnitFiles {
     ) -> Result<UnitFiles, String> {
         let discovered: Vec<DiscoveredUnit> =
             serde_json::from_slice(find_output).unwrap_or_default();
-        let own = discovered.into_iter().find(|file| file.path == Path::new("."));
-        let own_unit = own.ok_or("`terragrunt find` does not list it. Check that it has a terragrunt.hcl, and that no filter excludes it")?;
+        let own_entry = discovered.into_iter().find(|file| file.path == Path::new("."));
+        let own_unit = own_entry.ok_or("`terragrunt find` does not list it. Check that it has a terragrunt.hcl, and that no filter excludes it")?;
         let resolve = |path: PathBuf| normalize(&unit.join(path));
         let rendered: BTreeSet<PathBuf> = OWN_FILES
             .map(PathBuf::from)
@@ -67,7 +67,7 @@ impl UnitFiles {
         Ok(UnitFiles::new(&rendered, own_unit.reading.into_iter().map(resolve).collect(), checkout))
     }
 
-    pub(super) fn of_parsed(unit: &Unit) -> UnitFiles {
+    pub(super) fn from_parsed(unit: &Unit) -> UnitFiles {
         let own_files = OWN_FILES.map(|name| unit.directory.join(name));
         let rendered = unit.includes.iter().flatten().cloned().chain(own_files).collect();
         let read = unit.read.iter().filter(|path| path.starts_with(&unit.root));

@@ -98,7 +98,7 @@ pub(crate) async fn run(
     let json = terragrunt.output(step, "terragrunt render --json --write --out \"$0\"").await;
     let deferral = Deferral::find(step, &mut terragrunt, bundle, json.is_ok()).await?;
     if let Some(deferral) = deferral.as_ref().filter(|deferral| !deferral.lacks_output) {
-        deferral.note(inputs);
+        deferral.record_awaited(inputs);
         return Ok(None);
     }
     let rendered = Rendered::parse(&json?).map_err(refusal)?;
@@ -118,7 +118,7 @@ pub(crate) async fn run(
     terragrunt.run(step, &["terragrunt", "run", "--", "plan"]).await?;
     // Only `run` fails for an undefined output. Here the unit has a fallback for it.
     if let Some(deferral) = deferral {
-        deferral.note(inputs);
+        deferral.record_awaited(inputs);
         return Ok(None);
     }
     let mut calls = terragrunt.calls;
@@ -137,14 +137,16 @@ pub(crate) async fn run(
     unit.sources = files.paths;
     unit.sources
         .extend(source.map(|source| bundle.directory.join(source)).filter(|path| path.is_dir()));
-    unit.sources.extend(pinned.follows(&settings.branch).then(|| bundle.root.clone()));
+    if pinned.follows(&settings.branch) {
+        unit.sources.push(bundle.root.clone());
+    }
     Ok(Some((unit, warning.into_iter().collect())))
 }
 
 /// The reasons for which [`run`] would refuse a unit, as far as its files show them.
 pub(crate) fn refusals_by_parsing(unit: &ParsedUnit, settings: &DeployedEstate) -> Vec<String> {
-    let mut refusals = Rendered::of_parsed(unit).refusals(false);
-    refusals.extend(UnitFiles::of_parsed(unit).check(&differing_variables(settings)).err());
+    let mut refusals = Rendered::from_parsed(unit).refusals(false);
+    refusals.extend(UnitFiles::from_parsed(unit).check(&differing_variables(settings)).err());
     refusals
 }
 

@@ -119,12 +119,15 @@ impl<'a> Terragrunt<'a> {
             ran = program.run(step.environment) => ran?,
             error = self.calls.serve(&self.listener) => return Err(machine(error)),
         };
-        self.calls
+        for output in self
+            .calls
             .outputs
             .values()
             .flat_map(|read| read.outputs.values())
             .chain(&self.calls.replaced)
-            .for_each(|output| step.redactor.add_marked(output));
+        {
+            step.redactor.add_marked(output);
+        }
         let finished = outcome.redact(&step.redactor);
         let remedy = match finished.end {
             End::Success => {

@@ -120,7 +120,7 @@ impl Rendered {
     }
 
     /// The settings that parsing has found. A block whose effect is unknown is left out.
-    pub(super) fn of_parsed(unit: &Unit) -> Rendered {
+    pub(super) fn from_parsed(unit: &Unit) -> Rendered {
         let hooks = |kind: &str| {
             let blocks = unit.blocks(&["terraform", kind]).into_iter();
             Some(blocks.filter_map(|(name, block)| Some((name, parse_hook(&block)?))).collect())

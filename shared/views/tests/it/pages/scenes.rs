@@ -107,7 +107,12 @@ fn changed(change: Changed<'_>) -> Json {
 
 fn policy(actions: &[&str], resource: &str) -> String {
     json!({"Version": "2012-10-17", "Statement": [
-        {"Sid": "Logs", "Effect": "Allow", "Action": ["logs:CreateLogStream", "logs:PutLogEvents"], "Resource": "*"},
+        {
+            "Sid": "Logs",
+            "Effect": "Allow",
+            "Action": ["logs:CreateLogStream", "logs:PutLogEvents"],
+            "Resource": "*",
+        },
         {"Sid": "Objects", "Effect": "Allow", "Action": actions, "Resource": resource},
     ]})
     .to_string()
@@ -126,10 +131,29 @@ pub(super) fn plan() -> Plan {
             ty: "aws_db_instance",
             name: "orders",
             actions: &["delete", "create"],
-            before: json!({"id": "orders", "identifier": "orders", "engine_version": "15.4", "storage_encrypted": false, "instance_class": "db.r6g.large", "password": "hunter2-hunter2", "endpoint": "orders.eu-west-1.rds.amazonaws.com"}),
-            after: json!({"identifier": "orders", "engine_version": "16.3", "storage_encrypted": true, "instance_class": "db.r6g.large", "password": "hunter3-hunter3"}),
+            before: json!({
+                "id": "orders",
+                "identifier": "orders",
+                "engine_version": "15.4",
+                "storage_encrypted": false,
+                "instance_class": "db.r6g.large",
+                "password": "hunter2-hunter2",
+                "endpoint": "orders.eu-west-1.rds.amazonaws.com",
+            }),
+            after: json!({
+                "identifier": "orders",
+                "engine_version": "16.3",
+                "storage_encrypted": true,
+                "instance_class": "db.r6g.large",
+                "password": "hunter3-hunter3",
+            }),
             unknown: json!({"id": true, "endpoint": true}),
-            more: json!({"replace_paths": [["storage_encrypted"]], "action_reason": "replace_because_cannot_update", "before_sensitive": {"password": true}, "after_sensitive": {"password": true}}),
+            more: json!({
+                "replace_paths": [["storage_encrypted"]],
+                "action_reason": "replace_because_cannot_update",
+                "before_sensitive": {"password": true},
+                "after_sensitive": {"password": true},
+            }),
             ..Changed::default()
         }),
         changed(Changed {
@@ -137,7 +161,12 @@ pub(super) fn plan() -> Plan {
             ty: "aws_s3_bucket",
             name: "exports",
             actions: &["delete"],
-            before: json!({"id": "acme-exports", "bucket": "acme-exports", "arn": "arn:aws:s3:::acme-exports", "tags": {"team": "shop"}}),
+            before: json!({
+                "id": "acme-exports",
+                "bucket": "acme-exports",
+                "arn": "arn:aws:s3:::acme-exports",
+                "tags": {"team": "shop"},
+            }),
             after: Json::Null,
             more: json!({"action_reason": "delete_because_no_resource_config"}),
             ..Changed::default()
@@ -147,8 +176,18 @@ pub(super) fn plan() -> Plan {
             ty: "aws_iam_role_policy",
             name: "task",
             actions: &["update"],
-            before: json!({"id": "task:shop", "name": "shop", "role": "task", "policy": policy(&["s3:GetObject"], "arn:aws:s3:::acme-exports/*")}),
-            after: json!({"id": "task:shop", "name": "shop", "role": "task", "policy": policy(&["s3:GetObject", "s3:PutObject"], "arn:aws:s3:::acme-archive/*")}),
+            before: json!({
+                "id": "task:shop",
+                "name": "shop",
+                "role": "task",
+                "policy": policy(&["s3:GetObject"], "arn:aws:s3:::acme-exports/*"),
+            }),
+            after: json!({
+                "id": "task:shop",
+                "name": "shop",
+                "role": "task",
+                "policy": policy(&["s3:GetObject", "s3:PutObject"], "arn:aws:s3:::acme-archive/*"),
+            }),
             ..Changed::default()
         }),
         changed(Changed {
@@ -156,12 +195,38 @@ pub(super) fn plan() -> Plan {
             ty: "aws_security_group",
             name: "web",
             actions: &["update"],
-            before: json!({"id": "sg-0a1", "name": "web", "vpc_id": "vpc-1", "tags": {"team": "shop"}, "ingress": [
-                {"description": "https", "from_port": 443, "to_port": 443, "protocol": "tcp", "cidr_blocks": ["10.0.0.0/8"]},
-                {"description": "metrics", "from_port": 9100, "to_port": 9100, "protocol": "tcp", "cidr_blocks": ["10.0.0.0/8"]}]}),
-            after: json!({"id": "sg-0a1", "name": "web", "vpc_id": "vpc-1", "tags": {"team": "shop", "tier": "web"}, "ingress": [
-                {"description": "https", "from_port": 443, "to_port": 443, "protocol": "tcp", "cidr_blocks": ["0.0.0.0/0"]},
-                {"description": "metrics", "from_port": 9100, "to_port": 9100, "protocol": "tcp", "cidr_blocks": ["10.0.0.0/8"]}]}),
+            before: json!({
+                "id": "sg-0a1",
+                "name": "web",
+                "vpc_id": "vpc-1",
+                "tags": {"team": "shop"},
+                "ingress": [
+                    {
+                        "description": "https", "from_port": 443, "to_port": 443,
+                        "protocol": "tcp", "cidr_blocks": ["10.0.0.0/8"],
+                    },
+                    {
+                        "description": "metrics", "from_port": 9100, "to_port": 9100,
+                        "protocol": "tcp", "cidr_blocks": ["10.0.0.0/8"],
+                    },
+                ],
+            }),
+            after: json!({
+                "id": "sg-0a1",
+                "name": "web",
+                "vpc_id": "vpc-1",
+                "tags": {"team": "shop", "tier": "web"},
+                "ingress": [
+                    {
+                        "description": "https", "from_port": 443, "to_port": 443,
+                        "protocol": "tcp", "cidr_blocks": ["0.0.0.0/0"],
+                    },
+                    {
+                        "description": "metrics", "from_port": 9100, "to_port": 9100,
+                        "protocol": "tcp", "cidr_blocks": ["10.0.0.0/8"],
+                    },
+                ],
+            }),
             ..Changed::default()
         }),
         changed(Changed {
@@ -177,19 +242,46 @@ pub(super) fn plan() -> Plan {
     ];
     for (i, before) in [("t3.small", "1.41.0"), ("t3.small", "1.41.0")].iter().enumerate() {
         changes.push(changed(Changed {
-            module: "module.service", ty: "aws_instance", name: "web", index: json!(i),
+            module: "module.service",
+            ty: "aws_instance",
+            name: "web",
+            index: json!(i),
             actions: &["update"],
-            before: json!({"id": format!("i-0{i}"), "ami": "ami-0c1", "instance_type": before.0, "subnet_id": format!("subnet-{i}"), "private_ip": "10.0.1.7", "user_data": script(before.1), "tags": {"team": "shop"}}),
-            after: json!({"id": format!("i-0{i}"), "ami": "ami-0c1", "instance_type": "t3.large", "subnet_id": format!("subnet-{i}"), "private_ip": "10.0.1.7", "user_data": script("1.42.0"), "tags": {"team": "shop"}}),
+            before: json!({
+                "id": format!("i-0{i}"),
+                "ami": "ami-0c1",
+                "instance_type": before.0,
+                "subnet_id": format!("subnet-{i}"),
+                "private_ip": "10.0.1.7",
+                "user_data": script(before.1),
+                "tags": {"team": "shop"},
+            }),
+            after: json!({
+                "id": format!("i-0{i}"),
+                "ami": "ami-0c1",
+                "instance_type": "t3.large",
+                "subnet_id": format!("subnet-{i}"),
+                "private_ip": "10.0.1.7",
+                "user_data": script("1.42.0"),
+                "tags": {"team": "shop"},
+            }),
             ..Changed::default()
         }));
     }
     for (i, zone) in ["eu-west-1a", "eu-west-1b", "eu-west-1c"].iter().enumerate() {
         changes.push(changed(Changed {
-            module: "module.network", ty: "aws_subnet", name: "public", index: json!(zone),
+            module: "module.network",
+            ty: "aws_subnet",
+            name: "public",
+            index: json!(zone),
             actions: &["create"],
             before: Json::Null,
-            after: json!({"vpc_id": "vpc-1", "cidr_block": format!("10.0.{i}.0/24"), "availability_zone": zone, "tags": {"tier": "public"}}),
+            after: json!({
+                "vpc_id": "vpc-1",
+                "cidr_block": format!("10.0.{i}.0/24"),
+                "availability_zone": zone,
+                "tags": {"tier": "public"},
+            }),
             unknown: json!({"id": true}),
             ..Changed::default()
         }));
@@ -199,8 +291,18 @@ pub(super) fn plan() -> Plan {
         "resource_drift": [changed(Changed {
             module: "module.network", ty: "aws_subnet", name: "private", index: json!("eu-west-1a"),
             actions: &["update"],
-            before: json!({"id": "subnet-9", "vpc_id": "vpc-1", "cidr_block": "10.0.8.0/24", "tags": {"tier": "private"}}),
-            after: json!({"id": "subnet-9", "vpc_id": "vpc-1", "cidr_block": "10.0.8.0/24", "tags": {"tier": "private", "owner": "by hand"}}),
+            before: json!({
+                "id": "subnet-9",
+                "vpc_id": "vpc-1",
+                "cidr_block": "10.0.8.0/24",
+                "tags": {"tier": "private"},
+            }),
+            after: json!({
+                "id": "subnet-9",
+                "vpc_id": "vpc-1",
+                "cidr_block": "10.0.8.0/24",
+                "tags": {"tier": "private", "owner": "by hand"},
+            }),
             ..Changed::default()
         })],
         "output_changes": {
@@ -227,13 +329,13 @@ pub(super) fn plan() -> Plan {
         ("aws_db_instance", &[("network", "aws_subnet", "public")]),
     ];
     for change in &mut plan.changes.resources {
-        let of = on.iter().find(|(ty, _)| **ty == *change.address.resource.ty);
+        let entry = on.iter().find(|(ty, _)| **ty == *change.address.resource.ty);
         let resource = |(module, ty, name): &Referred<'_>| ConfigResource {
             module: ModulePath(Arc::from([Arc::from(*module)])),
             resource: Resource::managed(*ty, *name),
         };
         change.dependencies =
-            of.map(|(_, on)| on.iter().map(resource).collect()).unwrap_or_default();
+            entry.map(|(_, on)| on.iter().map(resource).collect()).unwrap_or_default();
     }
     plan
 }
@@ -413,11 +515,14 @@ pub(super) fn with_texts(mut run: RunReport, text: &str) -> RunReport {
     }
     if let Some(next) = &mut run.next {
         next.sentence = owned_text();
-        next.commands
-            .iter_mut()
-            .for_each(|(purpose, command)| (*purpose, *command) = (owned_text(), owned_text()));
+        for (purpose, command) in &mut next.commands {
+            *purpose = owned_text();
+            *command = owned_text();
+        }
     }
-    run.messages.iter_mut().for_each(|message| message.text = owned_text());
+    for message in &mut run.messages {
+        message.text = owned_text();
+    }
     for verdict in &mut run.verdicts {
         verdict.message = owned_text();
         for field in [

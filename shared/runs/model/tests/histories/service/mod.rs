@@ -143,7 +143,9 @@ impl Service {
             return None;
         }
         let mut rested = self.clone();
-        rested.runs.iter_mut().for_each(|run| run.mishap = None);
+        for run in &mut rested.runs {
+            run.mishap = None;
+        }
         rested.run_all();
         rested.act(Action::Check);
         rested.oracle.forbid(Violation::SilentlyBehind, !rested.is_accounted_for());
