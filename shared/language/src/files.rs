@@ -147,7 +147,8 @@ impl FileSystem for Disk {
             }
             let ty = entry.file_type()?;
             let kind = if ty.is_symlink() {
-                std::fs::metadata(entry.path()).map_or(FileKind::Other, |m| m.file_type().into())
+                std::fs::metadata(entry.path())
+                    .map_or(FileKind::Other, |metadata| metadata.file_type().into())
             } else {
                 ty.into()
             };
@@ -187,7 +188,9 @@ impl Memory {
 impl<P: AsRef<Path>, C: Into<Vec<u8>>> FromIterator<(P, C)> for Memory {
     fn from_iter<I: IntoIterator<Item = (P, C)>>(files: I) -> Memory {
         let mut memory = Memory::new();
-        files.into_iter().for_each(|(path, content)| memory.insert(path, content));
+        for (path, content) in files {
+            memory.insert(path, content);
+        }
         memory
     }
 }

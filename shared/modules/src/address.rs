@@ -258,7 +258,7 @@ pub fn masked(address: &str) -> String {
 }
 
 /// Explains why an address is invalid, without repeating it.
-pub(super) fn problem_of(error: &SourceError) -> String {
+pub(super) fn describe_source_error(error: &SourceError) -> String {
     match error {
         SourceError::MaybeRelative { .. } => "it is not a supported module source".to_owned(),
         other => other.to_string(),

@@ -1,6 +1,6 @@
 //! Copies a module to start a new root module, for `init -from-module`.
 
-use super::address::{masked, problem_of};
+use super::address::{describe_source_error, masked};
 use super::walk::Walk;
 use super::{ModuleInstallObserver, ModuleInstaller, folder};
 use language::diagnostics::{Diagnostic, Diagnostics};
@@ -25,7 +25,7 @@ impl ModuleInstaller<'_> {
         };
         let source = match ModuleSource::parse(address) {
             Ok(source) => source,
-            Err(error) => return failed(problem_of(&error)).into(),
+            Err(error) => return failed(describe_source_error(&error)).into(),
         };
         let span = Span::new(sources.add("-from-module", shown.as_bytes()), 0, 0);
         let call = ModuleCall::without_arguments(NAME.into(), source, span);

@@ -59,7 +59,7 @@ impl Count {
     }
 }
 
-/// Calls `found` with the relative path and metadata of everything below a folder, in no particular
+/// Calls `visit` with the relative path and metadata of everything below a folder, in no particular
 /// order.
 fn entries(
     root: &Path,
@@ -189,7 +189,9 @@ pub(super) fn subdirectory(package: &Path, pattern: &str) -> Result<PathBuf, Pac
         for folder in &matches {
             if !part.contains(['*', '?', '[']) {
                 let path = folder.join(part);
-                next.extend(package.join(&path).exists().then_some(path));
+                if package.join(&path).exists() {
+                    next.push(path);
+                }
                 continue;
             }
             let Ok(entries) = fs::read_dir(package.join(folder)) else { continue };

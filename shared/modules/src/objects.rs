@@ -107,7 +107,9 @@ impl ObjectLocation {
         let token = url.take("aws_access_token");
         Ok(ObjectLocation {
             endpoint: aws.is_none().then(|| format!("{}://{}", url.scheme, url.host)),
-            region: region.filter(|r| !r.is_empty()).unwrap_or_else(|| DEFAULT_REGION.to_owned()),
+            region: region
+                .filter(|region| !region.is_empty())
+                .unwrap_or_else(|| DEFAULT_REGION.to_owned()),
             bucket,
             key,
             version: url.take("version"),

@@ -4,7 +4,7 @@ mod github;
 
 pub use github::GITHUB;
 
-use super::address::{DownloadMethod, PackageAddress, PackageUrl, masked, problem_of};
+use super::address::{DownloadMethod, PackageAddress, PackageUrl, describe_source_error, masked};
 use super::checksum::Checksum;
 use super::error::PackageError;
 use super::folder::{self, LeftOut};
@@ -187,7 +187,7 @@ impl PackageSources<'_> {
             let module =
                 RemoteModule::parse(&target).map_err(|error| PackageError::InvalidSource {
                     address: masked(&target),
-                    problem: problem_of(&error),
+                    problem: describe_source_error(&error),
                 })?;
             if !module.subdirectory.is_empty() {
                 inside.push(module.subdirectory.to_string());

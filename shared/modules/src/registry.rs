@@ -1,6 +1,6 @@
 //! The module registry protocol: lists a module's versions and finds their download addresses.
 
-use super::address::{masked, problem_of};
+use super::address::{describe_source_error, masked};
 use super::error::PackageError;
 use super::packages::PackageSources;
 use http::StatusCode;
@@ -115,8 +115,8 @@ pub(super) enum Choice {
 impl Offered {
     /// Chooses the newest matching version. A pre-release matches only a constraint for exactly
     /// that version.
-    pub(super) fn choose(&self, wanted: Option<&VersionConstraints>) -> Choice {
-        let exactly = wanted.and_then(VersionConstraints::exactly);
+    pub(super) fn choose(&self, constraints: Option<&VersionConstraints>) -> Choice {
+        let exactly = constraints.and_then(VersionConstraints::exactly);
         let considered: Vec<&Version> = self
             .versions
             .iter()
@@ -124,8 +124,9 @@ impl Offered {
                 version.prerelease.is_empty() || exactly.is_some_and(|exactly| exactly == *version)
             })
             .collect();
-        let matches =
-            |version: &&&Version| wanted.is_none_or(|constraints| constraints.matches(version));
+        let matches = |version: &&&Version| {
+            constraints.is_none_or(|constraints| constraints.matches(version))
+        };
         // Among builds of one version, take the first that is listed, as Terraform does.
         let newest = considered.iter().rev().filter(matches).max_by(|a, b| a.precedence(b));
         match (newest, considered.iter().max()) {
@@ -186,7 +187,7 @@ impl PackageSources<'_> {
             .and_then(|value| value.to_str().ok())
             .unwrap_or_default()
             .to_owned();
-        let named = match answer.status {
+        let address = match answer.status {
             StatusCode::NO_CONTENT => header,
             StatusCode::OK => match serde_json::from_slice::<Location>(&answer.body) {
                 Ok(Location { location }) if header.is_empty() => location,
@@ -208,22 +209,26 @@ impl PackageSources<'_> {
         };
         let failed =
             |problem: String| RegistryError::Location { module: module.package(), problem };
-        if named.is_empty() {
+        if address.is_empty() {
             return Err(failed("no source address in response".to_owned()));
         }
-        let address =
-            if named.starts_with('/') || named.starts_with("./") || named.starts_with("../") {
-                answer.url.join(&named).map_err(|error| failed(error.to_string()))?.to_string()
-            } else {
-                named
-            };
+        let address = if address.starts_with('/')
+            || address.starts_with("./")
+            || address.starts_with("../")
+        {
+            answer.url.join(&address).map_err(|error| failed(error.to_string()))?.to_string()
+        } else {
+            address
+        };
         match ModuleSource::parse(&address) {
             Ok(ModuleSource::Remote(remote)) => {
                 self.check_remote(&remote.package).map_err(|error| failed(error.to_string()))?;
                 remote.below(&module.subdirectory).map_err(|error| failed(error.to_string()))
             }
             Ok(_) => Err(failed(format!("{:?} is not a valid module source", masked(&address)))),
-            Err(error) => Err(failed(format!("{:?}: {}", masked(&address), problem_of(&error)))),
+            Err(error) => {
+                Err(failed(format!("{:?}: {}", masked(&address), describe_source_error(&error))))
+            }
         }
     }
 

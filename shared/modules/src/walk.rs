@@ -302,8 +302,8 @@ impl<'a> Walk<'a> {
         let call_site = self.place(call);
         let host = &module.host;
         let package = module.package();
-        let asked = self.cache.versions(self.installer.packages, module).await;
-        let offered = asked.map_err(|problem| match &*problem {
+        let response = self.cache.versions(self.installer.packages, module).await;
+        let offered = response.map_err(|problem| match &*problem {
             RegistryError::NotFound => error(
                 "Module not found",
                 format!(

@@ -1,7 +1,7 @@
 //! The language's operators. Unknown operands give unknown results, and a result inherits the marks
 //! of its operands.
 
-use crate::stack::deep;
+use crate::stack::with_stack;
 use crate::value::set_order;
 use crate::{Kind, Marks, Number, Type, Value};
 use std::sync::Arc;
@@ -172,7 +172,7 @@ impl Value {
 impl Value {
     /// `self < other`
     pub fn lt(&self, other: &Value) -> Result<Value> {
-        Ok(below(self, other)?.value(self.marks() | other.marks()))
+        Ok(less_than(self, other)?.value(self.marks() | other.marks()))
     }
     /// `self > other`
     pub fn gt(&self, other: &Value) -> Result<Value> {
@@ -180,7 +180,7 @@ impl Value {
     }
     /// `self <= other`
     pub fn le(&self, other: &Value) -> Result<Value> {
-        let answer = below(self, other)?.or(equal(self, other));
+        let answer = less_than(self, other)?.or(equal(self, other));
         Ok(answer.value(self.marks() | other.marks()))
     }
     /// `self >= other`
@@ -189,7 +189,7 @@ impl Value {
     }
 }
 
-fn below(a: &Value, b: &Value) -> Result<Answer> {
+fn less_than(a: &Value, b: &Value) -> Result<Answer> {
     if let (Some(a), Some(b)) = (number(a)?, number(b)?) {
         return Ok((a < b).into());
     }
@@ -247,7 +247,7 @@ fn equal(a: &Value, b: &Value) -> Answer {
         (Kind::String(a), Kind::String(b)) => return (a == b).into(),
         _ => {}
     }
-    deep(|| {
+    with_stack(|| {
         let ty = a.ty();
         let other = b.ty();
         if !type_is_known(a) || !type_is_known(b) {
@@ -266,7 +266,7 @@ fn type_is_known(v: &Value) -> bool {
     if v.is_wholly_known() {
         return true;
     }
-    deep(|| match v.kind() {
+    with_stack(|| match v.kind() {
         Kind::Unknown(ty, _) => !ty.has_dynamic(),
         Kind::List(_, e) | Kind::Set(_, e) | Kind::Tuple(e) => e.iter().all(type_is_known),
         Kind::Map(_, e) | Kind::Object(e) => e.values().all(type_is_known),
@@ -290,7 +290,7 @@ fn may_be(unknown: &Value, known: &Value) -> bool {
     let Some(r) = unknown.refinement() else { return true };
     match known.kind() {
         Kind::Null(_) => !r.not_null,
-        Kind::String(s) => r.string_prefix.as_ref().is_none_or(|p| s.starts_with(&**p)),
+        Kind::String(s) => r.string_prefix.as_ref().is_none_or(|prefix| s.starts_with(&**prefix)),
         Kind::Number(n) => {
             let above = r
                 .number_min
@@ -313,7 +313,7 @@ fn may_be(unknown: &Value, known: &Value) -> bool {
 
 /// Whether `ty` matches `constraint`, in which a dynamic type matches anything.
 fn conforms(ty: &Type, constraint: &Type) -> bool {
-    deep(|| match (ty, constraint) {
+    with_stack(|| match (ty, constraint) {
         (_, Type::Dynamic) => true,
         (Type::List(a), Type::List(b))
         | (Type::Set(a), Type::Set(b))
@@ -335,12 +335,14 @@ fn equal_elements(a: &Value, b: &Value) -> Answer {
     }
     match (a.kind(), b.kind()) {
         (Kind::Set(_, x), Kind::Set(_, y)) => {
-            let unknown = x.iter().chain(y.iter()).any(|v| !v.is_known());
+            let unknown = x.iter().chain(y.iter()).any(|element| !element.is_known());
             if unknown {
                 return Answer::Open;
             }
-            let has = |set: &[Value], v: &Value| set.iter().any(|o| equal(o, v) == Answer::Yes);
-            (x.iter().all(|v| has(y, v)) && y.iter().all(|v| has(x, v))).into()
+            let has =
+                |set: &[Value], v: &Value| set.iter().any(|other| equal(other, v) == Answer::Yes);
+            (x.iter().all(|element| has(y, element)) && y.iter().all(|element| has(x, element)))
+                .into()
         }
         (Kind::List(_, x), Kind::List(_, y)) | (Kind::Tuple(x), Kind::Tuple(y)) => {
             if x.len() != y.len() {
@@ -393,8 +395,8 @@ impl Value {
             Kind::Unknown(Type::Object(o), _) => Value::number(o.attributes.len()),
             Kind::Unknown(ty, r) if ty.is_collection() => {
                 let r = r.as_deref();
-                let min = r.and_then(|r| r.length_min).unwrap_or(0);
-                let max = r.and_then(|r| r.length_max).unwrap_or(i64::MAX as u64);
+                let min = r.and_then(|refinement| refinement.length_min).unwrap_or(0);
+                let max = r.and_then(|refinement| refinement.length_max).unwrap_or(i64::MAX as u64);
                 Value::unknown(Type::Number)
                     .refine()
                     .not_null()
@@ -535,10 +537,12 @@ impl<'a> Iterator for ElementsIter<'a> {
     type Item = (Value, &'a Value);
     fn next(&mut self) -> Option<(Value, &'a Value)> {
         match self {
-            ElementsIter::Indexed(items) => items.next().map(|(i, v)| (Value::number(i), v)),
-            ElementsIter::Set(items) => items.next().map(|v| (v.clone(), v)),
+            ElementsIter::Indexed(items) => {
+                items.next().map(|(i, element)| (Value::number(i), element))
+            }
+            ElementsIter::Set(items) => items.next().map(|element| (element.clone(), element)),
             ElementsIter::Named(items) => {
-                items.next().map(|(k, v)| (Value::shared_string(k.clone()), v))
+                items.next().map(|(key, element)| (Value::shared_string(key.clone()), element))
             }
         }
     }

@@ -1,4 +1,4 @@
-use crate::stack::deep;
+use crate::stack::with_stack;
 use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -41,19 +41,29 @@ pub struct ObjectType {
 /// Grows the stack as needed, so that dropping a deeply nested type cannot overflow it.
 impl Drop for Type {
     fn drop(&mut self) {
-        let give_up = |ty: &mut Type| {
+        let release = |ty: &mut Type| {
             if ty.rank() >= FIRST_COMPOUND {
-                deep(|| *ty = Type::Dynamic);
+                with_stack(|| *ty = Type::Dynamic);
             }
         };
         match self {
             Type::Dynamic | Type::Bool | Type::Number | Type::String => {}
             Type::List(element) | Type::Set(element) | Type::Map(element) => {
-                last(element).into_iter().for_each(give_up);
+                if let Some(element) = last(element) {
+                    release(element);
+                }
             }
-            Type::Tuple(elements) => last(elements).into_iter().flatten().for_each(give_up),
+            Type::Tuple(elements) => {
+                for element in last(elements).into_iter().flatten() {
+                    release(element);
+                }
+            }
             Type::Object(object) => {
-                last(object).into_iter().flat_map(|o| o.attributes.values_mut()).for_each(give_up);
+                if let Some(object) = last(object) {
+                    for attribute in object.attributes.values_mut() {
+                        release(attribute);
+                    }
+                }
             }
         }
     }
@@ -70,9 +80,9 @@ impl PartialEq for Type {
         match (self, other) {
             (Type::List(a), Type::List(b))
             | (Type::Set(a), Type::Set(b))
-            | (Type::Map(a), Type::Map(b)) => Arc::ptr_eq(a, b) || deep(|| **a == **b),
-            (Type::Tuple(a), Type::Tuple(b)) => Arc::ptr_eq(a, b) || deep(|| **a == **b),
-            (Type::Object(a), Type::Object(b)) => Arc::ptr_eq(a, b) || deep(|| **a == **b),
+            | (Type::Map(a), Type::Map(b)) => Arc::ptr_eq(a, b) || with_stack(|| **a == **b),
+            (Type::Tuple(a), Type::Tuple(b)) => Arc::ptr_eq(a, b) || with_stack(|| **a == **b),
+            (Type::Object(a), Type::Object(b)) => Arc::ptr_eq(a, b) || with_stack(|| **a == **b),
             _ => self.rank() == other.rank() && self.rank() < FIRST_COMPOUND,
         }
     }
@@ -88,9 +98,9 @@ impl Ord for Type {
         match (self, other) {
             (Type::List(a), Type::List(b))
             | (Type::Set(a), Type::Set(b))
-            | (Type::Map(a), Type::Map(b)) => deep(|| a.cmp(b)),
-            (Type::Tuple(a), Type::Tuple(b)) => deep(|| a.cmp(b)),
-            (Type::Object(a), Type::Object(b)) => deep(|| a.cmp(b)),
+            | (Type::Map(a), Type::Map(b)) => with_stack(|| a.cmp(b)),
+            (Type::Tuple(a), Type::Tuple(b)) => with_stack(|| a.cmp(b)),
+            (Type::Object(a), Type::Object(b)) => with_stack(|| a.cmp(b)),
             _ => self.rank().cmp(&other.rank()),
         }
     }
@@ -100,9 +110,9 @@ impl Hash for Type {
         self.rank().hash(state);
         match self {
             Type::Dynamic | Type::Bool | Type::Number | Type::String => {}
-            Type::List(t) | Type::Set(t) | Type::Map(t) => deep(|| t.hash(state)),
-            Type::Tuple(ts) => deep(|| ts.hash(state)),
-            Type::Object(o) => deep(|| o.hash(state)),
+            Type::List(t) | Type::Set(t) | Type::Map(t) => with_stack(|| t.hash(state)),
+            Type::Tuple(ts) => with_stack(|| ts.hash(state)),
+            Type::Object(o) => with_stack(|| o.hash(state)),
         }
     }
 }
@@ -143,7 +153,7 @@ impl Type {
     /// `object({...})` without optional attributes.
     pub fn object<K: Into<Arc<str>>>(attributes: impl IntoIterator<Item = (K, Type)>) -> Type {
         Type::Object(Arc::new(ObjectType {
-            attributes: attributes.into_iter().map(|(k, t)| (k.into(), t)).collect(),
+            attributes: attributes.into_iter().map(|(name, ty)| (name.into(), ty)).collect(),
             optional: BTreeSet::new(),
         }))
     }
@@ -180,7 +190,7 @@ impl Type {
     }
     /// Whether this type is or contains [`Type::Dynamic`].
     pub fn has_dynamic(&self) -> bool {
-        deep(|| match self {
+        with_stack(|| match self {
             Type::Dynamic => true,
             Type::Bool | Type::Number | Type::String => false,
             Type::List(t) | Type::Set(t) | Type::Map(t) => t.has_dynamic(),
@@ -189,7 +199,7 @@ impl Type {
         })
     }
     fn has_optional(&self) -> bool {
-        deep(|| match self {
+        with_stack(|| match self {
             Type::Dynamic | Type::Bool | Type::Number | Type::String => false,
             Type::List(t) | Type::Set(t) | Type::Map(t) => t.has_optional(),
             Type::Tuple(ts) => ts.iter().any(Type::has_optional),
@@ -207,7 +217,7 @@ impl Type {
         if !self.has_optional() {
             return self.clone();
         }
-        deep(|| match self {
+        with_stack(|| match self {
             Type::Dynamic | Type::Bool | Type::Number | Type::String => self.clone(),
             Type::List(t) => Type::list(t.without_optional()),
             Type::Set(t) => Type::set(t.without_optional()),
@@ -215,9 +225,9 @@ impl Type {
             Type::Tuple(ts) => {
                 Type::tuple(ts.iter().map(Type::without_optional).collect::<Vec<_>>())
             }
-            Type::Object(o) => {
-                Type::object(o.attributes.iter().map(|(k, t)| (k.clone(), t.without_optional())))
-            }
+            Type::Object(o) => Type::object(
+                o.attributes.iter().map(|(name, ty)| (name.clone(), ty.without_optional())),
+            ),
         })
     }
     /// The name that Terraform's messages use: "string", "list of string", "object", "tuple",
@@ -232,7 +242,7 @@ impl Type {
     fn name_with(&self, constraint: bool) -> String {
         let of = |kind: &str, t: &Type| match (t, constraint) {
             (Type::Dynamic, true) => format!("{kind} of any single type"),
-            _ => format!("{kind} of {}", deep(|| t.name_with(constraint))),
+            _ => format!("{kind} of {}", with_stack(|| t.name_with(constraint))),
         };
         match self {
             Type::Dynamic if constraint => "any type".into(),
@@ -252,7 +262,7 @@ impl Type {
 /// Terraform's type-constraint syntax, as in `variable` blocks.
 impl fmt::Display for Type {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        deep(|| match self {
+        with_stack(|| match self {
             Type::Dynamic => f.write_str("any"),
             Type::Bool => f.write_str("bool"),
             Type::Number => f.write_str("number"),

@@ -10,7 +10,7 @@
 
 use crate::convert::convert;
 use crate::json::{type_from_json, type_to_json};
-use crate::stack::deep;
+use crate::stack::with_stack;
 use crate::{Marks, PathStep, Type, Value};
 
 const PREFIX: &str = "Plumbline withholds ";
@@ -37,7 +37,7 @@ pub fn placeholder(estate: &str, output: &str, ty: &Type) -> Value {
 fn public_type(ty: &Type, name: &str) -> Type {
     // The members have different types, so it converts to no map or list.
     let object = || Type::object([(name, Type::String), (OPAQUE, Type::empty_tuple())]);
-    deep(|| match ty {
+    with_stack(|| match ty {
         Type::Bool | Type::Number | Type::String => ty.clone(),
         Type::List(element) => Type::list(public_type(element, name)),
         Type::Set(element) => Type::set(public_type(element, name)),
@@ -54,7 +54,7 @@ pub fn subject(value: &Value) -> Option<&str> {
 
 /// Names the output that a dummy stands for. `None` if its type has no string.
 pub fn subject_of_dummy(value: &Value) -> Option<&str> {
-    subject(value).or_else(|| deep(|| children(value).find_map(subject_of_dummy)))
+    subject(value).or_else(|| with_stack(|| children(value).find_map(subject_of_dummy)))
 }
 
 fn children(value: &Value) -> impl Iterator<Item = &Value> {
@@ -102,7 +102,7 @@ fn dummy(ty: &Type, text: &Value) -> Value {
         let item = dummy(element, text);
         of(item.ty(), item)
     };
-    deep(|| match ty {
+    with_stack(|| match ty {
         Type::String | Type::Dynamic => text.clone(),
         Type::Bool => Value::bool(false),
         Type::Number => Value::number(0_usize),
@@ -121,7 +121,7 @@ fn dummy(ty: &Type, text: &Value) -> Value {
 /// Names an output whose opaque type is a part of `ty`. A value can have such a type without the
 /// mark, as the null of `false ? outputs : null` does.
 pub fn opaque_subject(ty: &Type) -> Option<&str> {
-    deep(|| match ty {
+    with_stack(|| match ty {
         Type::Object(object) if object.attributes.contains_key(OPAQUE) => {
             object.attributes.keys().find_map(|name| name.strip_prefix(PREFIX))
         }
@@ -131,8 +131,9 @@ pub fn opaque_subject(ty: &Type) -> Option<&str> {
     })
 }
 
-/// Gives each withheld structure or collection the type that `wanted` has in its place, unless it
-/// converts to that. Use it only if a mismatch would stop the plan: the real output may not fit.
+/// Gives each withheld structure or collection the type that `assumed_type` has in its place,
+/// unless it converts to that. Use it only if a mismatch would stop the plan: the real output may
+/// not fit.
 pub fn assume_type(value: &Value, assumed_type: &Type) -> Value {
     let ty = value.ty();
     let is_opaque = opaque_subject(&ty).is_some();
@@ -151,7 +152,7 @@ pub fn assume_type(value: &Value, assumed_type: &Type) -> Value {
     if !value.is_known() {
         return Value::unknown(assumed_type.without_optional()).with_marks(value.marks());
     }
-    let assumed = deep(|| {
+    let assumed = with_stack(|| {
         value.map_children(&mut |step, child| {
             let ty = match (&step, assumed_type) {
                 (PathStep::Attribute(name) | PathStep::Key(name), Type::Object(object)) => {

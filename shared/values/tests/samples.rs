@@ -52,7 +52,7 @@ fn known(ty: &Type, unknowns: bool) -> BoxedStrategy<Value> {
         }
         Type::Tuple(ts) => ts
             .iter()
-            .map(|t| values(t, unknowns))
+            .map(|ty| values(ty, unknowns))
             .collect::<Vec<_>>()
             .prop_map(Value::tuple)
             .boxed(),
@@ -84,5 +84,5 @@ pub(crate) fn values(ty: &Type, unknowns: bool) -> BoxedStrategy<Value> {
 
 /// Generates a random type and a value of that type.
 pub(crate) fn typed(unknowns: bool) -> impl Strategy<Value = (Type, Value)> {
-    types().prop_flat_map(move |t| (Just(t.clone()), values(&t, unknowns)))
+    types().prop_flat_map(move |ty| (Just(ty.clone()), values(&ty, unknowns)))
 }

@@ -63,7 +63,8 @@ fn sensitive_paths_reach_into_blocks_and_nested_attributes() {
     let value = block
         .coerce_value(&value(r#"{"size":1,"disk":[{"secret":"x"}],"nested":{"k":{}}}"#))
         .unwrap();
-    let paths: Vec<String> = block.sensitive_paths(&value).iter().map(|p| p.to_string()).collect();
+    let paths: Vec<String> =
+        block.sensitive_paths(&value).iter().map(|path| path.to_string()).collect();
     assert_eq!(paths, [".nested[\"k\"].secret", ".disk[0].secret"]);
     assert_eq!(block.mark_sensitive(&value).deep_marks(), Marks::SENSITIVE);
     assert!(block.write_only_paths(&value).is_empty());

@@ -114,7 +114,7 @@ pub(super) fn from_blocks(
     let element = ty.element().cloned().unwrap_or(Type::Dynamic);
     let mut items = Vec::new();
     let mut nested = None;
-    dynamic::each(evaluator, body, name, 0, context, &mut |evaluator, instance| {
+    dynamic::for_each_instance(evaluator, body, name, 0, context, &mut |evaluator, instance| {
         let nested = nested.get_or_insert_with(|| element_schema(&element));
         items.push(super::block(evaluator, instance.body, nested, instance.context));
         true

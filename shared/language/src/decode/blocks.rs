@@ -39,7 +39,7 @@ fn postponed(
 ) -> Value {
     let labels = usize::from(schema.nesting == Nesting::Map);
     evaluator.log_postponed_with(|trial| {
-        dynamic::each(trial, body, name, labels, context, &mut |trial, instance| {
+        dynamic::for_each_instance(trial, body, name, labels, context, &mut |trial, instance| {
             super::block(trial, instance.body, &schema.block, instance.context);
             true
         });
@@ -55,7 +55,7 @@ fn single(
     context: DynamicContext<'_>,
 ) -> Value {
     let mut first_block: Option<(Value, Span)> = None;
-    dynamic::each(evaluator, body, name, 0, context, &mut |evaluator, instance| {
+    dynamic::for_each_instance(evaluator, body, name, 0, context, &mut |evaluator, instance| {
         let Some((_, first)) = &first_block else {
             let value = super::block(evaluator, instance.body, &schema.block, instance.context);
             first_block = Some((value, instance.header));
@@ -100,7 +100,7 @@ fn sequence(
     let mut items = Vec::new();
     let mut starts = Vec::new();
     let mut unknown = false;
-    dynamic::each(evaluator, body, name, 0, context, &mut |evaluator, instance| {
+    dynamic::for_each_instance(evaluator, body, name, 0, context, &mut |evaluator, instance| {
         let value = super::block(evaluator, instance.body, &schema.block, instance.context);
         unknown |= instance.context.unknown;
         items.push(value.with_marks(instance.context.block_marks()));
@@ -177,7 +177,7 @@ fn keyed(
 ) -> Value {
     let mut items: BTreeMap<Arc<str>, Value> = BTreeMap::new();
     let mut unknown = false;
-    dynamic::each(evaluator, body, name, 1, context, &mut |evaluator, instance| {
+    dynamic::for_each_instance(evaluator, body, name, 1, context, &mut |evaluator, instance| {
         if instance.context.unknown {
             unknown = true;
             return false;

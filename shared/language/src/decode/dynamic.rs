@@ -22,7 +22,7 @@ pub(super) struct Instance<'i> {
 }
 
 /// Calls `visit` with every block of a type, in order, until it returns false.
-pub(super) fn each<'a>(
+pub(super) fn for_each_instance<'a>(
     evaluator: &mut Evaluator<'a>,
     body: &Body,
     name: &str,
@@ -45,7 +45,7 @@ pub(super) fn each<'a>(
                 return;
             }
         } else if generates(block, name)
-            && !each_generated(evaluator, block, name, labels, context, visit)
+            && !for_each_generated(evaluator, block, name, labels, context, visit)
         {
             return;
         }
@@ -59,7 +59,7 @@ pub(super) fn generates(block: &Block, name: &str) -> bool {
         && block.labels.first().is_some_and(|label| &*label.text == name)
 }
 
-fn each_generated<'a>(
+fn for_each_generated<'a>(
     evaluator: &mut Evaluator<'a>,
     block: &Block,
     name: &str,

@@ -76,7 +76,9 @@ impl Interpreter<'_> {
             }
         }
         let is_argument = |name: &Arc<str>| {
-            attributes.iter().any(|a| a.syntax == Syntax::Json && a.name == *name)
+            attributes
+                .iter()
+                .any(|attribute| attribute.syntax == Syntax::Json && attribute.name == *name)
         };
         blocks.extend(
             body.blocks.iter().filter(|block| !is_argument(block.produced_type())).cloned(),
@@ -131,7 +133,8 @@ impl Interpreter<'_> {
                 let unpacked = unpack(attribute, &[], &mut self.schema_errors.malformed);
                 blocks.extend(unpacked.into_iter().map(|content| self.block(content, nested)));
             } else {
-                let unused = ARGUMENTS.into_iter().filter(|n| block.body.attribute(n).is_none());
+                let unused =
+                    ARGUMENTS.into_iter().filter(|name| block.body.attribute(name).is_none());
                 let extraneous = extraneous_property(attribute, unused.chain(["content"]));
                 // If `for_each` is present, this is probably a misspelling of `content`.
                 match block.body.attribute("for_each") {

@@ -113,7 +113,7 @@ impl Evaluator<'_> {
                 return Value::dynamic();
             }
         };
-        let noted = || note(call, function);
+        let noted = || call_note(call, function);
         let begun = self.checkpoint();
         let Some(arguments) = self.arguments(call, &noted, expression, locals) else {
             return Value::dynamic();
@@ -414,18 +414,18 @@ impl Evaluator<'_> {
     }
 }
 
-fn note(call: &FunctionCall, function: &'static Function) -> FunctionCallNote {
+fn call_note(call: &FunctionCall, function: &'static Function) -> FunctionCallNote {
     let signature = FunctionSignature {
         name: function.name.into(),
         description: None,
-        params: function.parameters.iter().map(described).collect(),
-        variadic_param: function.variadic.map(described),
+        params: function.parameters.iter().map(describe_parameter).collect(),
+        variadic_param: function.variadic.map(describe_parameter),
         return_type: type_json(&function.returns.ty()),
     };
     FunctionCallNote { called_as: call.name.to_string(), signature: Some(signature) }
 }
 
-fn described(parameter: &Parameter) -> FunctionParameter {
+fn describe_parameter(parameter: &Parameter) -> FunctionParameter {
     FunctionParameter {
         name: parameter.name.into(),
         description: None,

@@ -40,7 +40,7 @@ impl Evaluator<'_> {
     fn branches(
         &mut self,
         node: &Branches<'_>,
-        whole: Option<&Expression>,
+        whole_expression: Option<&Expression>,
         locals: Locals<'_>,
     ) -> Value {
         let start = self.diagnostics.len();
@@ -64,7 +64,7 @@ impl Evaluator<'_> {
         }
         let Some(result_type) = common else {
             if let Some(error) = mismatch_error(&[then.clone(), otherwise.clone()]) {
-                self.refuse_use(error, whole.unwrap_or(node.then), locals);
+                self.refuse_use(error, whole_expression.unwrap_or(node.then), locals);
                 return Value::dynamic();
             }
             let detail = format!(
@@ -74,7 +74,7 @@ impl Evaluator<'_> {
             let error = Diagnostic::error("Inconsistent conditional result types", detail)
                 .at(node.then.span.to(node.otherwise.span))
                 .within(node.span);
-            match whole {
+            match whole_expression {
                 Some(whole_expression) => self.fail(error, whole_expression, locals),
                 None => self.diagnostics.push(error),
             }

@@ -283,7 +283,7 @@ impl<'a> Evaluator<'a> {
     }
 
     fn evaluate_deep(&mut self, expression: &Expression, locals: Locals<'_>) -> Tracked {
-        let made = match &expression.kind {
+        let value = match &expression.kind {
             ExpressionKind::Literal(_)
             | ExpressionKind::ScopeTraversal(_)
             | ExpressionKind::SplatItem
@@ -319,8 +319,8 @@ impl<'a> Evaluator<'a> {
                 self.for_object(for_object, expression, locals)
             }
         };
-        if self.may_hold(std::slice::from_ref(&made), expression.span) {
-            made.into()
+        if self.may_hold(std::slice::from_ref(&value), expression.span) {
+            value.into()
         } else {
             Value::dynamic().into()
         }
@@ -344,7 +344,7 @@ impl<'a> Evaluator<'a> {
         self.fail_as(FailureKind::Invalid, diagnostic, about, locals);
     }
 
-    fn described(
+    fn with_details(
         &self,
         diagnostic: Diagnostic,
         about: &Expression,

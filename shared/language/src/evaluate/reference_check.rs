@@ -39,7 +39,9 @@ impl<'a> ReferenceCheck<'a> {
             let before = self.errors.len();
             self.add_parsed(second);
             // As in Terraform, an error about an omitted name has no source location.
-            self.errors.iter_mut().skip(before).for_each(|(_, error)| error.subject = None);
+            for (_, error) in self.errors.iter_mut().skip(before) {
+                error.subject = None;
+            }
         }
     }
 

@@ -40,7 +40,9 @@ impl Refusals {
     }
 
     pub(crate) fn extend(&mut self, errors: impl IntoIterator<Item = Diagnostic>) {
-        errors.into_iter().for_each(|error| self.push(error));
+        for error in errors {
+            self.push(error);
+        }
     }
 
     /// Removes the limits that a subexpression has reached. `range` is the length of this list
@@ -60,7 +62,7 @@ impl Evaluator<'_> {
         about: &Expression,
         locals: Locals<'_>,
     ) {
-        let mut error = self.described(error, about, locals);
+        let mut error = self.with_details(error, about, locals);
         match kind {
             FailureKind::Invalid => self.diagnostics.push(error),
             FailureKind::Limit => {

@@ -108,7 +108,8 @@ impl Evaluator<'_> {
             );
             return Value::dynamic();
         }
-        let results = results.into_iter().map(|item| of_type(item, &element)).collect();
+        let results =
+            results.into_iter().map(|item| with_type_if_dynamic(item, &element)).collect();
         Value::list(element, results).with_marks(marks)
     }
 
@@ -143,7 +144,7 @@ impl Evaluator<'_> {
     }
 }
 
-fn of_type(item: Value, ty: &Type) -> Value {
+fn with_type_if_dynamic(item: Value, ty: &Type) -> Value {
     if item.is_known() || item.ty() != Type::Dynamic {
         item
     } else {

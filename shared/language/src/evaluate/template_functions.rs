@@ -215,10 +215,10 @@ fn first_error(scope: &dyn Scope, errors: &Diagnostics) -> String {
     let Some(first) = errors.iter().find(|error| error.is_error()) else {
         return "no diagnostics".into();
     };
-    let location = first.subject.map_or_else(
-        || "<unknown>".to_owned(),
-        |subject| scope.sources().range(subject).to_string(),
-    );
+    let location = match first.subject {
+        Some(subject) => scope.sources().range(subject).to_string(),
+        None => "<unknown>".to_owned(),
+    };
     let text = format!("{location}: {}; {}", first.summary, first.detail);
     match errors.len() {
         1 => text,

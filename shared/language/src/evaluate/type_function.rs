@@ -94,27 +94,14 @@ fn write_type(ty: &Type, indent: usize, out: &mut String) {
 }
 
 fn write_level(ty: &Type, indent: usize, out: &mut String) {
-    let mut within = |name: &str, element: &Type| {
-        out.push_str(name);
-        out.push('(');
-        match element {
-            Type::Tuple(_) | Type::Object(_) => {
-                let _ = write!(out, "\n{:1$}", "", (indent + 1) * 4);
-                write_type(element, indent + 1, out);
-                let _ = write!(out, ",\n{:1$}", "", indent * 4);
-            }
-            _ => write_type(element, indent, out),
-        }
-        out.push(')');
-    };
     match ty {
         Type::Dynamic => out.push_str("dynamic"),
         Type::Bool => out.push_str("bool"),
         Type::Number => out.push_str("number"),
         Type::String => out.push_str("string"),
-        Type::List(element) => within("list", element),
-        Type::Set(element) => within("set", element),
-        Type::Map(element) => within("map", element),
+        Type::List(element) => write_collection("list", element, indent, out),
+        Type::Set(element) => write_collection("set", element, indent, out),
+        Type::Map(element) => write_collection("map", element, indent, out),
         Type::Tuple(elements) if elements.is_empty() => out.push_str("tuple([])"),
         Type::Tuple(elements) => {
             out.push_str("tuple([\n");
@@ -136,4 +123,18 @@ fn write_level(ty: &Type, indent: usize, out: &mut String) {
             let _ = write!(out, "{:1$}}})", "", indent * 4);
         }
     }
+}
+
+fn write_collection(name: &str, element: &Type, indent: usize, out: &mut String) {
+    out.push_str(name);
+    out.push('(');
+    match element {
+        Type::Tuple(_) | Type::Object(_) => {
+            let _ = write!(out, "\n{:1$}", "", (indent + 1) * 4);
+            write_type(element, indent + 1, out);
+            let _ = write!(out, ",\n{:1$}", "", indent * 4);
+        }
+        _ => write_type(element, indent, out),
+    }
+    out.push(')');
 }

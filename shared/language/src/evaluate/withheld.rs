@@ -21,16 +21,16 @@ pub fn withheld_error(value: &Value) -> Option<Diagnostic> {
     // A string that was computed from a placeholder may also hold a secret.
     let dummy_subject =
         parts.iter().filter(|part| !part.marks().is_secret()).find_map(subject_of_dummy);
-    Some(use_of(dummy_subject.unwrap_or("an output of another estate")))
+    Some(withheld_use_error(dummy_subject.unwrap_or("an output of another estate")))
 }
 
 /// The error for a mismatch between the types of these values, if an opaque one may be the cause.
 pub(super) fn mismatch_error(values: &[Value]) -> Option<Diagnostic> {
-    let error = |output: &str| use_of(&format!("the type of {output}"));
+    let error = |output: &str| withheld_use_error(&format!("the type of {output}"));
     values.iter().find_map(|value| opaque_subject(&value.ty()).map(error))
 }
 
-fn use_of(output: &str) -> Diagnostic {
+fn withheld_use_error(output: &str) -> Diagnostic {
     let detail = format!("This expression uses {output}, which is withheld. {ADVICE}.");
     Diagnostic::error("Use of a withheld output", detail)
 }

@@ -22,7 +22,7 @@ pub struct ConfinedDisk {
 pub(crate) struct OutsideRoots;
 
 impl OutsideRoots {
-    pub(crate) fn caused(error: &io::Error) -> bool {
+    pub(crate) fn is_cause_of(error: &io::Error) -> bool {
         error.get_ref().is_some_and(|cause| cause.is::<OutsideRoots>())
     }
 }
@@ -74,7 +74,7 @@ impl FileSystem for ConfinedDisk {
     fn kind(&self, path: &Path) -> io::Result<FileKind> {
         match self.check(path) {
             Ok(()) => self.disk.kind(path),
-            Err(error) if OutsideRoots::caused(&error) => Err(error),
+            Err(error) if OutsideRoots::is_cause_of(&error) => Err(error),
             Err(left_out) => marked_kind(&self.disk.resolve(path)).ok_or(left_out),
         }
     }

@@ -7,12 +7,12 @@ use std::ops::Range;
 
 pub(super) fn set(pieces: &mut [Piece<'_>], lines: &[Line]) {
     for line in lines {
-        within(pieces, line.lead.clone());
-        within(pieces, line.assign.clone());
+        set_in_cell(pieces, line.lead.clone());
+        set_in_cell(pieces, line.assign.clone());
     }
 }
 
-fn within(pieces: &mut [Piece<'_>], cell: Range<usize>) {
+fn set_in_cell(pieces: &mut [Piece<'_>], cell: Range<usize>) {
     let mut before = None;
     for at in cell.start + 1..cell.end {
         let subject = &pieces[at - 1];

@@ -168,7 +168,7 @@ fn coalescelist_type(a: &[Value]) -> Result<Type, Failure> {
         }
     }
     let first = first.ty();
-    Ok(if a.iter().all(|v| v.ty() == first) { first } else { Type::Dynamic })
+    Ok(if a.iter().all(|value| value.ty() == first) { first } else { Type::Dynamic })
 }
 
 fn coalescelist(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, Failure> {
@@ -255,7 +255,8 @@ fn length(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, Fail
     let result = match value.kind() {
         Kind::String(s) => Value::number(characters(s)),
         Kind::Unknown(Type::String, refinement) => {
-            let prefix = refinement.as_ref().and_then(|r| r.string_prefix.as_deref());
+            let prefix =
+                refinement.as_ref().and_then(|refinement| refinement.string_prefix.as_deref());
             let least = Number::from(prefix.map_or(0, characters));
             Value::unknown(ty.clone()).refine().not_null().number_min(&least, true).finish()
         }
@@ -300,7 +301,7 @@ fn lookup(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, Fail
         return Err(Failure::other("wrong number of arguments"));
     };
     let marks = map.marks() | key.marks();
-    if let Some(element) = map.as_map().and_then(|m| m.get(text(a, 1))) {
+    if let Some(element) = map.as_map().and_then(|entries| entries.get(text(a, 1))) {
         return Ok(element.clone().with_marks(marks));
     }
     match a.get(2) {
@@ -325,7 +326,10 @@ fn one(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, Failure
         [] => Ok(Value::null(ty.clone())),
         [only] => Ok(only.clone()),
         // Unknown elements of a set may turn out to be the same.
-        _ if a.first().is_some_and(|v| !v.is_wholly_known() && matches!(v.ty(), Type::Set(_))) => {
+        _ if a.first().is_some_and(|value| {
+            !value.is_wholly_known() && matches!(value.ty(), Type::Set(_))
+        }) =>
+        {
             Ok(Value::unknown(ty.clone()))
         }
         _ => Err(not_one()),
@@ -357,7 +361,7 @@ fn sum(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, Failure
         let converted = convert(element, &Type::Number).unwrap_or_else(|_| element.clone());
         let next = number(std::slice::from_ref(&converted), 0)
             .map_err(|_| refuse("argument must be list, set, or tuple of number values".into()))?;
-        let sum = total.as_ref().map_or_else(|| Some(next.clone()), |t| t.add(next));
+        let sum = total.as_ref().map_or_else(|| Some(next.clone()), |total| total.add(next));
         let was_finite = !next.is_infinite() && !total.as_ref().is_some_and(Number::is_infinite);
         if was_finite && sum.as_ref().is_some_and(Number::is_infinite) {
             return Err(too_many_digits());

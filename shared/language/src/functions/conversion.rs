@@ -95,27 +95,29 @@ fn convertible(value: &Value, want: Type) -> Result<Type, Failure> {
 
 fn to(a: &[Value], want: &Type) -> Result<Value, Failure> {
     let Some(value) = a.first() else { return Ok(Value::null(want.clone())) };
-    let invalid = || {
-        let marks = value.deep_marks();
-        let got = value.ty();
-        if marks.is_ephemeral() || marks.is_secret() {
-            let hidden = if marks.is_ephemeral() { "ephemeral" } else { "sensitive" };
-            let got = got.friendly_name();
-            let want = want.friendly_constraint_name();
-            let message = format!("cannot convert this {hidden} {got} to {want}");
-            return Failure::argument(0, message);
-        }
-        let expected = match want {
-            Type::Bool => "bool; only the strings \"true\" or \"false\" are allowed",
-            Type::Number => "number; given string must be a decimal representation of a number",
-            _ => return refusal(&got, want),
-        };
-        match value.as_str() {
-            Some(s) => Failure::argument(0, format!("cannot convert {} to {expected}", quoted(s))),
-            None => refusal(&got, want),
-        }
+    convert(value, want)
+        .map_err(|_| conversion_failure(value, want, invalid_conversion(value, want)))
+}
+
+fn invalid_conversion(value: &Value, want: &Type) -> Failure {
+    let marks = value.deep_marks();
+    let got = value.ty();
+    if marks.is_ephemeral() || marks.is_secret() {
+        let hidden = if marks.is_ephemeral() { "ephemeral" } else { "sensitive" };
+        let got = got.friendly_name();
+        let want = want.friendly_constraint_name();
+        let message = format!("cannot convert this {hidden} {got} to {want}");
+        return Failure::argument(0, message);
+    }
+    let expected = match want {
+        Type::Bool => "bool; only the strings \"true\" or \"false\" are allowed",
+        Type::Number => "number; given string must be a decimal representation of a number",
+        _ => return refusal(&got, want),
     };
-    convert(value, want).map_err(|_| conversion_failure(value, want, invalid()))
+    match value.as_str() {
+        Some(s) => Failure::argument(0, format!("cannot convert {} to {expected}", quoted(s))),
+        None => refusal(&got, want),
+    }
 }
 
 fn without_ephemeral(value: &Value) -> Value {

@@ -48,7 +48,7 @@ pub(super) static FUNCTIONS: &[Function] = &[
         "The current time, in UTC.",
         &[],
         ParameterType::String,
-        |c, _, _| Ok(Value::string(Time::utc(c.now.as_second()).to_string())),
+        |context, _, _| Ok(Value::string(Time::utc(context.now.as_second()).to_string())),
     )
     .unpredictable(),
 ];
@@ -170,7 +170,7 @@ impl Rest<'_> {
     }
     /// Parses a two-digit number. As in Terraform, the error for one that is out of range describes
     /// the text after it.
-    fn two(&mut self, part: &str, least: i64, most: i64) -> Result<i64, Failure> {
+    fn two_digits(&mut self, part: &str, least: i64, most: i64) -> Result<i64, Failure> {
         let number = self.digits(2).ok_or_else(|| self.refuse(part))?;
         self.0 = self.0.get(2..).unwrap_or_default();
         if (least..=most).contains(&number) { Ok(number) } else { Err(self.refuse(part)) }
@@ -206,9 +206,9 @@ fn parse(text: &str, syntax: Syntax) -> Result<Time, Failure> {
     let year = rest.digits(4).ok_or_else(|| rest.refuse("year"))?;
     rest.0 = rest.0.get(4..).unwrap_or_default();
     rest.literal("-")?;
-    let month = rest.two("month", 1, 12)?;
+    let month = rest.two_digits("month", 1, 12)?;
     rest.literal("-")?;
-    let day = rest.two("day of month", 0, 99)?;
+    let day = rest.two_digits("day of month", 0, 99)?;
     rest.literal("T")?;
     // Terraform reports a one-digit hour only if the rest of the timestamp is valid.
     let short_hour = if rest.digits(2).is_none() { rest.digits(1) } else { None };
@@ -217,12 +217,12 @@ fn parse(text: &str, syntax: Syntax) -> Result<Time, Failure> {
             rest.0 = rest.0.get(1..).unwrap_or_default();
             hour
         }
-        None => rest.two("hour", 0, 23)?,
+        None => rest.two_digits("hour", 0, 23)?,
     };
     rest.literal(":")?;
-    let minute = rest.two("minute", 0, 59)?;
+    let minute = rest.two_digits("minute", 0, 59)?;
     rest.literal(":")?;
-    let second = rest.two("second", 0, 59)?;
+    let second = rest.two_digits("second", 0, 59)?;
     let mut nanosecond = 0i128;
     let comma = rest.0.starts_with(',');
     let fraction = rest.0.strip_prefix(['.', ',']).map(|f| {

@@ -21,10 +21,10 @@ macro_rules! digest {
             concat!($what, " of the content of a file."),
             &[PATH],
             ParameterType::String,
-            |c, a, _| {
-                let path = expand(c, text(a, 0))?;
+            |context, a, _| {
+                let path = expand(context, text(a, 0))?;
                 let content =
-                    c.files.read(&path).map_err(|e| Failure::other(failure(&path, &e)))?;
+                    context.files.read(&path).map_err(|e| Failure::other(failure(&path, &e)))?;
                 Ok(Value::string($digest(&content)))
             },
         )
@@ -37,7 +37,7 @@ pub(super) static FUNCTIONS: &[Function] = &[
         "Converts a path to an absolute path.",
         &[PATH],
         ParameterType::String,
-        |c, a, _| Ok(path_value(&clean(&c.working_directory.join(text(a, 0))))),
+        |context, a, _| Ok(path_value(&clean(&context.working_directory.join(text(a, 0))))),
     ),
     Function::new(
         "basename",
@@ -69,8 +69,8 @@ pub(super) static FUNCTIONS: &[Function] = &[
         "The content of a file, in Base64.",
         &[PATH.marked_even_unknown()],
         ParameterType::String,
-        |c, a, _| {
-            let (content, marks) = read(c, a)?;
+        |context, a, _| {
+            let (content, marks) = read(context, a)?;
             Ok(Value::string(STANDARD.encode(content)).with_marks(marks))
         },
     ),
@@ -99,7 +99,7 @@ pub(super) static FUNCTIONS: &[Function] = &[
         "Replaces a leading `~` in a path with the home directory.",
         &[PATH],
         ParameterType::String,
-        |c, a, _| match expand_home(c, text(a, 0))? {
+        |context, a, _| match expand_home(context, text(a, 0))? {
             Some(path) => Ok(path_value(&path)),
             None => Ok(Value::string(text(a, 0))),
         },
@@ -220,7 +220,7 @@ fn fileexists(context: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Va
             return Err(Failure::other(format!("{} is not a regular file", shown())));
         }
         Err(error) if error.kind() == io::ErrorKind::NotFound => false,
-        Err(error) if OutsideRoots::caused(&error) => {
+        Err(error) if OutsideRoots::is_cause_of(&error) => {
             return Err(Failure::other(format!("failed to stat {}: {error}", shown())));
         }
         Err(_) => return Err(Failure::other(format!("failed to stat {}", shown()))),
@@ -229,7 +229,7 @@ fn fileexists(context: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Va
 }
 
 fn fileset(context: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, Failure> {
-    let marks = a.iter().fold(Marks::NONE, |m, v| m | v.marks());
+    let marks = a.iter().fold(Marks::NONE, |marks, value| marks | value.marks());
     let base = clean(&context.base_directory.join(text(a, 0)));
     let paths = glob::files(context.files, &base, text(a, 1)).map_err(|error| {
         let full_pattern = base.join(text(a, 1));

@@ -109,9 +109,9 @@ fn format_list(context: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<
     for round in 0..rounds {
         let now: Vec<Value> = values
             .iter()
-            .map(|v| match v.as_slice() {
-                Some(elements) => elements.get(round).cloned().unwrap_or_else(|| v.clone()),
-                None => v.clone(),
+            .map(|value| match value.as_slice() {
+                Some(elements) => elements.get(round).cloned().unwrap_or_else(|| value.clone()),
+                None => value.clone(),
             })
             .collect();
         if !now.iter().all(Value::is_wholly_known) {
@@ -181,14 +181,14 @@ fn render(format: &str, values: &[Value]) -> Result<String, Failure> {
     let mut at = 0;
     let mut next = 1;
     let mut highest = 0;
-    while let Some(rest) = format.get(at..).filter(|r| !r.is_empty()) {
+    while let Some(rest) = format.get(at..).filter(|rest| !rest.is_empty()) {
         let literal = rest.find('%').unwrap_or(rest.len());
         out.push_str(rest.get(..literal).unwrap_or_default());
         at += literal;
         if literal == rest.len() {
             break;
         }
-        if rest.get(literal..).is_some_and(|r| r.starts_with("%%")) {
+        if rest.get(literal..).is_some_and(|rest| rest.starts_with("%%")) {
             out.push('%');
             at += 2;
             continue;

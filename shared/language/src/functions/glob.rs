@@ -32,7 +32,7 @@ pub(super) enum GlobError {
 /// empty set would plan the destruction of everything that `for_each` made from it.
 fn readable<T>(result: io::Result<T>) -> Result<Option<T>, OutsideRoots> {
     match result {
-        Err(error) if OutsideRoots::caused(&error) => Err(OutsideRoots),
+        Err(error) if OutsideRoots::is_cause_of(&error) => Err(OutsideRoots),
         result => Ok(result.ok()),
     }
 }
@@ -199,34 +199,35 @@ fn parse_class(chars: &[char], at: &mut usize) -> Result<Item, GlobError> {
     if negative {
         *at += 1;
     }
-    let next_char = |at: &mut usize| {
-        let mut c = *chars.get(*at).ok_or(GlobError::Syntax)?;
-        *at += 1;
-        match c {
-            '\\' => {
-                c = *chars.get(*at).ok_or(GlobError::Syntax)?;
-                *at += 1;
-            }
-            '-' => return Err(GlobError::Syntax),
-            _ => {}
-        }
-        Ok(c)
-    };
     let mut ranges = Vec::new();
     loop {
         if chars.get(*at) == Some(&']') && !ranges.is_empty() {
             *at += 1;
             return Ok(Item::Class { negative, ranges });
         }
-        let low = next_char(at)?;
+        let low = parse_class_char(chars, at)?;
         let high = if chars.get(*at) == Some(&'-') {
             *at += 1;
-            next_char(at)?
+            parse_class_char(chars, at)?
         } else {
             low
         };
         ranges.push((low, high));
     }
+}
+
+fn parse_class_char(chars: &[char], at: &mut usize) -> Result<char, GlobError> {
+    let mut c = *chars.get(*at).ok_or(GlobError::Syntax)?;
+    *at += 1;
+    match c {
+        '\\' => {
+            c = *chars.get(*at).ok_or(GlobError::Syntax)?;
+            *at += 1;
+        }
+        '-' => return Err(GlobError::Syntax),
+        _ => {}
+    }
+    Ok(c)
 }
 
 /// Matches the items against `name`, starting at each of the sorted positions `ends`. Returns every
@@ -322,7 +323,7 @@ impl Walk<'_> {
         if self.searched.len() > MAX_ELEMENTS {
             return Err(GlobError::TooFar);
         }
-        let here = start.join(below);
+        let directory = start.join(below);
         let Some((first, rest)) = segments.split_first() else { return Ok(()) };
         if let Segment::Literal(name) = first {
             let path = below.join(name);
@@ -332,7 +333,7 @@ impl Walk<'_> {
                 _ => Ok(()),
             };
         }
-        let directory = if here.as_os_str().is_empty() { Path::new(".") } else { &here };
+        let directory = if directory.as_os_str().is_empty() { Path::new(".") } else { &directory };
         let Some(entries) = readable(self.files.read_directory(directory))? else { return Ok(()) };
         if let Segment::Directories = first {
             // `**` can also match zero directories.

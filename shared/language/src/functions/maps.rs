@@ -87,14 +87,14 @@ fn merge_type(a: &[Value]) -> Result<Type, Failure> {
             (Type::Object(_), _) if value.is_null() => Type::empty_object(),
             (Type::Object(o), _) => {
                 if let Some(merged) = &mut attributes {
-                    merged.extend(o.attributes.iter().map(|(k, t)| (k.clone(), t.clone())));
+                    merged.extend(o.attributes.iter().map(|(name, ty)| (name.clone(), ty.clone())));
                 }
                 Type::Object(o.clone())
             }
             (Type::Map(element), items) => {
                 match (&mut attributes, items) {
                     (Some(merged), Some(items)) => {
-                        merged.extend(items.keys().map(|k| (k.clone(), (**element).clone())));
+                        merged.extend(items.keys().map(|key| (key.clone(), (**element).clone())));
                     }
                     (_, None) if !value.is_null() => attributes = None,
                     _ => {}
@@ -122,9 +122,16 @@ fn merge_type(a: &[Value]) -> Result<Type, Failure> {
 }
 
 fn merge(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, Failure> {
-    let marks = a.iter().filter(|v| !v.is_null()).fold(Marks::NONE, |m, v| m | v.marks());
-    let merged: BTreeMap<Arc<str>, Value> =
-        a.iter().filter_map(Value::as_map).flatten().map(|(k, v)| (k.clone(), v.clone())).collect();
+    let marks = a
+        .iter()
+        .filter(|value| !value.is_null())
+        .fold(Marks::NONE, |marks, value| marks | value.marks());
+    let merged: BTreeMap<Arc<str>, Value> = a
+        .iter()
+        .filter_map(Value::as_map)
+        .flatten()
+        .map(|(key, value)| (key.clone(), value.clone()))
+        .collect();
     Ok(match ty {
         Type::Map(element) => Value::map((**element).clone(), merged),
         _ => Value::object(merged),
@@ -133,7 +140,7 @@ fn merge(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, Failu
 }
 
 fn transpose(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, Failure> {
-    let Some(map) = a.first().filter(|m| m.is_wholly_known()) else {
+    let Some(map) = a.first().filter(|map| map.is_wholly_known()) else {
         return Ok(Value::unknown(ty.clone()));
     };
     let mut out: BTreeMap<&str, Vec<Value>> = BTreeMap::new();

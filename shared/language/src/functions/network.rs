@@ -97,7 +97,7 @@ impl Network {
     /// ORs `bits` into the address. A negative `bits` is treated as two's complement, and the
     /// absolute value of the result is used. Returns `None` if that does not fit in an address.
     fn with_bits(self, bits: IBig) -> Option<u128> {
-        let address = u128::try_from(&size(IBig::from(self.address) | bits)).ok()?;
+        let address = u128::try_from(&magnitude(IBig::from(self.address) | bits)).ok()?;
         (self.width == 128 || address <= u128::from(u32::MAX)).then_some(address)
     }
     /// The IPv4 range that a mapped range stands for, or else the range itself.
@@ -170,26 +170,26 @@ fn parse(a: &[Value]) -> Result<Network, Failure> {
 }
 
 /// The argument at `index`, as an integer of any size.
-fn whole(a: &[Value], index: usize) -> Result<IBig, Failure> {
+fn big_integer(a: &[Value], index: usize) -> Result<IBig, Failure> {
     let integer = number(a, index)?.to_integer();
     integer.ok_or_else(|| Failure::other("value must be a whole number"))
 }
 
-fn size(number: IBig) -> IBig {
+fn magnitude(number: IBig) -> IBig {
     if number < IBig::ZERO { -number } else { number }
 }
 
 /// The low 64 bits of a number's absolute value. Terraform checks only these against a range.
 fn low_bits(number: &IBig) -> u64 {
-    u64::try_from(size(number.clone()) & IBig::from(u64::MAX)).unwrap_or_default()
+    u64::try_from(magnitude(number.clone()) & IBig::from(u64::MAX)).unwrap_or_default()
 }
 
 fn cidrhost(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, Failure> {
-    let given = whole(a, 1)?;
+    let host_number = big_integer(a, 1)?;
     let network = parse(a)?;
     let most = IBig::from(network.host_mask());
     // A negative number counts from the end: -1 is the last host.
-    let host = if given < IBig::ZERO { &most + IBig::ONE + given } else { given };
+    let host = if host_number < IBig::ZERO { &most + IBig::ONE + host_number } else { host_number };
     if host < IBig::ZERO || IBig::from(low_bits(&host).cast_signed()) > most {
         return Err(Failure::other(format!(
             "prefix of {} does not accommodate a host numbered {host}",
@@ -216,7 +216,7 @@ fn cidrnetmask(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, 
 
 fn cidrsubnet(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, Failure> {
     let extension = integer(a, 1)?;
-    let subnet = whole(a, 2)?;
+    let subnet = big_integer(a, 2)?;
     let network = parse(a)?;
     let bits = i64::from(network.bits).saturating_add(extension);
     let Some(bits) = u32::try_from(bits).ok().filter(|b| *b <= network.width) else {
@@ -270,7 +270,8 @@ fn cidrsubnets(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, 
         let aligned = free.and_then(|f| f.checked_add(subnet.host_mask()));
         let start = aligned.map(|f| f & !subnet.host_mask());
         // Terraform takes a subnet at address zero for one that has wrapped around.
-        let start = start.filter(|s| *s != 0 && network.contains(*s) && !network.is_mapped());
+        let start =
+            start.filter(|start| *start != 0 && network.contains(*start) && !network.is_mapped());
         let Some(start) = start else {
             let after = if network.is_mapped() {
                 "<nil>".to_owned()
@@ -296,10 +297,11 @@ pub(super) fn cidrcontains(
     _: &Type,
 ) -> Result<Value, Failure> {
     let outer = parse(a)?.unmapped();
-    let given = text(a, 1);
-    let host =
-        || Network::parse(&format!("{given}/{}", if given.contains(':') { 128 } else { 32 }));
-    let inner = Network::parse(given)
+    let inner_text = text(a, 1);
+    let host = || {
+        Network::parse(&format!("{inner_text}/{}", if inner_text.contains(':') { 128 } else { 32 }))
+    };
+    let inner = Network::parse(inner_text)
         .or_else(host)
         .map(Network::unmapped)
         .ok_or_else(|| Failure::argument(1, "invalid IP address or prefix"))?;

@@ -138,7 +138,7 @@ fn compact(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, Fai
     if !items.iter().all(Value::is_known) {
         return Ok(Value::unknown(ty.clone()));
     }
-    let kept = items.iter().filter(|v| v.as_str().is_some_and(|s| !s.is_empty()));
+    let kept = items.iter().filter(|value| value.as_str().is_some_and(|s| !s.is_empty()));
     Ok(Value::list(Type::String, kept.cloned().collect()))
 }
 
@@ -154,7 +154,7 @@ fn concat_type(a: &[Value]) -> Result<Type, Failure> {
         _ => value.as_slice().map_or(0, <[Value]>::len),
     });
     check_count(lengths.sum())?;
-    if types.iter().all(|t| matches!(t, Type::List(_)))
+    if types.iter().all(|ty| matches!(ty, Type::List(_)))
         && let Some(common) = unify(&types)
     {
         return Ok(common);
@@ -178,7 +178,7 @@ fn concat_type(a: &[Value]) -> Result<Type, Failure> {
 }
 
 fn concat(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, Failure> {
-    let marks = a.iter().fold(Marks::NONE, |m, v| m | v.marks());
+    let marks = a.iter().fold(Marks::NONE, |marks, value| marks | value.marks());
     let mut items = Vec::new();
     for (i, value) in a.iter().enumerate() {
         let converted = match ty {
@@ -203,7 +203,7 @@ fn distinct(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, Fa
         return Ok(Value::unknown(ty.clone()));
     }
     let mut seen = BTreeSet::new();
-    let kept = items.iter().filter(|v| seen.insert(*v)).cloned().collect();
+    let kept = items.iter().filter(|value| seen.insert(*value)).cloned().collect();
     Ok(sequence(ty, kept))
 }
 
@@ -276,19 +276,19 @@ fn flatten(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, Fai
 }
 
 fn matchkeys(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, Failure> {
-    let [values, keys, wanted] = a else {
+    let [values, keys, search_set] = a else {
         return Err(Failure::other("wrong number of arguments"));
     };
     let items = elements(a, 0);
     if items.len() != elements(a, 1).len() {
         return Err(Failure::other("length of keys and values should be equal"));
     }
-    let common = unify(&[keys.ty(), wanted.ty()]).unwrap_or(Type::Dynamic);
+    let common = unify(&[keys.ty(), search_set.ty()]).unwrap_or(Type::Dynamic);
     let to_common = |value: &Value| convert(value, &common).map_err(Failure::from);
     let keys = to_common(keys)?;
-    let wanted = to_common(wanted)?;
+    let search_set = to_common(search_set)?;
     let keys = keys.as_slice().unwrap_or_default();
-    let search_set = wanted.as_slice().unwrap_or_default();
+    let search_set = search_set.as_slice().unwrap_or_default();
     if search_set.is_empty() {
         return Ok(sequence(ty, Vec::new()));
     }
@@ -439,8 +439,8 @@ fn sort(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, Failur
         // The length does not change by sorting.
         let refinement = list.refinement();
         let known_length = list.as_slice().map(|items| items.len() as u64);
-        let least = known_length.or(refinement.and_then(|r| r.length_min));
-        let most = known_length.or(refinement.and_then(|r| r.length_max));
+        let least = known_length.or(refinement.and_then(|refinement| refinement.length_min));
+        let most = known_length.or(refinement.and_then(|refinement| refinement.length_max));
         return Ok(match least.zip(most) {
             Some((least, most)) if least == most && least <= MAX_ELEMENTS as u64 => {
                 Value::list(Type::String, vec![Value::unknown(Type::String); least as usize])

@@ -16,7 +16,7 @@ pub(super) static FUNCTIONS: &[Function] = &[
         ParameterType::Set,
         |_, a, ty| {
             combine(a, ty, |elements, next| {
-                elements.into_iter().filter(|v| next.contains(v)).collect()
+                elements.into_iter().filter(|value| next.contains(value)).collect()
             })
         },
     )
@@ -43,7 +43,7 @@ pub(super) static FUNCTIONS: &[Function] = &[
         ParameterType::Set,
         |_, a, ty| {
             combine(a, ty, |elements, next| {
-                elements.into_iter().filter(|v| !next.contains(v)).collect()
+                elements.into_iter().filter(|value| !next.contains(value)).collect()
             })
         },
     )
@@ -93,7 +93,7 @@ fn combine(
     if !sets.iter().all(Value::is_wholly_known) {
         return Ok(Value::unknown(ty.clone()));
     }
-    let mut items = sets.iter().map(|s| s.as_slice().unwrap_or_default());
+    let mut items = sets.iter().map(|set| set.as_slice().unwrap_or_default());
     let mut combined = items.next().unwrap_or_default().to_vec();
     for next in items {
         combined = step(combined, &next.iter().collect());
@@ -103,7 +103,8 @@ fn combine(
 
 fn setunion(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, Failure> {
     let sets = converted(a, ty)?;
-    let elements = sets.iter().flat_map(|s| s.as_slice().unwrap_or_default()).cloned().collect();
+    let elements =
+        sets.iter().flat_map(|set| set.as_slice().unwrap_or_default()).cloned().collect();
     Ok(Value::set(ty.element().cloned().unwrap_or(Type::Dynamic), elements))
 }
 
@@ -131,13 +132,13 @@ fn setproduct_type(a: &[Value]) -> Result<Type, Failure> {
 }
 
 fn setproduct(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, Failure> {
-    let marks = a.iter().fold(Marks::NONE, |m, v| m | v.marks());
+    let marks = a.iter().fold(Marks::NONE, |marks, value| marks | value.marks());
     let combination = ty.element().cloned().unwrap_or(Type::Dynamic);
     let collection = |items| match ty {
         Type::Set(_) => Value::set(combination.clone(), items),
         _ => Value::list(combination.clone(), items),
     };
-    if !a.iter().all(|v| certain_length(v).is_some()) {
+    if !a.iter().all(|value| certain_length(value).is_some()) {
         let product = unknown_product(a, ty).unwrap_or_else(|| collection(Vec::new()));
         return Ok(product.with_marks(marks));
     }
@@ -181,12 +182,15 @@ fn unknown_product(a: &[Value], ty: &Type) -> Option<Value> {
     let longest = |v: &Value| match &(v.ty(), v.as_slice()) {
         (Type::Tuple(types), _) => Some(types.len() as u64),
         (_, Some(items)) => Some(items.len() as u64),
-        (_, None) => v.refinement().and_then(|r| r.length_max),
+        (_, None) => v.refinement().and_then(|refinement| refinement.length_max),
     };
     let mut most = Some(1u64);
     for value in a {
-        let length = longest(value).filter(|l| *l <= 1024);
-        most = most.zip(length).map(|(m, l)| m * l).filter(|m| *m <= MAX_LENGTH_BOUND);
+        let length = longest(value).filter(|length| *length <= 1024);
+        most = most
+            .zip(length)
+            .map(|(product, length)| product * length)
+            .filter(|product| *product <= MAX_LENGTH_BOUND);
     }
     match most {
         Some(0) => None,

@@ -205,7 +205,7 @@ fn replace(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, Fail
     let s = text(a, 0);
     let pattern = text(a, 1);
     let by = text(a, 2);
-    let expression = pattern.strip_prefix('/').and_then(|p| p.strip_suffix('/'));
+    let expression = pattern.strip_prefix('/').and_then(|rest| rest.strip_suffix('/'));
     if let Some(expression) = expression {
         return expressions::replace_all(expression, s, by).map(Value::string);
     }
@@ -231,7 +231,10 @@ fn startswith(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, 
     let Some(s) = a.first().filter(|s| !s.is_known()) else {
         return Ok(Value::bool(text(a, 0).starts_with(prefix)));
     };
-    let known_prefix = s.refinement().and_then(|r| r.string_prefix.as_deref()).unwrap_or_default();
+    let known_prefix = s
+        .refinement()
+        .and_then(|refinement| refinement.string_prefix.as_deref())
+        .unwrap_or_default();
     if known_prefix.starts_with(prefix) {
         Ok(Value::bool(true))
     } else if !known_prefix.is_empty() && known_prefix.len() >= prefix.len() {
@@ -250,15 +253,15 @@ fn substr(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, Failu
     if offset < 0 {
         offset = offset.saturating_add(s.graphemes(true).count() as i64).max(0);
     }
-    let start = byte_of(s, offset as u64);
+    let start = byte_offset(s, offset as u64);
     let tail = s.get(start..).unwrap_or_default();
-    let end = if rest { tail.len() } else { byte_of(tail, length as u64) };
+    let end = if rest { tail.len() } else { byte_offset(tail, length as u64) };
     Ok(Value::string(tail.get(..end).unwrap_or_default()))
 }
 
 /// The byte offset of the grapheme cluster at index `character`, or the string's length if there is
 /// none.
-fn byte_of(s: &str, character: u64) -> usize {
+fn byte_offset(s: &str, character: u64) -> usize {
     let character = usize::try_from(character).unwrap_or(usize::MAX);
     s.grapheme_indices(true).nth(character).map_or(s.len(), |(at, _)| at)
 }

@@ -191,8 +191,10 @@ impl Decoder<'_> {
         self.refuse_trigger_on_failure(&mut block.body);
         let mut content = self.content(block.body, &TRIGGER);
         let condition = content.take("condition").map(|attribute| attribute.expression);
-        let events = content.take("events").map(|a| self.events(&a)).unwrap_or_default();
-        let actions = content.take("actions").map(|a| self.triggered(&a)).unwrap_or_default();
+        let events =
+            content.take("events").map(|attribute| self.events(&attribute)).unwrap_or_default();
+        let actions =
+            content.take("actions").map(|attribute| self.triggered(&attribute)).unwrap_or_default();
         if events.is_empty() {
             self.error(
                 "No events specified",

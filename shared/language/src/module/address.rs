@@ -121,7 +121,8 @@ fn parse_resource(
     };
     let [(ty, ty_span), (name, name_span), rest @ ..] = steps else {
         let detail = "Resource specification must include a resource type and name.";
-        let span = steps.first().map_or_else(|| Span::new(crate::source::FileId(0), 0, 0), |s| s.1);
+        let span =
+            steps.first().map_or_else(|| Span::new(crate::source::FileId(0), 0, 0), |step| step.1);
         return Err(refused(SUMMARY, detail, span));
     };
     let Step::Name(ty) = ty else {

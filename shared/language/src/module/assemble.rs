@@ -74,7 +74,7 @@ impl Assembly<'_> {
                 decoder,
                 &mut module.variables,
                 Variable::from(block),
-                |v| (&v.name, v.span),
+                |variable| (&variable.name, variable.span),
                 |name, location| {
                     (
                         "Duplicate variable declaration".to_owned(),
@@ -90,7 +90,7 @@ impl Assembly<'_> {
                 decoder,
                 &mut module.locals,
                 local,
-                |l: &Local| (&l.name, l.span),
+                |local: &Local| (&local.name, local.span),
                 |name, location| {
                     (
                         "Duplicate local value definition".to_owned(),
@@ -106,7 +106,7 @@ impl Assembly<'_> {
                 decoder,
                 &mut module.outputs,
                 Output::from(block),
-                |o| (&o.name, o.span),
+                |output| (&output.name, output.span),
                 |name, location| {
                     (
                         "Duplicate output definition".to_owned(),
@@ -122,7 +122,7 @@ impl Assembly<'_> {
                 decoder,
                 &mut module.module_calls,
                 call,
-                |c| (&c.name, c.span),
+                |call| (&call.name, call.span),
                 |name, location| {
                     (
                         "Duplicate module call".to_owned(),
@@ -147,7 +147,7 @@ impl Assembly<'_> {
                 decoder,
                 &mut module.checks,
                 check,
-                |c| (&c.name, c.span),
+                |check| (&check.name, check.span),
                 |name, location| {
                     (
                         format!("Duplicate check \"{name}\" configuration"),

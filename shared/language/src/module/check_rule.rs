@@ -63,7 +63,10 @@ impl Decoder<'_> {
         let rule = self.check_rule(block)?;
         for expression in [&rule.condition, &rule.error_message] {
             let mut references = references_in(expression).into_iter().flatten();
-            let names_itself = references.any(|reference| { matches!(&reference.subject, Subject::Resource(resource) if resource == address) });
+            let names_itself = references.any(|reference| match &reference.subject {
+                Subject::Resource(resource) => resource == address,
+                _ => false,
+            });
             if names_itself {
                 self.error(
                     format!("Invalid reference in {kind}"),
@@ -80,7 +83,10 @@ impl Decoder<'_> {
         let rule = self.check_rule(block)?;
         let is_given = !matches!(rule.condition.kind, ExpressionKind::Invalid);
         let mut references = references_in(&rule.condition).into_iter().flatten();
-        let names_variable = references.any(|reference| { matches!(&reference.subject, Subject::Variable(name) if &**name == variable) });
+        let names_variable = references.any(|reference| match &reference.subject {
+            Subject::Variable(name) => &**name == variable,
+            _ => false,
+        });
         if is_given && !names_variable {
             self.error(
                 "Invalid variable validation condition",

@@ -6,15 +6,18 @@ use crate::source::Span;
 
 /// Sorts diagnostics by the declaration that contains them. Those of one declaration keep their
 /// order, and those without a source location come last.
-pub fn in_declaration_order(configuration: &Configuration, found: Diagnostics) -> Diagnostics {
-    if found.len() < 2 {
-        return found;
+pub fn in_declaration_order(
+    configuration: &Configuration,
+    diagnostics: Diagnostics,
+) -> Diagnostics {
+    if diagnostics.len() < 2 {
+        return diagnostics;
     }
     let start = |span: Span| (span.file, span.start);
     let mut starts: Vec<_> =
         configuration.modules().flat_map(|node| declarations(&node.module)).map(start).collect();
     starts.sort_unstable();
-    let mut diagnostics: Vec<Diagnostic> = found.into_iter().collect();
+    let mut diagnostics: Vec<Diagnostic> = diagnostics.into_iter().collect();
     diagnostics.sort_by_cached_key(|diagnostic| match diagnostic.subject {
         Some(subject) => starts.partition_point(|declared| *declared <= start(subject)),
         None => usize::MAX,

@@ -201,7 +201,8 @@ impl<'s> Decoder<'s> {
             }
         }
         self.diagnostics.extend(unpacking);
-        for argument in schema.attributes.iter().filter(|a| a.required && !relaxed) {
+        for argument in schema.attributes.iter().filter(|attribute| attribute.required && !relaxed)
+        {
             if !accepted.iter().any(|attribute| &*attribute.name == argument.name) {
                 let detail = format!(
                     "The argument \"{}\" is required, but no definition was found.",
@@ -428,7 +429,9 @@ impl<'s> Decoder<'s> {
     /// Reads a bare keyword. A quoted one is accepted with a warning.
     pub(super) fn keyword(&mut self, expression: &Expression) -> Option<Arc<str>> {
         if let Some(quoted) = self.quoted_traversal(expression, Quoted::Keyword) {
-            return quoted.filter(|t| t.steps.is_empty()).map(|t| t.root.clone());
+            return quoted
+                .filter(|traversal| traversal.steps.is_empty())
+                .map(|traversal| traversal.root.clone());
         }
         expression.as_keyword().map(Arc::from)
     }

@@ -95,7 +95,7 @@ impl<'a> EarlyScope<'a> {
     fn check_constant(&self, variable: &Variable) -> Diagnostics {
         let argument = self.argument(variable);
         let span = argument.map_or(variable.span, |expression| expression.span);
-        match self.named(&Subject::Variable(variable.name.clone())) {
+        match self.evaluate_subject(&Subject::Variable(variable.name.clone())) {
             Err(errors) => errors,
             Ok(value) if argument.is_some() && !value.is_wholly_known() => {
                 let detail = format!(
@@ -118,7 +118,7 @@ impl<'a> EarlyScope<'a> {
         variable.constant || self.module.dialect == Dialect::OpenTofu
     }
 
-    fn named(&self, subject: &Subject) -> Evaluated {
+    fn evaluate_subject(&self, subject: &Subject) -> Evaluated {
         let values = || self.values.lock().unwrap_or_else(PoisonError::into_inner);
         match values().get(subject) {
             Some(Some(evaluated)) => return evaluated.clone(),
@@ -242,7 +242,9 @@ impl Scope for EarlyScope<'_> {
 
     fn value(&self, reference: &Reference) -> Evaluated {
         Ok(match &reference.subject {
-            subject @ (Subject::Variable(_) | Subject::Local(_)) => self.named(subject)?,
+            subject @ (Subject::Variable(_) | Subject::Local(_)) => {
+                self.evaluate_subject(subject)?
+            }
             Subject::Terraform(TerraformAttribute::Workspace)
                 if self.module.dialect == Dialect::OpenTofu =>
             {

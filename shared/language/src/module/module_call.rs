@@ -60,7 +60,8 @@ impl SourceExpressions {
         let is_literal = |expression: &Expression| {
             expression.as_text().is_some_and(|text| !text.contains("${") && !text.contains("%{"))
         };
-        let mut expressions = source.iter().chain(version.iter().map(|a| &a.expression));
+        let mut expressions =
+            source.iter().chain(version.iter().map(|attribute| &attribute.expression));
         let computed = !expressions.all(is_literal);
         SourceExpressions { source, version, computed }
     }
@@ -163,8 +164,10 @@ impl Decoder<'_> {
             .take("ignore_nested_deprecations")
             .and_then(|attribute| self.literal_bool(&attribute.expression));
         let mut repetition = self.repetition(&mut content);
-        let depends_on =
-            content.take("depends_on").map(|a| self.depends_on(&a.expression)).unwrap_or_default();
+        let depends_on = content
+            .take("depends_on")
+            .map(|attribute| self.depends_on(&attribute.expression))
+            .unwrap_or_default();
         let providers = content
             .take("providers")
             .map(|attribute| self.passed_providers(&attribute.expression))
@@ -287,7 +290,8 @@ impl Decoder<'_> {
             let in_child = self.provider_reference(key, "providers");
             let in_parent = self.keyed_provider_reference(&item.value, "providers");
             let (Some(in_child), Some(in_parent)) = (in_child, in_parent) else { continue };
-            let earlier_index = passed.iter().position(|p| p.in_child.config == in_child.config);
+            let earlier_index =
+                passed.iter().position(|earlier| earlier.in_child.config == in_child.config);
             if let Some(at) = earlier_index {
                 let location = self.place(places[at]);
                 self.error(

@@ -91,8 +91,9 @@ impl Decoder<'_> {
             self.content(block.body, &SCHEMA)
         };
         self.check_identifier(&label.text, "Invalid output name", label.span);
-        let description =
-            content.take("description").and_then(|a| self.literal_string(&a.expression));
+        let description = content
+            .take("description")
+            .and_then(|attribute| self.literal_string(&attribute.expression));
         let expression = content.take("value").map(|attribute| attribute.expression);
         let constraint = content.take("type").map(|attribute| {
             let (constraint, errors) =
@@ -100,15 +101,18 @@ impl Decoder<'_> {
             self.diagnostics.extend(errors);
             constraint
         });
-        let deprecated = content.take("deprecated").and_then(|a| self.deprecation(&a));
+        let deprecated =
+            content.take("deprecated").and_then(|attribute| self.deprecation(&attribute));
         let mut flag = |decoder: &mut Self, name| {
             let attribute = content.take(name)?;
             Some(decoder.literal_bool(&attribute.expression).unwrap_or(false))
         };
         let sensitive = flag(self, "sensitive");
         let ephemeral = flag(self, "ephemeral");
-        let depends_on =
-            content.take("depends_on").map(|a| self.depends_on(&a.expression)).unwrap_or_default();
+        let depends_on = content
+            .take("depends_on")
+            .map(|attribute| self.depends_on(&attribute.expression))
+            .unwrap_or_default();
         let mut preconditions = Vec::new();
         for inner in content.blocks {
             match &*inner.type_name {

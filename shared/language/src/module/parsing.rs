@@ -14,7 +14,7 @@ const MAX_DEPTH: usize = 100;
 pub(super) fn parse_file(name: &str, sources: &Sources, file: FileId) -> (Body, Diagnostics) {
     let parse = if name.ends_with(".json") { parse_json_body } else { parse_body };
     let (body, mut diagnostics) = parse(sources, file);
-    let Some(block) = below(&body, MAX_DEPTH) else { return (body, diagnostics) };
+    let Some(block) = first_block_at_depth(&body, MAX_DEPTH) else { return (body, diagnostics) };
     let detail = format!("Blocks can be nested at most {MAX_DEPTH} levels deep.");
     diagnostics
         .push(Diagnostic::error("Configuration nested too deeply", detail).at(block.type_span));
@@ -22,9 +22,9 @@ pub(super) fn parse_file(name: &str, sources: &Sources, file: FileId) -> (Body, 
 }
 
 /// The first block that is nested inside `levels` other blocks.
-fn below(body: &Body, levels: usize) -> Option<&Block> {
+fn first_block_at_depth(body: &Body, levels: usize) -> Option<&Block> {
     match levels {
         0 => body.blocks.first(),
-        _ => body.blocks.iter().find_map(|block| below(&block.body, levels - 1)),
+        _ => body.blocks.iter().find_map(|block| first_block_at_depth(&block.body, levels - 1)),
     }
 }

@@ -388,16 +388,12 @@ impl Check<'_, '_> {
                     );
                 }
             }
-            let given_provider = caller
-                .node
-                .module
-                .settings
-                .required_providers
-                .get(&in_parent.config.local_name)
-                .map_or_else(
-                    || default_provider(self.node.module.dialect, &in_parent.config.local_name),
-                    |r| r.provider.clone(),
-                );
+            let parent_name = &in_parent.config.local_name;
+            let given_provider =
+                match caller.node.module.settings.required_providers.get(parent_name) {
+                    Some(required) => required.provider.clone(),
+                    None => default_provider(self.node.module.dialect, parent_name),
+                };
             if provider == given_provider {
                 continue;
             }
@@ -440,10 +436,10 @@ impl Check<'_, '_> {
         }
         let mut warnings = Vec::new();
         for (name, configs) in by_name {
-            let source = self.required(name).map_or_else(
-                || default_provider(self.node.module.dialect, name).for_display(),
-                ProviderAddress::for_display,
-            );
+            let source = match self.required(name) {
+                Some(provider) => provider.for_display(),
+                None => default_provider(self.node.module.dialect, name).for_display(),
+            };
             let mut detail = format!(
                 "Earlier versions of Terraform used empty provider blocks (\"proxy provider configurations\") for child modules to declare their need to be passed a provider configuration by their callers. That approach was ambiguous and is now deprecated.\n\nIf you control this module, you can migrate to the new declaration syntax by removing all of the empty provider \"{name}\" blocks and then adding or updating an entry like the following to the required_providers block of {module_name}:\n    {name} = {{\n      source = \"{source}\"\n"
             );

@@ -77,9 +77,9 @@ impl Decoder<'_> {
                 span,
             );
         }
-        let provider =
-            provider_attribute.and_then(|a| self.provider_reference(&a.expression, "provider"));
-        let mut argument = |name: &str| content.take(name).map(|a| a.expression);
+        let provider = provider_attribute
+            .and_then(|attribute| self.provider_reference(&attribute.expression, "provider"));
+        let mut argument = |name: &str| content.take(name).map(|attribute| attribute.expression);
         let arguments = ListArguments {
             include_resource: argument("include_resource"),
             limit: argument("limit"),

@@ -155,8 +155,9 @@ impl Decoder<'_> {
     pub(super) fn moved_block(&mut self, block: Block) -> Option<Moved> {
         let span = block.header_span();
         let mut content = self.content(block.body, &MOVED);
-        let from = content.take("from").and_then(|a| self.move_endpoint(&a.expression));
-        let to = content.take("to").and_then(|a| self.move_endpoint(&a.expression));
+        let from =
+            content.take("from").and_then(|attribute| self.move_endpoint(&attribute.expression));
+        let to = content.take("to").and_then(|attribute| self.move_endpoint(&attribute.expression));
         let from = from?;
         let to = to?;
         let is_module =
@@ -198,7 +199,8 @@ impl Decoder<'_> {
     pub(super) fn removed_block(&mut self, block: Block) -> Option<Removed> {
         let span = block.header_span();
         let mut content = self.content(block.body, &REMOVED);
-        let from = content.take("from").and_then(|a| self.removed_subject(&a.expression));
+        let from =
+            content.take("from").and_then(|attribute| self.removed_subject(&attribute.expression));
         let mut destroy = None;
         let mut provisioners = Vec::new();
         let mut connection = None;
@@ -364,7 +366,7 @@ impl Decoder<'_> {
         }
         let provider_span = provider_argument.as_ref().map(|attribute| attribute.span);
         let provider = provider_argument
-            .and_then(|a| self.keyed_provider_reference(&a.expression, "provider"));
+            .and_then(|attribute| self.keyed_provider_reference(&attribute.expression, "provider"));
         let for_each = content.take("for_each").map(|attribute| attribute.expression);
         Some(Import {
             to: to?.expression,

@@ -229,8 +229,10 @@ impl Decoder<'_> {
         let provider = content
             .take("provider")
             .and_then(|attribute| self.keyed_provider_reference(&attribute.expression, "provider"));
-        let depends_on =
-            content.take("depends_on").map(|a| self.depends_on(&a.expression)).unwrap_or_default();
+        let depends_on = content
+            .take("depends_on")
+            .map(|attribute| self.depends_on(&attribute.expression))
+            .unwrap_or_default();
 
         let mut lifecycle = Lifecycle::default();
         let mut lifecycle_span = None;

@@ -317,15 +317,12 @@ impl Decoder<'_> {
             _ if is_plain(&attribute.expression) => {
                 let version = self.version_requirement(attribute);
                 let provider = self.implied_provider(name, span)?;
-                let source = None;
-                let configuration_aliases = Vec::new();
-                let local_name = name.clone();
                 return Some(RequiredProvider {
-                    local_name,
-                    source,
+                    local_name: name.clone(),
+                    source: None,
                     provider,
                     version,
-                    configuration_aliases,
+                    configuration_aliases: Vec::new(),
                     span,
                 });
             }

@@ -122,9 +122,11 @@ impl Decoder<'_> {
                 label.span,
             );
         }
-        let description =
-            content.take("description").and_then(|a| self.literal_string(&a.expression));
-        let constraint = content.take("type").map(|a| self.variable_type(&a.expression));
+        let description = content
+            .take("description")
+            .and_then(|attribute| self.literal_string(&attribute.expression));
+        let constraint =
+            content.take("type").map(|attribute| self.variable_type(&attribute.expression));
         let mut flag = |decoder: &mut Self, name| {
             let attribute = content.take(name)?;
             Some(decoder.literal_bool(&attribute.expression).unwrap_or(false))
@@ -141,7 +143,8 @@ impl Decoder<'_> {
                 self.error(format!("Const variable cannot be {kind}"), detail, span);
             }
         }
-        let deprecated = content.take("deprecated").and_then(|a| self.deprecation(&a));
+        let deprecated =
+            content.take("deprecated").and_then(|attribute| self.deprecation(&attribute));
         let default = content.take("default").map(|attribute| {
             let expression = &attribute.expression;
             let value = self.constant(expression).unwrap_or_else(Value::dynamic);

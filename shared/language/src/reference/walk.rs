@@ -53,13 +53,13 @@ pub fn references_in(expression: &Expression) -> Vec<Result<Reference, Box<Diagn
 
 /// Every traversal in an expression whose root the expression does not bind itself.
 pub fn traversals_in(expression: &Expression) -> Vec<Arc<Traversal>> {
-    let mut found = Vec::new();
+    let mut traversals = Vec::new();
     visit_traversals(expression, None, &mut |visit| {
         if let Visit::Traversal(traversal) = visit {
-            found.push(traversal.clone());
+            traversals.push(traversal.clone());
         }
     });
-    found
+    traversals
 }
 
 /// Calls `visit` for each free traversal and each function call in an expression, in the order of
@@ -132,7 +132,9 @@ fn visit_children<'e>(
             }
         }
         ExpressionKind::Tuple(items) => {
-            items.iter().for_each(|item| visit_traversals(item, bound, visit));
+            for item in items.iter() {
+                visit_traversals(item, bound, visit);
+            }
         }
         ExpressionKind::Object(items) => {
             for item in items.iter() {

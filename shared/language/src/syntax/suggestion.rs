@@ -1,6 +1,6 @@
 //! "Did you mean …?"
 
-/// The first candidate that differs from `given` by at most two edits.
+/// The first candidate that differs from `name` by at most two edits.
 pub fn suggest<'c>(name: &str, candidates: impl IntoIterator<Item = &'c str>) -> Option<&'c str> {
     candidates.into_iter().find(|candidate| distance(name, candidate) <= 2)
 }

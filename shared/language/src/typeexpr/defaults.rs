@@ -37,7 +37,7 @@ impl Defaults {
         match value.kind() {
             Kind::List(element, items) => {
                 let items = self.apply_items(items);
-                match together(&items) {
+                match convert_to_common_type(&items) {
                     _ if items.is_empty() => Value::list(element.clone(), items),
                     Some((element, items)) => Value::list(element, items),
                     None => Value::tuple(items),
@@ -45,7 +45,7 @@ impl Defaults {
             }
             Kind::Set(element, items) => {
                 let items = self.apply_items(items);
-                match together(&items) {
+                match convert_to_common_type(&items) {
                     _ if items.is_empty() => Value::set(element.clone(), items),
                     Some((element, items)) => Value::set(element, items),
                     None => Value::tuple(items),
@@ -55,7 +55,7 @@ impl Defaults {
             Kind::Map(element, items) => {
                 let items = self.apply_attributes(items);
                 let values: Vec<Value> = items.values().cloned().collect();
-                match together(&values) {
+                match convert_to_common_type(&values) {
                     _ if items.is_empty() => Value::map(element.clone(), items),
                     Some((element, values)) => Value::map(element, items.into_keys().zip(values)),
                     None => Value::object(items),
@@ -113,7 +113,7 @@ impl Defaults {
 }
 
 /// Converts the values to one common type, if there is one.
-fn together(values: &[Value]) -> Option<(Type, Vec<Value>)> {
+fn convert_to_common_type(values: &[Value]) -> Option<(Type, Vec<Value>)> {
     let types: Vec<Type> = values.iter().map(Value::ty).collect();
     let ty = unify(&types)?;
     let values = values.iter().map(|value| convert(value, &ty)).collect::<Result<_, _>>().ok()?;

@@ -47,9 +47,9 @@ impl RootValues {
         sources: &Sources,
     ) -> (Resolved, BTreeMap<Arc<str>, Value>, Diagnostics) {
         let declared = |name: &Arc<str>| module.variables.contains_key(name);
-        let own = self.0.iter().filter(|(name, _)| declared(name));
+        let entries = self.0.iter().filter(|(name, _)| declared(name));
         let declared_values =
-            RootValues(own.map(|(name, given)| (name.clone(), given.clone())).collect());
+            RootValues(entries.map(|(name, given)| (name.clone(), given.clone())).collect());
         let (resolved, mut diagnostics) = declared_values.resolve(module, sources);
         let others = self.0.iter().filter(|(name, _)| !declared(name));
         let others = others.filter_map(|(name, given)| {
@@ -115,7 +115,9 @@ impl RootValues {
         resolved.missing = module
             .variables
             .values()
-            .filter(|v| v.is_required() && !resolved.values.contains_key(&v.name))
+            .filter(|variable| {
+                variable.is_required() && !resolved.values.contains_key(&variable.name)
+            })
             .map(|variable| variable.name.clone())
             .collect();
         (resolved, diagnostics)

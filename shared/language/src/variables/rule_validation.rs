@@ -45,10 +45,11 @@ pub fn validate_output_rule(evaluation: &mut Evaluation<'_>, rule: &CheckRule) {
 pub fn validate_check_rule(evaluation: &mut Evaluation<'_>, rule: &CheckRule) {
     let scope = evaluation.scope();
     let mut check = ReferenceCheck::new(Some(scope));
-    traversals_in(&rule.condition)
-        .iter()
-        .filter(|name| scope.parse(name).is_ok())
-        .for_each(|name| check.add(name));
+    for name in &traversals_in(&rule.condition) {
+        if scope.parse(name).is_ok() {
+            check.add(name);
+        }
+    }
     evaluation.diagnostics.extend(check.errors());
     has_valid_message(evaluation, rule, RuleWords::Condition);
     let expressions = [&rule.condition, &rule.error_message];

@@ -51,7 +51,7 @@ pub fn values_from_text(
     }
     if let Some(block) = body.blocks.first() {
         let location = sources.range(block.type_span);
-        let others = others(body.blocks.len());
+        let others = others_suffix(body.blocks.len());
         return Err(ValuesTextError::Content(format!(
             "{location}: Unexpected {:?} block; Blocks are not allowed here.{others}",
             &*block.type_name
@@ -86,11 +86,11 @@ fn in_one_line(diagnostics: &Diagnostics, sources: &Sources) -> String {
         Some(span) => format!("{}: ", sources.range(span)),
         None => String::new(),
     };
-    let others = others(diagnostics.len());
+    let others = others_suffix(diagnostics.len());
     format!("{location}{}; {}{others}", first.summary, first.detail)
 }
 
-fn others(total: usize) -> String {
+fn others_suffix(total: usize) -> String {
     match total {
         0 | 1 => String::new(),
         count => format!(", and {} other diagnostic(s)", count - 1),

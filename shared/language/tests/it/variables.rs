@@ -25,7 +25,10 @@ fn run(files: &[(&str, &str)], environment: &[(&str, &str)], arguments: &[&str])
         load(&files, Path::new("."), sources.clone(), LoadOptions::default());
     assert!(!loaded.has_errors(), "{loaded:?}");
     let inputs = VariableInputs {
-        environment: environment.iter().map(|(k, v)| ((*k).into(), (*v).into())).collect(),
+        environment: environment
+            .iter()
+            .map(|(name, value)| ((*name).into(), (*value).into()))
+            .collect(),
         files: Vec::new(),
         arguments: arguments
             .iter()
@@ -55,9 +58,10 @@ fn run(files: &[(&str, &str)], environment: &[(&str, &str)], arguments: &[&str])
     }
     let messages = diagnostics
         .iter()
-        .map(|d| {
-            let location = d.subject.map_or("-".into(), |span| sources.range(span).to_string());
-            format!("{location} {}: {}", d.summary, d.detail)
+        .map(|diagnostic| {
+            let location =
+                diagnostic.subject.map_or("-".into(), |span| sources.range(span).to_string());
+            format!("{location} {}: {}", diagnostic.summary, diagnostic.detail)
         })
         .collect();
     Run { values, messages }

@@ -80,8 +80,13 @@ impl Copier<'_> {
             return Ok(());
         }
         let moved = |path: &str| format!("{to}/{}", &path[folder.len()..]);
-        below(self.files, &folder).try_for_each(|(path, file)| self.add(moved(path), file))?;
-        below(self.links, &folder).try_for_each(|(path, _)| self.copy(path, &moved(path), &chain))
+        for (path, file) in below(self.files, &folder) {
+            self.add(moved(path), file)?;
+        }
+        for (path, _) in below(self.links, &folder) {
+            self.copy(path, &moved(path), &chain)?;
+        }
+        Ok(())
     }
 
     fn add(&mut self, path: String, file: &BundleFile) -> Result<(), BundleError> {

@@ -36,7 +36,9 @@ fn the_number_of_files_written_does_not_grow_with_the_repository() {
     };
     commit("old").replace(&root).unwrap();
     let open: Vec<File> = paths.iter().map(|path| File::open(root.join(path)).unwrap()).collect();
-    open.iter().for_each(|file| file.set_modified(UNIX_EPOCH).unwrap());
+    for file in &open {
+        file.set_modified(UNIX_EPOCH).unwrap();
+    }
     commit("new").replace(&root).unwrap();
     let written = paths.iter().zip(&open).filter(|(_, file)| file.metadata().unwrap().nlink() == 0);
     assert_eq!(written.map(|(path, _)| path).collect::<Vec<_>>(), [&paths[0]]);

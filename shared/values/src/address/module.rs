@@ -76,7 +76,7 @@ impl ModuleInstance {
     }
     /// Returns the address with all instance keys removed.
     pub fn path(&self) -> ModulePath {
-        ModulePath(self.0.iter().map(|s| s.name.clone()).collect())
+        ModulePath(self.0.iter().map(|step| step.name.clone()).collect())
     }
 }
 

@@ -207,7 +207,7 @@ fn parse<T>(text: &str, read: impl FnOnce(&mut Scanner<'_>) -> Scan<T>) -> Resul
 
 /// Converts to a module path. Fails if any step has an instance key.
 fn without_keys(module: &ModuleInstance) -> Scan<ModulePath> {
-    if module.0.iter().all(|s| s.key == InstanceKey::None) {
+    if module.0.iter().all(|step| step.key == InstanceKey::None) {
         Ok(module.path())
     } else {
         Err("a module instance key is not allowed here".into())
@@ -217,36 +217,36 @@ fn without_keys(module: &ModuleInstance) -> Scan<ModulePath> {
 impl FromStr for ResourceInstance {
     type Err = AddressError;
     fn from_str(text: &str) -> Result<Self, AddressError> {
-        parse(text, |s| {
-            let module = s.modules()?;
-            let resource = s.resource()?;
-            Ok(ResourceInstance { module, resource, key: s.key()? })
+        parse(text, |scanner| {
+            let module = scanner.modules()?;
+            let resource = scanner.resource()?;
+            Ok(ResourceInstance { module, resource, key: scanner.key()? })
         })
     }
 }
 impl FromStr for ActionInstance {
     type Err = AddressError;
     fn from_str(text: &str) -> Result<Self, AddressError> {
-        parse(text, |s| {
-            let module = s.modules()?;
-            if s.name("the keyword `action`")? != "action" {
+        parse(text, |scanner| {
+            let module = scanner.modules()?;
+            if scanner.name("the keyword `action`")? != "action" {
                 return Err("an action address must start with `action`".into());
             }
-            s.dot("an action type")?;
-            let ty = s.name("an action type")?.into();
-            s.dot("an action name")?;
-            let name = s.name("an action name")?.into();
-            Ok(ActionInstance { module, action: Action { ty, name }, key: s.key()? })
+            scanner.dot("an action type")?;
+            let ty = scanner.name("an action type")?.into();
+            scanner.dot("an action name")?;
+            let name = scanner.name("an action name")?.into();
+            Ok(ActionInstance { module, action: Action { ty, name }, key: scanner.key()? })
         })
     }
 }
 impl FromStr for WrittenInstance {
     type Err = AddressError;
     fn from_str(text: &str) -> Result<Self, AddressError> {
-        parse(text, |s| {
-            let module = s.modules()?;
-            let (resource, spelling) = s.written_resource()?;
-            let address = ResourceInstance { module, resource, key: s.key()? };
+        parse(text, |scanner| {
+            let module = scanner.modules()?;
+            let (resource, spelling) = scanner.written_resource()?;
+            let address = ResourceInstance { module, resource, key: scanner.key()? };
             Ok(WrittenInstance { address, spelling })
         })
     }
@@ -254,34 +254,36 @@ impl FromStr for WrittenInstance {
 impl FromStr for AbsoluteResource {
     type Err = AddressError;
     fn from_str(text: &str) -> Result<Self, AddressError> {
-        parse(text, |s| Ok(AbsoluteResource { module: s.modules()?, resource: s.resource()? }))
+        parse(text, |scanner| {
+            Ok(AbsoluteResource { module: scanner.modules()?, resource: scanner.resource()? })
+        })
     }
 }
 impl FromStr for ConfigResource {
     type Err = AddressError;
     fn from_str(text: &str) -> Result<Self, AddressError> {
-        parse(text, |s| {
-            let module = without_keys(&s.modules()?)?;
-            Ok(ConfigResource { module, resource: s.resource()? })
+        parse(text, |scanner| {
+            let module = without_keys(&scanner.modules()?)?;
+            Ok(ConfigResource { module, resource: scanner.resource()? })
         })
     }
 }
 impl FromStr for Resource {
     type Err = AddressError;
     fn from_str(text: &str) -> Result<Self, AddressError> {
-        parse(text, |s| s.resource())
+        parse(text, |scanner| scanner.resource())
     }
 }
 impl FromStr for ModuleInstance {
     type Err = AddressError;
     fn from_str(text: &str) -> Result<Self, AddressError> {
-        parse(text, |s| s.modules())
+        parse(text, |scanner| scanner.modules())
     }
 }
 impl FromStr for ModulePath {
     type Err = AddressError;
     fn from_str(text: &str) -> Result<Self, AddressError> {
-        parse(text, |s| without_keys(&s.modules()?))
+        parse(text, |scanner| without_keys(&scanner.modules()?))
     }
 }
 
@@ -290,31 +292,31 @@ impl FromStr for ModulePath {
 impl FromStr for ProviderConfigAddress {
     type Err = AddressError;
     fn from_str(text: &str) -> Result<Self, AddressError> {
-        parse(text, |s| {
-            let module = without_keys(&s.modules()?)?;
-            if s.name("the keyword `provider`")? != "provider" {
+        parse(text, |scanner| {
+            let module = without_keys(&scanner.modules()?)?;
+            if scanner.name("the keyword `provider`")? != "provider" {
                 return Err("a provider configuration address must start with `provider`".into());
             }
-            if !s.take('[') {
+            if !scanner.take('[') {
                 return Err("expected the provider's address in brackets".into());
             }
-            let source = s.quoted()?;
-            if !s.take(']') {
+            let source = scanner.quoted()?;
+            if !scanner.take(']') {
                 return Err("a closing bracket is missing".into());
             }
             let provider = source.parse::<ProviderAddress>().map_err(|e| e.reason)?;
-            let alias = if s.rest.is_empty() {
+            let alias = if scanner.rest.is_empty() {
                 None
             } else {
-                s.dot("an alias")?;
-                Some(Arc::from(s.name("an alias")?))
+                scanner.dot("an alias")?;
+                Some(Arc::from(scanner.name("an alias")?))
             };
             let block = ProviderConfigAddress { module, provider, alias };
-            if !s.take('[') {
+            if !scanner.take('[') {
                 return Ok(block);
             }
-            let key = s.quoted()?;
-            if s.take(']') {
+            let key = scanner.quoted()?;
+            if scanner.take(']') {
                 Ok(block.with_key(key.into()))
             } else {
                 Err("a closing bracket is missing".into())

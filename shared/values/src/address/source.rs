@@ -25,7 +25,7 @@ impl ProviderAddress {
     pub fn parse_source(source: &str) -> Result<ProviderAddress, ProviderSourceError> {
         let fail = |summary, detail| Err(ProviderSourceError { summary, detail });
         let parts: Vec<&str> = source.split('/').collect();
-        if parts.len() > 3 || parts.iter().any(|p| p.is_empty()) {
+        if parts.len() > 3 || parts.iter().any(|part| part.is_empty()) {
             return fail(
                 SOURCE,
                 "The \"source\" attribute must be in the format \"[hostname/][namespace/]name\""
@@ -75,7 +75,7 @@ impl ProviderAddress {
             namespace: namespace.into(),
             ty: ty.as_str().into(),
         };
-        if let Some(rest) = ty.strip_prefix("terraform-provider-").filter(|r| !r.is_empty()) {
+        if let Some(rest) = ty.strip_prefix("terraform-provider-").filter(|rest| !rest.is_empty()) {
             let suggestion = ProviderAddress { ty: rest.into(), ..address };
             let detail = format!(
                 "Provider source {source:?} has a type with the prefix \"terraform-provider-\", which isn't valid. Although that prefix is often used in the names of version control repositories for Terraform providers, provider source strings should not include it.\n\nDid you mean {:?}?",

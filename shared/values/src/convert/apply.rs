@@ -2,7 +2,7 @@ use super::exists::{equal_without_optional, exists, structural_element};
 use super::unify::unify_with;
 use super::unknown::{convert_unknown, resolve_dynamic};
 use super::{ConversionError, Safety, mismatch_message};
-use crate::stack::deep;
+use crate::stack::with_stack;
 use crate::{Kind, Number, ObjectType, PathStep, Type, Value};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -28,7 +28,7 @@ fn apply(value: &Value, want: &Type, path: &mut Steps) -> Result<Value> {
     if *want == Type::Dynamic {
         return Ok(value.clone());
     }
-    deep(|| {
+    with_stack(|| {
         Ok(match value.kind() {
             Kind::Unknown(ty, _) => convert_unknown(value, resolve_dynamic(ty, want)),
             Kind::Null(ty) => Value::null(resolve_dynamic(ty, want)),
@@ -107,7 +107,8 @@ fn known(value: &Value, want: &Type, path: &mut Steps) -> Result<Value> {
                 return Ok(empty_map(e.without_optional()));
             }
             let ty = value.ty();
-            let types: Vec<&Type> = ty.attributes().into_iter().flat_map(|a| a.values()).collect();
+            let types: Vec<&Type> =
+                ty.attributes().into_iter().flat_map(|attributes| attributes.values()).collect();
             match structural_element(&types, e, Safety::Unsafe, false) {
                 Some(e) => to_map(items, &e, path),
                 None => mismatch(path),
@@ -165,7 +166,11 @@ fn unmark_if_null(value: Value) -> Value {
 }
 
 fn convert_items(items: &[Value], want: &Type, path: &mut Steps) -> Result<Vec<Value>> {
-    items.iter().enumerate().map(|(i, v)| element(v, want, PathStep::Index(i), path)).collect()
+    items
+        .iter()
+        .enumerate()
+        .map(|(i, item)| element(item, want, PathStep::Index(i), path))
+        .collect()
 }
 
 fn sequence(
@@ -252,7 +257,7 @@ fn collect(items: Vec<Value>, path: &Steps, kind: Sequence) -> Result<Value> {
             format!("element types must all match for conversion to {}", kind.name()),
         ));
     };
-    let items = items.into_iter().map(|v| typed(v, &ty)).collect();
+    let items = items.into_iter().map(|item| typed(item, &ty)).collect();
     Ok(kind.build(ty, items))
 }
 
@@ -271,7 +276,7 @@ fn to_map(items: &BTreeMap<Arc<str>, Value>, want: &Type, path: &mut Steps) -> R
             "element types must all match for conversion to map",
         ));
     };
-    let items = keys.into_iter().cloned().zip(values.into_iter().map(|v| typed(v, &ty)));
+    let items = keys.into_iter().cloned().zip(values.into_iter().map(|item| typed(item, &ty)));
     Ok(Value::map(ty.clone(), items.collect::<Vec<_>>()))
 }
 
@@ -342,7 +347,7 @@ pub fn settle_elements<'a>(
     if items.is_empty() {
         return Some(declared.without_optional());
     }
-    let common = common_type(items.iter().map(|v| &**v))?;
+    let common = common_type(items.iter().map(|item| &**item))?;
     for item in &mut items {
         **item = typed((**item).clone(), &common);
     }

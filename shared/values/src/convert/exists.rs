@@ -1,11 +1,11 @@
 use super::Safety;
 use super::unify::unify_with;
 use crate::Type;
-use crate::stack::deep;
+use crate::stack::with_stack;
 
 /// Whether `ty` equals `constraint` once all optional attributes are made required.
 pub(super) fn equal_without_optional(ty: &Type, constraint: &Type) -> bool {
-    deep(|| match (ty, constraint) {
+    with_stack(|| match (ty, constraint) {
         (Type::List(a), Type::List(b))
         | (Type::Set(a), Type::Set(b))
         | (Type::Map(a), Type::Map(b)) => equal_without_optional(a, b),
@@ -31,7 +31,7 @@ pub(super) fn equal_without_optional(ty: &Type, constraint: &Type) -> bool {
 pub(super) fn exists(from: &Type, to: &Type, safety: Safety) -> bool {
     use Type::{Bool, Dynamic, List, Map, Number, Object, Set, String, Tuple};
     let is_unsafe = safety == Safety::Unsafe;
-    deep(|| match (from, to) {
+    with_stack(|| match (from, to) {
         (_, Dynamic) => true,
         (Dynamic, _) => is_unsafe,
         (Number | Bool, String) => true,
@@ -95,6 +95,6 @@ pub(super) fn structural_element(
         return Some(element.clone());
     }
     let unified = unify_with(items.iter().copied(), safety)?.ty;
-    let mixed = unified == Type::Dynamic && items.iter().any(|t| **t != Type::Dynamic);
+    let mixed = unified == Type::Dynamic && items.iter().any(|ty| **ty != Type::Dynamic);
     (!sequence || !mixed).then_some(unified)
 }

@@ -2,7 +2,7 @@ use super::exists::exists;
 use super::{ConversionError, Safety};
 use crate::Type;
 use crate::quote::quoted;
-use crate::stack::deep;
+use crate::stack::with_stack;
 
 impl ConversionError {
     pub(super) fn new(path: &[crate::PathStep], message: impl Into<String>) -> ConversionError {
@@ -13,7 +13,7 @@ impl ConversionError {
 /// Explains why `got` does not convert to `want`, worded as in Terraform ("string required",
 /// "element 1: attribute \"a\" is required").
 pub fn mismatch_message(got: &Type, want: &Type) -> String {
-    deep(|| match (got, want) {
+    with_stack(|| match (got, want) {
         (Type::Object(_), Type::Object(_)) => objects(got, want),
         (Type::Tuple(_), Type::List(e)) if **e == Type::Dynamic => {
             "all list elements must have the same type".into()
@@ -25,11 +25,11 @@ pub fn mismatch_message(got: &Type, want: &Type) -> String {
             "all map elements must have the same type".into()
         }
         (Type::Tuple(items), Type::List(element) | Type::Set(element)) => {
-            let indexed = items.iter().enumerate().map(|(i, t)| (i.to_string(), t));
+            let indexed = items.iter().enumerate().map(|(i, ty)| (i.to_string(), ty));
             elements(indexed, element)
         }
         (Type::Object(o), Type::Map(element)) => {
-            elements(o.attributes.iter().map(|(k, t)| (quoted(k), t)), element)
+            elements(o.attributes.iter().map(|(name, ty)| (quoted(name), ty)), element)
         }
         (Type::List(a) | Type::Set(a), Type::List(b)) => {
             format!("incorrect list element type: {}", mismatch_message(a, b))

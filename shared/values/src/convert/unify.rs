@@ -1,6 +1,6 @@
 use super::exists::exists;
 use super::{ConversionError, Safety, convert};
-use crate::stack::deep;
+use crate::stack::with_stack;
 use crate::{Type, Value};
 use std::cmp::Ordering;
 use std::collections::HashSet;
@@ -36,12 +36,12 @@ impl Unified {
 /// Finds a type that all `types` convert to, if there is one. Unsafe conversions are allowed, as in
 /// conditionals and collections.
 pub fn unify(types: &[Type]) -> Option<Type> {
-    unify_with(types, Safety::Unsafe).map(|u| u.ty)
+    unify_with(types, Safety::Unsafe).map(|unified| unified.ty)
 }
 
 /// Like [`unify`], but allows only conversions that lose nothing, so not string to number.
 pub fn unify_safe(types: &[Type]) -> Option<Type> {
-    unify_with(types, Safety::Safe).map(|u| u.ty)
+    unify_with(types, Safety::Safe).map(|unified| unified.ty)
 }
 
 /// Like [`unify`], but also reports whether the result is undecided.
@@ -54,16 +54,16 @@ pub fn unify_with<'a>(
     let mut last = None;
     let distinct: Vec<&Type> = types
         .into_iter()
-        .filter(|t| {
-            let new = last != Some(*t) && seen.insert(*t);
-            last = Some(*t);
+        .filter(|ty| {
+            let new = last != Some(*ty) && seen.insert(*ty);
+            last = Some(*ty);
             new
         })
         .collect();
     match distinct.as_slice() {
         [] => None,
         [only_type] => Some(Unified::decided((*only_type).clone())),
-        several => deep(|| unify_distinct(several, safety)),
+        several => with_stack(|| unify_distinct(several, safety)),
     }
 }
 
@@ -91,8 +91,8 @@ fn shape(ty: &Type) -> Shape {
 }
 
 fn unify_distinct(types: &[&Type], safety: Safety) -> Option<Unified> {
-    let has = |s: Shape| types.iter().any(|t| shape(t) == s);
-    let only = |shapes: &[Shape]| types.iter().all(|t| shapes.contains(&shape(t)));
+    let has = |s: Shape| types.iter().any(|ty| shape(ty) == s);
+    let only = |shapes: &[Shape]| types.iter().all(|ty| shapes.contains(&shape(ty)));
     let dynamic = has(Shape::Dynamic);
     for (kind, collection) in [
         (Shape::Map, Type::map as fn(Type) -> Type),
@@ -109,13 +109,13 @@ fn unify_distinct(types: &[&Type], safety: Safety) -> Option<Unified> {
     }
     if has(Shape::Map) && only(&[Shape::Map, Shape::Object, Shape::Dynamic]) {
         let candidate = with_structural(types, Shape::Object, objects_to_map, safety);
-        if let Some(u) = candidate.filter(|u| shape(&u.ty) == Shape::Map) {
-            return Some(u);
+        if let Some(unified) = candidate.filter(|unified| shape(&unified.ty) == Shape::Map) {
+            return Some(unified);
         }
     } else if has(Shape::List) && only(&[Shape::List, Shape::Tuple, Shape::Dynamic]) {
         let candidate = with_structural(types, Shape::Tuple, tuples_to_list, safety);
-        if let Some(u) = candidate.filter(|u| shape(&u.ty) == Shape::List) {
-            return Some(u);
+        if let Some(unified) = candidate.filter(|unified| shape(&unified.ty) == Shape::List) {
+            return Some(unified);
         }
     } else if has(Shape::Object) && only(&[Shape::Object, Shape::Dynamic]) {
         return if dynamic { Some(undecided()) } else { objects(types, safety) };
@@ -126,8 +126,8 @@ fn unify_distinct(types: &[&Type], safety: Safety) -> Option<Unified> {
     }
     by_preference(types)
         .into_iter()
-        .find(|want| types.iter().all(|t| t == want || exists(t, want, safety)))
-        .map(|t| Unified::decided(t.clone()))
+        .find(|want| types.iter().all(|ty| ty == want || exists(ty, want, safety)))
+        .map(|ty| Unified::decided(ty.clone()))
 }
 
 fn undecided() -> Unified {
@@ -139,7 +139,7 @@ fn all_convert(types: &[&Type], ty: Type, safety: Safety) -> Option<Unified> {
 }
 
 fn collections(types: &[&Type], collection: fn(Type) -> Type, safety: Safety) -> Option<Unified> {
-    let element = unify_with(types.iter().filter_map(|t| t.element()), safety)?;
+    let element = unify_with(types.iter().filter_map(|ty| ty.element()), safety)?;
     all_convert(types, collection(element.ty), safety)
 }
 
@@ -151,28 +151,32 @@ fn with_structural(
     safety: Safety,
 ) -> Option<Unified> {
     let (structures, mut others): (Vec<&Type>, Vec<&Type>) =
-        types.iter().copied().partition(|t| shape(t) == structural);
+        types.iter().copied().partition(|ty| shape(ty) == structural);
     let collection = collect(&structures, safety)?.ty;
     others.push(&collection);
     unify_with(others, safety)
 }
 
 fn objects(types: &[&Type], safety: Safety) -> Option<Unified> {
-    let attributes: Vec<_> = types.iter().filter_map(|t| t.attributes()).collect();
+    let attributes: Vec<_> = types.iter().filter_map(|ty| ty.attributes()).collect();
     let (first, rest) = attributes.split_first()?;
-    if !rest.iter().all(|a| a.len() == first.len() && a.keys().eq(first.keys())) {
+    if !rest
+        .iter()
+        .all(|attributes| attributes.len() == first.len() && attributes.keys().eq(first.keys()))
+    {
         return objects_to_map(types, safety);
     }
     let mut unified: Vec<(Arc<str>, Type)> = Vec::with_capacity(first.len());
     for name in first.keys() {
-        let across = attributes.iter().filter_map(|a| a.get(name));
+        let across = attributes.iter().filter_map(|attributes| attributes.get(name));
         unified.push((name.clone(), unify_with(across, safety)?.ty));
     }
     all_convert(types, Type::object(unified), safety).or_else(|| objects_to_map(types, safety))
 }
 
 fn objects_to_map(types: &[&Type], safety: Safety) -> Option<Unified> {
-    let attribute_types = types.iter().filter_map(|t| t.attributes()).flat_map(|a| a.values());
+    let attribute_types =
+        types.iter().filter_map(|ty| ty.attributes()).flat_map(|attributes| attributes.values());
     let element = unify_with(attribute_types, safety)?;
     all_convert(types, Type::map(element.ty), safety)
 }
@@ -186,19 +190,19 @@ fn items(ty: &Type) -> &[Type] {
 
 fn tuples(types: &[&Type], safety: Safety) -> Option<Unified> {
     let length = items(types.first()?).len();
-    if types.iter().any(|t| items(t).len() != length) {
+    if types.iter().any(|ty| items(ty).len() != length) {
         return tuples_to_list(types, safety);
     }
     let mut unified = Vec::with_capacity(length);
     for i in 0..length {
-        let across = types.iter().filter_map(|t| items(t).get(i));
+        let across = types.iter().filter_map(|ty| items(ty).get(i));
         unified.push(unify_with(across, safety)?.ty);
     }
     all_convert(types, Type::tuple(unified), safety).or_else(|| tuples_to_list(types, safety))
 }
 
 fn tuples_to_list(types: &[&Type], safety: Safety) -> Option<Unified> {
-    let element = unify_with(types.iter().flat_map(|t| items(t)), safety)?;
+    let element = unify_with(types.iter().flat_map(|ty| items(ty)), safety)?;
     all_convert(types, Type::list(element.ty), safety)
 }
 
@@ -234,20 +238,7 @@ fn by_preference<'a>(types: &[&'a Type]) -> Vec<&'a Type> {
 /// Returns `Less` if `a` should be tried before `b`.
 fn generality(a: &Type, b: &Type) -> Ordering {
     use Type::{Dynamic, List, Map, Object, Set, String, Tuple};
-    let across = |orders: &mut dyn Iterator<Item = Ordering>| {
-        let mut less = false;
-        let mut greater = false;
-        for order in orders {
-            less |= order.is_lt();
-            greater |= order.is_gt();
-        }
-        match (less, greater) {
-            (true, false) => Ordering::Less,
-            (false, true) => Ordering::Greater,
-            _ => Ordering::Equal,
-        }
-    };
-    deep(|| match (a, b) {
+    with_stack(|| match (a, b) {
         (Dynamic, Dynamic) => Ordering::Equal,
         (Dynamic, _) => Ordering::Greater,
         (_, Dynamic) => Ordering::Less,
@@ -259,12 +250,27 @@ fn generality(a: &Type, b: &Type) -> Ordering {
         (Set(_), Tuple(_) | List(_)) | (Tuple(_), List(_)) | (Object(_), Map(_)) => {
             Ordering::Greater
         }
-        (Object(a), Object(b)) if a.attributes.keys().eq(b.attributes.keys()) => across(
-            &mut a.attributes.values().zip(b.attributes.values()).map(|(a, b)| generality(a, b)),
+        (Object(a), Object(b)) if a.attributes.keys().eq(b.attributes.keys()) => combine_orders(
+            a.attributes.values().zip(b.attributes.values()).map(|(a, b)| generality(a, b)),
         ),
         (Tuple(a), Tuple(b)) if a.len() == b.len() => {
-            across(&mut a.iter().zip(b.iter()).map(|(a, b)| generality(a, b)))
+            combine_orders(a.iter().zip(b.iter()).map(|(a, b)| generality(a, b)))
         }
         _ => Ordering::Equal,
     })
+}
+
+/// Returns `Equal` unless the orders that are not `Equal` all agree.
+fn combine_orders(orders: impl Iterator<Item = Ordering>) -> Ordering {
+    let mut less = false;
+    let mut greater = false;
+    for order in orders {
+        less |= order.is_lt();
+        greater |= order.is_gt();
+    }
+    match (less, greater) {
+        (true, false) => Ordering::Less,
+        (false, true) => Ordering::Greater,
+        _ => Ordering::Equal,
+    }
 }

@@ -1,6 +1,6 @@
 use super::Safety;
 use super::unify::unify_with;
-use crate::stack::deep;
+use crate::stack::with_stack;
 use crate::{Type, Value};
 
 /// Converts an unknown value to `target`, keeping the refinements that still hold.
@@ -11,8 +11,8 @@ pub(super) fn convert_unknown(value: &Value, target: Type) -> Value {
     }
     let source = value.ty();
     let refinement = value.refinement();
-    let min = refinement.and_then(|r| r.length_min).unwrap_or(0);
-    let max = refinement.and_then(|r| r.length_max);
+    let min = refinement.and_then(|refinement| refinement.length_min).unwrap_or(0);
+    let max = refinement.and_then(|refinement| refinement.length_max);
     match (&source, &target) {
         (Type::Object(o), Type::Map(_)) => refiner.length(o.attributes.len() as u64).finish(),
         (Type::Tuple(items), Type::List(_)) => refiner.length(items.len() as u64).finish(),
@@ -39,14 +39,14 @@ pub(super) fn resolve_dynamic(from: &Type, constraint: &Type) -> Type {
         Some(u) => resolve_dynamic(&u.ty, open),
         None => open.without_optional(),
     };
-    deep(|| match (from, constraint) {
+    with_stack(|| match (from, constraint) {
         (Type::Dynamic, _) => constraint.without_optional(),
         (_, Type::Dynamic) => from.clone(),
         (Type::Map(a), Type::Map(b)) => Type::map(resolve_dynamic(a, b)),
         (Type::Object(o), Type::Map(b)) => Type::map(unified(o.attributes.values().collect(), b)),
-        (Type::Map(a), Type::Object(o)) => {
-            Type::object(o.attributes.iter().map(|(k, t)| (k.clone(), resolve_dynamic(a, t))))
-        }
+        (Type::Map(a), Type::Object(o)) => Type::object(
+            o.attributes.iter().map(|(name, ty)| (name.clone(), resolve_dynamic(a, ty))),
+        ),
         (Type::Object(a), Type::Object(b)) => Type::object(b.attributes.iter().map(|(k, t)| {
             let ty = match a.attributes.get(k) {
                 Some(have) => resolve_dynamic(have, t),

@@ -1,7 +1,7 @@
 use super::reader::{Reader, Start};
 use super::writer::{write_items, write_string};
 use super::{Result, error};
-use crate::stack::deep;
+use crate::stack::with_stack;
 use crate::{Kind, Number, Type, Value};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -17,7 +17,7 @@ pub fn encode(value: &Value) -> Result<String> {
 }
 
 pub(super) fn write_plain(out: &mut String, value: &Value) -> Result<()> {
-    deep(|| match value.kind() {
+    with_stack(|| match value.kind() {
         Kind::Unknown(..) => error("value is not known"),
         Kind::Null(_) => {
             out.push_str("null");
@@ -65,7 +65,7 @@ pub fn decode(text: &[u8]) -> Result<Value> {
 /// # Errors
 /// The same as for [`decode`].
 pub fn implied_type(text: &[u8]) -> Result<Type> {
-    decode(text).map(|v| v.ty())
+    decode(text).map(|value| value.ty())
 }
 
 pub(super) fn read_number(digits: &str) -> Result<Value> {
@@ -94,16 +94,16 @@ fn read_plain(r: &mut Reader<'_>) -> Result<Value> {
         Start::String => Value::string(r.string()?),
         Start::Array => {
             let mut items = Vec::new();
-            r.array(|r, _| -> Result<()> {
-                items.push(read_plain(r)?);
+            r.array(|reader, _| -> Result<()> {
+                items.push(read_plain(reader)?);
                 Ok(())
             })?;
             Value::tuple(items)
         }
         Start::Object => {
             let mut items = BTreeMap::new();
-            r.object(|r, name| -> Result<()> {
-                items.insert(key(&name), read_plain(r)?);
+            r.object(|reader, name| -> Result<()> {
+                items.insert(key(&name), read_plain(reader)?);
                 Ok(())
             })?;
             Value::object(items)

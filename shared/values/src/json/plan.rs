@@ -1,4 +1,4 @@
-use crate::stack::deep;
+use crate::stack::with_stack;
 use crate::{Kind, Type, Value};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -17,10 +17,12 @@ fn is_false(v: &Value) -> bool {
 fn transform(value: &Value, keep: &dyn Fn(&Value) -> Option<Value>) -> Value {
     match value.kind() {
         Kind::List(_, e) | Kind::Set(_, e) | Kind::Tuple(e) => Value::tuple(
-            e.iter().map(|v| keep(v).unwrap_or_else(|| Value::null(v.ty()))).collect::<Vec<_>>(),
+            e.iter()
+                .map(|child| keep(child).unwrap_or_else(|| Value::null(child.ty())))
+                .collect::<Vec<_>>(),
         ),
         Kind::Map(_, e) | Kind::Object(e) => {
-            object(e.iter().filter_map(|(k, v)| Some((k.clone(), keep(v)?))).collect())
+            object(e.iter().filter_map(|(key, child)| Some((key.clone(), keep(child)?))).collect())
         }
         _ => value.unmark(),
     }
@@ -30,13 +32,13 @@ fn transform(value: &Value, keep: &dyn Fn(&Value) -> Option<Value>) -> Value {
 /// and map elements are omitted, and known elements of sequences are `false`.
 #[must_use]
 pub fn unknown_as_bool(value: &Value) -> Value {
-    deep(|| match value.kind() {
+    with_stack(|| match value.kind() {
         Kind::Unknown(..) => Value::bool(true),
         Kind::Null(_) | Kind::Bool(_) | Kind::Number(_) | Kind::String(_) => Value::bool(false),
         Kind::Map(..) | Kind::Object(_) => {
-            transform(value, &|v| Some(unknown_as_bool(v)).filter(|b| !is_false(b)))
+            transform(value, &|child| Some(unknown_as_bool(child)).filter(|b| !is_false(b)))
         }
-        _ => transform(value, &|v| Some(unknown_as_bool(v))),
+        _ => transform(value, &|child| Some(unknown_as_bool(child))),
     })
 }
 
@@ -48,16 +50,16 @@ pub fn sensitive_as_bool(value: &Value) -> Value {
     if value.marks().is_sensitive() {
         return Value::bool(true);
     }
-    deep(|| match value.kind() {
+    with_stack(|| match value.kind() {
         Kind::Unknown(Type::List(_) | Type::Set(_) | Type::Tuple(_), _) => Value::tuple([]),
         Kind::Unknown(Type::Map(_) | Type::Object(_), _) => Value::empty_object(),
         Kind::Unknown(..) | Kind::Null(_) | Kind::Bool(_) | Kind::Number(_) | Kind::String(_) => {
             Value::bool(false)
         }
         Kind::Map(..) | Kind::Object(_) => {
-            transform(value, &|v| Some(sensitive_as_bool(v)).filter(|b| !is_false(b)))
+            transform(value, &|child| Some(sensitive_as_bool(child)).filter(|b| !is_false(b)))
         }
-        _ => transform(value, &|v| Some(sensitive_as_bool(v))),
+        _ => transform(value, &|child| Some(sensitive_as_bool(child))),
     })
 }
 
@@ -65,7 +67,7 @@ pub fn sensitive_as_bool(value: &Value) -> Value {
 /// attributes and map elements are omitted, and unknown elements of sequences become null. Returns
 /// `None` if the value itself is unknown.
 pub fn known_part(value: &Value) -> Option<Value> {
-    deep(|| match value.kind() {
+    with_stack(|| match value.kind() {
         Kind::Unknown(..) => None,
         _ => Some(transform(value, &known_part)),
     })

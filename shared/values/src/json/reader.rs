@@ -3,7 +3,7 @@
 
 use super::{JsonError, MAX_DEPTH, Result, error};
 use crate::quote::quoted_char;
-use crate::stack::deep;
+use crate::stack::with_stack;
 use std::borrow::Cow;
 
 /// The kind of a JSON value, judged by its first byte.
@@ -226,7 +226,7 @@ impl<'a> Reader<'a> {
             return Err(JsonError("exceeded max depth".into()).into());
         }
         self.depth += 1;
-        let result = deep(|| read(self));
+        let result = with_stack(|| read(self));
         self.depth -= 1;
         result
     }
@@ -247,14 +247,14 @@ impl<'a> Reader<'a> {
         &mut self,
         mut item: impl FnMut(&mut Self, usize) -> Result<(), E>,
     ) -> Result<(), E> {
-        self.nested(|r| {
-            r.at += 1;
-            if r.eat(b']')? {
+        self.nested(|reader| {
+            reader.at += 1;
+            if reader.eat(b']')? {
                 return Ok(());
             }
             for i in 0.. {
-                item(r, i)?;
-                if !r.has_more(b']', " after array element")? {
+                item(reader, i)?;
+                if !reader.has_more(b']', " after array element")? {
                     break;
                 }
             }
@@ -267,15 +267,15 @@ impl<'a> Reader<'a> {
         &mut self,
         mut item: impl FnMut(&mut Self, Cow<'a, str>) -> Result<(), E>,
     ) -> Result<(), E> {
-        self.nested(|r| {
-            r.at += 1;
-            if r.eat(b'}')? {
+        self.nested(|reader| {
+            reader.at += 1;
+            if reader.eat(b'}')? {
                 return Ok(());
             }
             loop {
-                let key = r.key()?;
-                item(r, key)?;
-                if !r.has_more(b'}', " after object key:value pair")? {
+                let key = reader.key()?;
+                item(reader, key)?;
+                if !reader.has_more(b'}', " after object key:value pair")? {
                     return Ok(());
                 }
             }
@@ -300,8 +300,8 @@ impl<'a> Reader<'a> {
             Start::Bool => self.bool().map(|_| ())?,
             Start::Number => self.number().map(|_| ())?,
             Start::String => self.string().map(|_| ())?,
-            Start::Array => self.array(|r, _| r.skip().map(|_| ()))?,
-            Start::Object => self.object(|r, _| r.skip().map(|_| ()))?,
+            Start::Array => self.array(|reader, _| reader.skip().map(|_| ()))?,
+            Start::Object => self.object(|reader, _| reader.skip().map(|_| ()))?,
         }
         Ok(&self.bytes[from..self.at])
     }

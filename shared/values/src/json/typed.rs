@@ -4,7 +4,7 @@ use super::types::{read_type, write_type};
 use super::writer::{write_items, write_string};
 use super::{JsonError, Result, error};
 use crate::convert::settle_elements;
-use crate::stack::deep;
+use crate::stack::with_stack;
 use crate::{Kind, Path, PathStep, Type, Value};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -32,7 +32,7 @@ fn write(out: &mut String, value: &Value, ty: &Type) -> Result<()> {
     if let Kind::Unknown(..) = value.kind() {
         return error("value is not known");
     }
-    deep(|| match (value.kind(), ty) {
+    with_stack(|| match (value.kind(), ty) {
         (_, Type::Dynamic) => {
             let value_type = value.ty();
             if value_type == Type::Dynamic {
@@ -117,9 +117,9 @@ fn read(r: &mut Reader<'_>, ty: &Type, path: &mut Vec<PathStep>) -> Result<Value
         (Type::String, _) => fail(path, "string is required"),
         (Type::List(t) | Type::Set(t), Start::Array) => {
             let mut items = Vec::new();
-            r.array(|r, i| -> Result<()> {
+            r.array(|reader, i| -> Result<()> {
                 path.push(PathStep::Index(i));
-                items.push(read(r, t, path)?);
+                items.push(read(reader, t, path)?);
                 path.pop();
                 Ok(())
             })?;
@@ -135,10 +135,10 @@ fn read(r: &mut Reader<'_>, ty: &Type, path: &mut Vec<PathStep>) -> Result<Value
         (Type::Set(_), _) => fail(path, "a set is required"),
         (Type::Map(t), Start::Object) => {
             let mut items = BTreeMap::new();
-            r.object(|r, name| -> Result<()> {
+            r.object(|reader, name| -> Result<()> {
                 let name = key(&name);
                 path.push(PathStep::Key(name.clone()));
-                items.insert(name, read(r, t, path)?);
+                items.insert(name, read(reader, t, path)?);
                 path.pop();
                 Ok(())
             })?;
@@ -150,13 +150,13 @@ fn read(r: &mut Reader<'_>, ty: &Type, path: &mut Vec<PathStep>) -> Result<Value
         (Type::Map(_), _) => fail(path, "a map is required"),
         (Type::Tuple(types), Start::Array) => {
             let mut items = Vec::new();
-            r.array(|r, i| {
+            r.array(|reader, i| {
                 let Some(t) = types.get(i) else {
                     let message = format!("too many tuple elements (need {})", types.len());
                     return fail(path, &message);
                 };
                 path.push(PathStep::Index(i));
-                items.push(read(r, t, path)?);
+                items.push(read(reader, t, path)?);
                 path.pop();
                 Ok(())
             })?;
@@ -169,12 +169,12 @@ fn read(r: &mut Reader<'_>, ty: &Type, path: &mut Vec<PathStep>) -> Result<Value
         (Type::Tuple(_), _) => fail(path, "a tuple is required"),
         (Type::Object(o), Start::Object) => {
             let mut items: BTreeMap<Arc<str>, Value> = BTreeMap::new();
-            r.object(|r, name| {
+            r.object(|reader, name| {
                 let Some((name, t)) = o.attributes.get_key_value(&*name) else {
                     return fail(path, &format!("unsupported attribute {name:?}"));
                 };
                 path.push(PathStep::Attribute(name.clone()));
-                items.insert(name.clone(), read(r, t, path)?);
+                items.insert(name.clone(), read(reader, t, path)?);
                 path.pop();
                 Ok(())
             })?;
@@ -193,11 +193,11 @@ fn read(r: &mut Reader<'_>, ty: &Type, path: &mut Vec<PathStep>) -> Result<Value
 fn read_dynamic(r: &mut Reader<'_>, path: &mut Vec<PathStep>) -> Result<Value> {
     let mut ty = None;
     let mut body = None;
-    r.object(|r, name| {
+    r.object(|reader, name| {
         match &*name {
-            "type" => ty = Some(read_type(r)?),
+            "type" => ty = Some(read_type(reader)?),
             // The type may come after the value.
-            "value" => body = Some(r.skip()?),
+            "value" => body = Some(reader.skip()?),
             other => {
                 let message = format!("invalid key {other:?} in dynamically-typed value");
                 return fail(path, &message);
@@ -211,5 +211,5 @@ fn read_dynamic(r: &mut Reader<'_>, path: &mut Vec<PathStep>) -> Result<Value> {
     let Some(body) = body else {
         return fail(path, "missing value in dynamically-typed value");
     };
-    deep(|| read(&mut Reader::new(body), &ty.without_optional(), path))
+    with_stack(|| read(&mut Reader::new(body), &ty.without_optional(), path))
 }

@@ -1,7 +1,7 @@
 use super::reader::{Reader, Start};
 use super::writer::{write_items, write_string};
 use super::{Result, error};
-use crate::stack::deep;
+use crate::stack::with_stack;
 use crate::{ObjectType, Type};
 use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
@@ -16,7 +16,7 @@ pub fn type_to_json(ty: &Type) -> String {
 }
 
 pub(super) fn write_type(out: &mut String, ty: &Type) {
-    deep(|| match ty {
+    with_stack(|| match ty {
         Type::Dynamic => out.push_str("\"dynamic\""),
         Type::Bool => out.push_str("\"bool\""),
         Type::Number => out.push_str("\"number\""),
@@ -96,33 +96,33 @@ fn read_complex(r: &mut Reader<'_>) -> Result<Type> {
     let mut kind = String::new();
     let mut ty = None;
     let mut optional = BTreeSet::new();
-    r.array(|r, i| {
+    r.array(|reader, i| {
         match (i, kind.as_str()) {
-            (0, _) if r.start()? == Start::String => kind = r.string()?.into_owned(),
-            (1, "list") => ty = Some(Type::list(read_type(r)?)),
-            (1, "set") => ty = Some(Type::set(read_type(r)?)),
-            (1, "map") => ty = Some(Type::map(read_type(r)?)),
-            (1, "tuple") if r.start()? == Start::Array => {
+            (0, _) if reader.start()? == Start::String => kind = reader.string()?.into_owned(),
+            (1, "list") => ty = Some(Type::list(read_type(reader)?)),
+            (1, "set") => ty = Some(Type::set(read_type(reader)?)),
+            (1, "map") => ty = Some(Type::map(read_type(reader)?)),
+            (1, "tuple") if reader.start()? == Start::Array => {
                 let mut items = Vec::new();
-                r.array(|r, _| -> Result<()> {
-                    items.push(read_type(r)?);
+                reader.array(|reader, _| -> Result<()> {
+                    items.push(read_type(reader)?);
                     Ok(())
                 })?;
                 ty = Some(Type::tuple(items));
             }
-            (1, "object") if r.start()? == Start::Object => {
+            (1, "object") if reader.start()? == Start::Object => {
                 let mut attributes: BTreeMap<Arc<str>, Type> = BTreeMap::new();
-                r.object(|r, name| -> Result<()> {
-                    attributes.insert(Arc::from(name.as_ref()), read_type(r)?);
+                reader.object(|reader, name| -> Result<()> {
+                    attributes.insert(Arc::from(name.as_ref()), read_type(reader)?);
                     Ok(())
                 })?;
                 ty = Some(Type::object(attributes));
             }
-            (2, "object") if r.start()? == Start::Array => r.array(|r, _| {
-                if r.start()? != Start::String {
+            (2, "object") if reader.start()? == Start::Array => reader.array(|reader, _| {
+                if reader.start()? != Start::String {
                     return error("an optional attribute's name must be a string");
                 }
-                optional.insert(Arc::from(r.string()?.as_ref()));
+                optional.insert(Arc::from(reader.string()?.as_ref()));
                 Ok(())
             })?,
             (0, _) | (1, _) => return error("invalid complex type kind name"),
@@ -132,7 +132,7 @@ fn read_complex(r: &mut Reader<'_>) -> Result<Type> {
     })?;
     match ty {
         Some(Type::Object(ref o)) if !optional.is_empty() => {
-            if let Some(name) = optional.iter().find(|n| !o.attributes.contains_key(*n)) {
+            if let Some(name) = optional.iter().find(|name| !o.attributes.contains_key(*name)) {
                 return error(format!("optional attribute {name:?} is not an attribute"));
             }
             let attributes = o.attributes.clone();

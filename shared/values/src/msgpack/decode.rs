@@ -1,6 +1,6 @@
 use super::{MessagePackError, REFINED, Result, error, key};
 use crate::convert::settle_elements;
-use crate::stack::deep;
+use crate::stack::with_stack;
 use crate::{Kind, Number, Path, PathStep, Type, Value};
 use rmp::Marker;
 use std::collections::BTreeMap;
@@ -197,7 +197,7 @@ impl<'a> Reader<'a> {
             self.marker()?;
             return Ok(Value::null(ty.without_optional()));
         }
-        deep(|| match ty {
+        with_stack(|| match ty {
             Type::Dynamic => self.dynamic(path, dynamic),
             Type::Bool => self.bool("bool is required").map(Value::bool),
             Type::Number => self.number().map(Value::number),

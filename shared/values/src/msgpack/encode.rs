@@ -1,5 +1,5 @@
 use super::{REFINED, Result, error, key};
-use crate::stack::deep;
+use crate::stack::with_stack;
 use crate::{Bound, Kind, Number, Refinement, Type, Value};
 use rmp::encode;
 
@@ -37,7 +37,7 @@ fn length(n: usize) -> Result<u32> {
 }
 
 fn write(out: &mut Vec<u8>, value: &Value, ty: &Type) -> Result<()> {
-    deep(|| match (value.kind(), ty) {
+    with_stack(|| match (value.kind(), ty) {
         (_, Type::Dynamic) if value.ty() != Type::Dynamic => {
             let value_type = value.ty();
             io(encode::write_array_len(out, 2))?;
@@ -51,24 +51,24 @@ fn write(out: &mut Vec<u8>, value: &Value, ty: &Type) -> Result<()> {
         (Kind::String(s), _) => io(encode::write_str(out, s)),
         (Kind::List(_, e), Type::List(t)) | (Kind::Set(_, e), Type::Set(t)) => {
             io(encode::write_array_len(out, length(e.len())?))?;
-            e.iter().try_for_each(|v| write(out, v, t))
+            e.iter().try_for_each(|element| write(out, element, t))
         }
         (Kind::Tuple(e), Type::Tuple(types)) => {
             io(encode::write_array_len(out, length(e.len())?))?;
-            e.iter().zip(types.iter()).try_for_each(|(v, t)| write(out, v, t))
+            e.iter().zip(types.iter()).try_for_each(|(element, ty)| write(out, element, ty))
         }
         (Kind::Map(_, e), Type::Map(t)) => {
             io(encode::write_map_len(out, length(e.len())?))?;
-            e.iter().try_for_each(|(name, v)| {
+            e.iter().try_for_each(|(name, element)| {
                 io(encode::write_str(out, name))?;
-                write(out, v, t)
+                write(out, element, t)
             })
         }
         (Kind::Object(e), Type::Object(o)) => {
             io(encode::write_map_len(out, length(e.len())?))?;
-            e.iter().try_for_each(|(name, v)| {
+            e.iter().try_for_each(|(name, element)| {
                 io(encode::write_str(out, name))?;
-                write(out, v, o.attributes.get(name).unwrap_or(&Type::Dynamic))
+                write(out, element, o.attributes.get(name).unwrap_or(&Type::Dynamic))
             })
         }
         _ => error(crate::convert::mismatch_message(&value.ty(), ty)),
@@ -123,7 +123,7 @@ fn write_refinement(body: &mut Vec<u8>, r: &Refinement) -> Result<u32> {
             io(encode::write_bool(body, *inclusive))?;
         }
     }
-    if let Some(prefix) = r.string_prefix.as_deref().filter(|p| !p.is_empty()) {
+    if let Some(prefix) = r.string_prefix.as_deref().filter(|prefix| !prefix.is_empty()) {
         entries += 1;
         io(encode::write_sint(body, key::STRING_PREFIX))?;
         if prefix.len() > MAX_PREFIX_LENGTH {

@@ -123,7 +123,9 @@ impl Decimal {
         let places = places.unwrap_or((self.digits.len() as i64 - self.point).max(0) as usize);
         if self.point > 0 {
             let whole = self.point as usize;
-            (0..whole).for_each(|i| out.push(char::from(self.at(i))));
+            for i in 0..whole {
+                out.push(char::from(self.at(i)));
+            }
         } else {
             out.push('0');
         }
@@ -142,7 +144,9 @@ impl Decimal {
         out.push(char::from(self.at(0)));
         if places > 0 {
             out.push('.');
-            (1..=places).for_each(|i| out.push(char::from(self.at(i))));
+            for i in 1..=places {
+                out.push(char::from(self.at(i)));
+            }
         }
         let exponent = if self.digits.is_empty() { 0 } else { self.point - 1 };
         let sign = if exponent < 0 { '-' } else { '+' };

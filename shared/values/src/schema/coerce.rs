@@ -24,12 +24,16 @@ impl Attribute {
 
 impl NestedAttributes {
     fn object_constraint(&self) -> Type {
-        let attributes = self.attributes.iter().map(|(k, a)| (k.clone(), a.constraint())).collect();
+        let attributes = self
+            .attributes
+            .iter()
+            .map(|(name, attribute)| (name.clone(), attribute.constraint()))
+            .collect();
         let optional = self
             .attributes
             .iter()
             .filter(|(_, a)| a.optional || a.computed)
-            .map(|(k, _)| k.clone())
+            .map(|(name, _)| name.clone())
             .collect();
         Type::Object(Arc::new(ObjectType { attributes, optional }))
     }

@@ -147,7 +147,11 @@ impl Attribute {
 impl NestedAttributes {
     /// The type of one object.
     pub fn object_type(&self) -> Type {
-        Type::object(self.attributes.iter().map(|(k, a)| (k.clone(), a.implied_type())))
+        Type::object(
+            self.attributes
+                .iter()
+                .map(|(name, attribute)| (name.clone(), attribute.implied_type())),
+        )
     }
     /// The type of the whole attribute.
     pub fn implied_type(&self) -> Type {
@@ -171,15 +175,20 @@ impl Nesting {
 impl Block {
     /// The type of objects that conform to this block.
     pub fn implied_type(&self) -> Type {
-        let attributes = self.attributes.iter().map(|(k, a)| (k.clone(), a.implied_type()));
-        let blocks = self.blocks.iter().map(|(k, b)| (k.clone(), b.implied_type()));
+        let attributes = self
+            .attributes
+            .iter()
+            .map(|(name, attribute)| (name.clone(), attribute.implied_type()));
+        let blocks = self.blocks.iter().map(|(name, block)| (name.clone(), block.implied_type()));
         Type::object(attributes.chain(blocks))
     }
     /// The value of an empty body: null attributes and empty collections of blocks.
     pub fn empty_value(&self) -> Value {
-        let attributes =
-            self.attributes.iter().map(|(k, a)| (k.clone(), Value::null(a.implied_type())));
-        let blocks = self.blocks.iter().map(|(k, b)| (k.clone(), b.empty_value()));
+        let attributes = self
+            .attributes
+            .iter()
+            .map(|(name, attribute)| (name.clone(), Value::null(attribute.implied_type())));
+        let blocks = self.blocks.iter().map(|(name, block)| (name.clone(), block.empty_value()));
         Value::object(attributes.chain(blocks))
     }
 }

@@ -6,15 +6,15 @@ use std::sync::Arc;
 impl Block {
     /// Paths of the attributes in a value that the schema says are sensitive.
     pub fn sensitive_paths(&self, value: &Value) -> Vec<Path> {
-        self.attribute_paths(value, &|a| a.sensitive)
+        self.attribute_paths(value, &|attribute| attribute.sensitive)
     }
 
     /// Paths of the attributes in a value that are sent to the provider and never stored.
     pub fn write_only_paths(&self, value: &Value) -> Vec<Path> {
-        self.attribute_paths(value, &|a| a.write_only)
+        self.attribute_paths(value, &|attribute| attribute.write_only)
     }
 
-    /// Returns the outermost paths in `value` whose attributes satisfy `wanted`. An attribute is
+    /// Returns the outermost paths in `value` whose attributes satisfy `predicate`. An attribute is
     /// listed even if it is null, but the search does not descend into null or unknown values.
     pub fn attribute_paths(
         &self,
@@ -30,13 +30,13 @@ impl Block {
     #[must_use]
     pub fn mark_sensitive(&self, value: &Value) -> Value {
         let paths = self.sensitive_paths(value);
-        value.mark_paths(paths.iter().map(|p| (p, crate::Marks::SENSITIVE)))
+        value.mark_paths(paths.iter().map(|path| (path, crate::Marks::SENSITIVE)))
     }
 
-    /// Whether any attribute, at any depth, satisfies `wanted`.
+    /// Whether any attribute, at any depth, satisfies `predicate`.
     pub fn any_attribute(&self, predicate: &dyn Fn(&Attribute) -> bool) -> bool {
         any(&self.attributes, predicate)
-            || self.blocks.values().any(|b| b.block.any_attribute(predicate))
+            || self.blocks.values().any(|nested| nested.block.any_attribute(predicate))
     }
 }
 
@@ -44,9 +44,9 @@ type Attributes = BTreeMap<Arc<str>, Attribute>;
 type Wanted<'a> = &'a dyn Fn(&Attribute) -> bool;
 
 fn any(attributes: &Attributes, predicate: Wanted<'_>) -> bool {
-    attributes.values().any(|a| {
-        predicate(a)
-            || match &a.ty {
+    attributes.values().any(|attribute| {
+        predicate(attribute)
+            || match &attribute.ty {
                 AttributeType::Plain(_) => false,
                 AttributeType::Nested(n) => any(&n.attributes, predicate),
             }
@@ -65,7 +65,9 @@ fn block(schema: &Block, value: &Value, path: &Path, predicate: Wanted<'_>, path
         }
         let Some(child) = value.attribute(name) else { continue };
         let path = path.child(PathStep::Attribute(name.clone()));
-        each(*nesting, &child, &path, &mut |v, p| block(inner, v, p, predicate, paths));
+        for_each_object(*nesting, &child, &path, &mut |object, object_path| {
+            block(inner, object, object_path, predicate, paths)
+        });
     }
 }
 
@@ -90,14 +92,14 @@ fn attributes(
             continue;
         }
         let Some(child) = value.attribute(name) else { continue };
-        each(nested.nesting, &child, &path.child(step), &mut |v, p| {
-            attributes(&nested.attributes, v, p, predicate, paths);
+        for_each_object(nested.nesting, &child, &path.child(step), &mut |object, object_path| {
+            attributes(&nested.attributes, object, object_path, predicate, paths);
         });
     }
 }
 
 /// Calls `f` for each object in a value with this nesting mode.
-fn each(nesting: Nesting, value: &Value, path: &Path, f: &mut dyn FnMut(&Value, &Path)) {
+fn for_each_object(nesting: Nesting, value: &Value, path: &Path, f: &mut dyn FnMut(&Value, &Path)) {
     match nesting {
         Nesting::Single | Nesting::Group => f(value, path),
         Nesting::List | Nesting::Set | Nesting::Map => {

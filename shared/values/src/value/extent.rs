@@ -4,7 +4,7 @@
 
 use super::{Elements, Kind, Value};
 use crate::Type;
-use crate::stack::deep;
+use crate::stack::with_stack;
 
 /// The approximate size of one value in bytes, excluding its text.
 const VALUE: u32 = 64;
@@ -49,8 +49,9 @@ impl Extent {
     }
 
     /// The extent of a null, unknown or empty value, which depends only on its type.
-    fn of_type(ty: &Type) -> Extent {
-        let with_element = |total: Extent, part| total.with_element(deep(|| Extent::of_type(part)));
+    fn from_type(ty: &Type) -> Extent {
+        let with_element =
+            |total: Extent, part| total.with_element(with_stack(|| Extent::from_type(part)));
         let Extent { depth, types, .. } = match ty {
             Type::Dynamic | Type::Bool | Type::Number | Type::String => return Extent::LEAF,
             Type::List(element) | Type::Set(element) | Type::Map(element) => {
@@ -73,15 +74,15 @@ impl Value {
             Kind::Bool(_) => Extent::LEAF,
             Kind::Number(number) => Extent::LEAF.with_text(number.places()),
             Kind::String(text) => Extent::LEAF.with_text(text.len()),
-            Kind::Null(ty) | Kind::Unknown(ty, _) => Extent::of_type(ty),
+            Kind::Null(ty) | Kind::Unknown(ty, _) => Extent::from_type(ty),
             Kind::List(_, e) | Kind::Set(_, e) | Kind::Tuple(e) => {
-                self.of_elements(e, e.iter().map(Value::extent))
+                self.cached_extent(e, e.iter().map(Value::extent))
             }
-            Kind::Map(_, e) | Kind::Object(e) => self.of_elements(e, e.iter().map(keyed)),
+            Kind::Map(_, e) | Kind::Object(e) => self.cached_extent(e, e.iter().map(keyed)),
         }
     }
 
-    fn of_elements<C: Default>(
+    fn cached_extent<C: Default>(
         &self,
         elements: &Elements<C>,
         extents: impl Iterator<Item = Extent>,
@@ -89,7 +90,7 @@ impl Value {
         *elements.extent.get_or_init(|| {
             let mut total = Extent::LEAF;
             let mut largest_type = None;
-            deep(|| {
+            with_stack(|| {
                 for element in extents {
                     total = total.with_element(element);
                     largest_type = largest_type.max(Some(element.types));
@@ -99,7 +100,7 @@ impl Value {
                 (Kind::Tuple(_) | Kind::Object(_), _) => total,
                 // A collection's elements share one type, so count it once.
                 (_, Some(types)) => Extent { types: types.saturating_add(1), ..total },
-                (_, None) => Extent::of_type(&self.ty()),
+                (_, None) => Extent::from_type(&self.ty()),
             }
         })
     }

@@ -8,7 +8,7 @@ mod structure;
 pub use extent::Extent;
 pub use path::{Path, PathStep};
 
-use crate::stack::deep;
+use crate::stack::with_stack;
 use crate::{Marks, Number, Type};
 use std::collections::BTreeMap;
 use std::ops::Deref;
@@ -62,7 +62,7 @@ impl<C: Default> Drop for Elements<C> {
         // Drop the cached type first. The elements still share its inner types, so this frees only
         // one level.
         self.ty.take();
-        deep(|| drop(std::mem::take(&mut self.items)));
+        with_stack(|| drop(std::mem::take(&mut self.items)));
     }
 }
 
@@ -84,7 +84,7 @@ impl<C: Default> Elements<C> {
 impl Elements<Vec<Value>> {
     fn new(items: Vec<Value>) -> Arc<Self> {
         let wholly_known = items.iter().all(Value::is_wholly_known);
-        let marks = items.iter().fold(Marks::NONE, |m, v| m | v.deep_marks());
+        let marks = items.iter().fold(Marks::NONE, |marks, item| marks | item.deep_marks());
         Elements::summarised(items, wholly_known, marks)
     }
 }
@@ -92,7 +92,7 @@ impl Elements<Vec<Value>> {
 impl Elements<BTreeMap<Arc<str>, Value>> {
     fn new(items: BTreeMap<Arc<str>, Value>) -> Arc<Self> {
         let wholly_known = items.values().all(Value::is_wholly_known);
-        let marks = items.values().fold(Marks::NONE, |m, v| m | v.deep_marks());
+        let marks = items.values().fold(Marks::NONE, |marks, item| marks | item.deep_marks());
         Elements::summarised(items, wholly_known, marks)
     }
 }
@@ -194,7 +194,7 @@ impl Value {
     }
     /// A set. The elements are sorted and deduplicated, and their marks move to the set itself.
     pub fn set(element: Type, items: Vec<Value>) -> Value {
-        let marks = items.iter().fold(Marks::NONE, |m, v| m | v.deep_marks());
+        let marks = items.iter().fold(Marks::NONE, |marks, item| marks | item.deep_marks());
         let items =
             if marks.is_empty() { items } else { items.iter().map(Value::unmark_deep).collect() };
         let items = set_order::sort_and_dedup(items);
@@ -206,7 +206,7 @@ impl Value {
         items: impl IntoIterator<Item = (K, Value)>,
     ) -> Value {
         let items: BTreeMap<Arc<str>, Value> =
-            items.into_iter().map(|(k, v)| (k.into(), v)).collect();
+            items.into_iter().map(|(key, item)| (key.into(), item)).collect();
         Value::from_kind(Kind::Map(element, Elements::<BTreeMap<Arc<str>, Value>>::new(items)))
     }
     /// A tuple.
@@ -216,7 +216,7 @@ impl Value {
     /// An object.
     pub fn object<K: Into<Arc<str>>>(items: impl IntoIterator<Item = (K, Value)>) -> Value {
         let items: BTreeMap<Arc<str>, Value> =
-            items.into_iter().map(|(k, v)| (k.into(), v)).collect();
+            items.into_iter().map(|(key, item)| (key.into(), item)).collect();
         Value::from_kind(Kind::Object(Elements::<BTreeMap<Arc<str>, Value>>::new(items)))
     }
     /// The object with no attributes.
@@ -263,7 +263,7 @@ impl Value {
         if self.deep_marks().is_empty() {
             return self.clone();
         }
-        deep(|| self.map_children(&mut |_, v| v.unmark_deep()).unmark())
+        with_stack(|| self.map_children(&mut |_, v| v.unmark_deep()).unmark())
     }
     /// Lists the path and marks of every marked value, including this one.
     pub fn marked_paths(&self) -> Vec<(Path, Marks)> {
@@ -274,7 +274,7 @@ impl Value {
             if !v.marks.is_empty() {
                 out.push((path.clone(), v.marks));
             }
-            deep(|| v.for_each_child(|step, c| walk(c, &path.child(step), out)));
+            with_stack(|| v.for_each_child(|step, c| walk(c, &path.child(step), out)));
         }
         let mut out = Vec::new();
         walk(self, &Path::root(), &mut out);
@@ -284,7 +284,7 @@ impl Value {
     /// unknown or null value. Marks for a path inside a set are put on the set.
     #[must_use]
     pub fn mark_paths<'a>(&self, paths: impl IntoIterator<Item = (&'a Path, Marks)>) -> Value {
-        self.mark_all(paths.into_iter().map(|(p, m)| (p.0.as_slice(), m)).collect())
+        self.mark_all(paths.into_iter().map(|(path, marks)| (path.0.as_slice(), marks)).collect())
     }
     fn mark_all(&self, paths: Vec<(&[PathStep], Marks)>) -> Value {
         let mut own_marks = Marks::NONE;
@@ -300,7 +300,7 @@ impl Value {
         if below.is_empty() {
             return self.clone().with_marks(own_marks);
         }
-        deep(|| {
+        with_stack(|| {
             self.map_children(&mut |step, v| match below.remove::<PathStep>(&step) {
                 Some(paths) => v.mark_all(paths),
                 None => v.clone(),
@@ -319,14 +319,20 @@ impl Value {
             Kind::List(t, e) => e.ty.get_or_init(|| Type::list(t.clone())).clone(),
             Kind::Set(t, e) => e.ty.get_or_init(|| Type::set(t.clone())).clone(),
             Kind::Map(t, e) => e.ty.get_or_init(|| Type::map(t.clone())).clone(),
-            Kind::Tuple(e) => e
-                .ty
-                .get_or_init(|| deep(|| Type::tuple(e.iter().map(Value::ty).collect::<Vec<_>>())))
-                .clone(),
-            Kind::Object(e) => e
-                .ty
-                .get_or_init(|| deep(|| Type::object(e.iter().map(|(k, v)| (k.clone(), v.ty())))))
-                .clone(),
+            Kind::Tuple(e) => {
+                e.ty.get_or_init(|| {
+                    with_stack(|| Type::tuple(e.iter().map(Value::ty).collect::<Vec<_>>()))
+                })
+                .clone()
+            }
+            Kind::Object(e) => {
+                e.ty.get_or_init(|| {
+                    with_stack(|| {
+                        Type::object(e.iter().map(|(key, item)| (key.clone(), item.ty())))
+                    })
+                })
+                .clone()
+            }
         }
     }
     /// Whether it is null.
@@ -357,7 +363,7 @@ impl Value {
     pub fn is_definitely_not_null(&self) -> bool {
         match &self.kind {
             Kind::Null(_) => false,
-            Kind::Unknown(_, r) => r.as_ref().is_some_and(|r| r.not_null),
+            Kind::Unknown(_, r) => r.as_ref().is_some_and(|refinement| refinement.not_null),
             _ => true,
         }
     }
@@ -423,12 +429,26 @@ impl Value {
     /// Calls `f` for each direct child in order, with the path step that leads to it.
     pub fn for_each_child(&self, mut f: impl FnMut(PathStep, &Value)) {
         match &self.kind {
-            Kind::List(_, e) | Kind::Tuple(e) => {
-                e.iter().enumerate().for_each(|(i, v)| f(PathStep::Index(i), v));
+            Kind::List(_, elements) | Kind::Tuple(elements) => {
+                for (i, element) in elements.iter().enumerate() {
+                    f(PathStep::Index(i), element);
+                }
             }
-            Kind::Set(_, e) => e.iter().for_each(|v| f(PathStep::Element(v.clone()), v)),
-            Kind::Map(_, e) => e.iter().for_each(|(k, v)| f(PathStep::Key(k.clone()), v)),
-            Kind::Object(e) => e.iter().for_each(|(k, v)| f(PathStep::Attribute(k.clone()), v)),
+            Kind::Set(_, elements) => {
+                for element in elements.iter() {
+                    f(PathStep::Element(element.clone()), element);
+                }
+            }
+            Kind::Map(_, entries) => {
+                for (key, value) in entries.iter() {
+                    f(PathStep::Key(key.clone()), value);
+                }
+            }
+            Kind::Object(attributes) => {
+                for (name, value) in attributes.iter() {
+                    f(PathStep::Attribute(name.clone()), value);
+                }
+            }
             _ => {}
         }
     }
@@ -439,21 +459,25 @@ impl Value {
         let new = match &self.kind {
             Kind::List(t, e) => Value::list(
                 t.clone(),
-                e.iter().enumerate().map(|(i, v)| f(PathStep::Index(i), v)).collect(),
+                e.iter().enumerate().map(|(i, item)| f(PathStep::Index(i), item)).collect(),
             ),
             Kind::Tuple(e) => Value::tuple(
-                e.iter().enumerate().map(|(i, v)| f(PathStep::Index(i), v)).collect::<Vec<_>>(),
+                e.iter()
+                    .enumerate()
+                    .map(|(i, item)| f(PathStep::Index(i), item))
+                    .collect::<Vec<_>>(),
             ),
             Kind::Set(t, e) => Value::set(
                 t.clone(),
-                e.iter().map(|v| f(PathStep::Element(v.clone()), v)).collect(),
+                e.iter().map(|item| f(PathStep::Element(item.clone()), item)).collect(),
             ),
             Kind::Map(t, e) => Value::map(
                 t.clone(),
-                e.iter().map(|(k, v)| (k.clone(), f(PathStep::Key(k.clone()), v))),
+                e.iter().map(|(key, item)| (key.clone(), f(PathStep::Key(key.clone()), item))),
             ),
             Kind::Object(e) => Value::object(
-                e.iter().map(|(k, v)| (k.clone(), f(PathStep::Attribute(k.clone()), v))),
+                e.iter()
+                    .map(|(key, item)| (key.clone(), f(PathStep::Attribute(key.clone()), item))),
             ),
             _ => return self.clone(),
         };

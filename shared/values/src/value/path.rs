@@ -70,7 +70,7 @@ impl Path {
 /// Formats the path as Terraform's messages do: `.a.b[0]["k"]`.
 impl fmt::Display for Path {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.0.iter().try_for_each(|s| write!(f, "{s}"))
+        self.0.iter().try_for_each(|step| write!(f, "{step}"))
     }
 }
 

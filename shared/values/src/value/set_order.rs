@@ -1,5 +1,5 @@
 use crate::quote::quoted;
-use crate::stack::deep;
+use crate::stack::with_stack;
 use crate::{Kind, NumberFormat, Value};
 use std::cmp::Ordering;
 
@@ -10,9 +10,9 @@ pub(crate) fn sort_and_dedup(mut items: Vec<Value>) -> Vec<Value> {
     if items.len() < 2 {
         return items;
     }
-    let primitive = items.iter().all(|v| {
+    let primitive = items.iter().all(|item| {
         matches!(
-            v.kind(),
+            item.kind(),
             Kind::Null(_) | Kind::Unknown(..) | Kind::Bool(_) | Kind::Number(_) | Kind::String(_)
         )
     });
@@ -23,10 +23,10 @@ pub(crate) fn sort_and_dedup(mut items: Vec<Value>) -> Vec<Value> {
     }
     let mut keyed: Vec<(u8, Vec<u8>, Value)> = items
         .into_iter()
-        .map(|v| {
+        .map(|item| {
             let mut key = Vec::new();
-            append_key(&v, &mut key);
-            (class(&v), key, v)
+            append_key(&item, &mut key);
+            (class(&item), key, item)
         })
         .collect();
     keyed.sort_by(|a, b| (a.0, &a.1).cmp(&(b.0, &b.1)));
@@ -68,7 +68,7 @@ fn compare_primitives(a: &Value, b: &Value) -> Ordering {
 }
 
 fn append_key(value: &Value, out: &mut Vec<u8>) {
-    deep(|| match value.kind() {
+    with_stack(|| match value.kind() {
         Kind::Unknown(..) => out.push(b'?'),
         Kind::Null(_) => out.push(b'~'),
         Kind::Bool(b) => out.push(if *b { b'T' } else { b'F' }),
@@ -107,5 +107,5 @@ fn append_sequence<'a>(
 
 /// Whether the set contains `element`. Always false if `element` is not wholly known.
 pub(crate) fn contains(items: &[Value], element: &Value) -> bool {
-    element.is_wholly_known() && items.iter().any(|v| same(v, element))
+    element.is_wholly_known() && items.iter().any(|item| same(item, element))
 }

@@ -3,7 +3,7 @@
 //! Equality, order and hash ignore [`Marks::CONCEALED`], so that a display-only mark cannot change
 //! a decision.
 
-use super::{Elements, Kind, Value, deep};
+use super::{Elements, Kind, Value, with_stack};
 use crate::Marks;
 use std::fmt;
 use std::hash::{Hash, Hasher};
@@ -76,7 +76,7 @@ impl Ord for Kind {
             if Arc::ptr_eq(a, b) {
                 std::cmp::Ordering::Equal
             } else {
-                deep(|| a.items.cmp(&b.items))
+                with_stack(|| a.items.cmp(&b.items))
             }
         }
         match (self, other) {
@@ -106,14 +106,14 @@ impl Hash for Kind {
             Kind::String(s) => s.hash(state),
             Kind::List(t, e) | Kind::Set(t, e) => {
                 t.hash(state);
-                deep(|| e.items.hash(state));
+                with_stack(|| e.items.hash(state));
             }
             Kind::Map(t, e) => {
                 t.hash(state);
-                deep(|| e.items.hash(state));
+                with_stack(|| e.items.hash(state));
             }
-            Kind::Tuple(e) => deep(|| e.items.hash(state)),
-            Kind::Object(e) => deep(|| e.items.hash(state)),
+            Kind::Tuple(e) => with_stack(|| e.items.hash(state)),
+            Kind::Object(e) => with_stack(|| e.items.hash(state)),
         }
     }
 }

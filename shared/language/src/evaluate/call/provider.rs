@@ -42,12 +42,13 @@ impl Evaluator<'_> {
                 return Value::dynamic();
             }
         };
-        let noted = || note(call, name, &offered);
+        let noted = || call_note(call, name, &offered);
         let Some(arguments) = self.arguments(call, &noted, expression, locals) else {
             return Value::dynamic();
         };
         let site = CallSite { call, expression, arguments: &arguments, note: &noted, locals };
-        let names: Vec<&str> = offered.parameters.iter().map(|p| &*p.name).collect();
+        let names: Vec<&str> =
+            offered.parameters.iter().map(|parameter| &*parameter.name).collect();
         if let Err(error) =
             check_arity(&call.name, arguments.len(), &names, offered.variadic.is_some())
         {
@@ -105,7 +106,7 @@ fn take_arguments(
     Ok(all_known.then_some(values))
 }
 
-fn note(
+fn call_note(
     call: &FunctionCall,
     name: &ProviderFunctionName<'_>,
     offered: &ProviderFunction,
@@ -113,14 +114,14 @@ fn note(
     let signature = FunctionSignature {
         name: name.function.into(),
         description: None,
-        params: offered.parameters.iter().map(described).collect(),
-        variadic_param: offered.variadic.as_ref().map(described),
+        params: offered.parameters.iter().map(describe_parameter).collect(),
+        variadic_param: offered.variadic.as_ref().map(describe_parameter),
         return_type: type_json(&offered.returns),
     };
     FunctionCallNote { called_as: call.name.to_string(), signature: Some(signature) }
 }
 
-fn described(parameter: &ProviderParameter) -> FunctionParameter {
+fn describe_parameter(parameter: &ProviderParameter) -> FunctionParameter {
     FunctionParameter {
         name: parameter.name.to_string(),
         description: None,

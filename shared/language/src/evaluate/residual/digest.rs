@@ -24,7 +24,9 @@ impl Digest {
         let mut hash = Sha256::new();
         hash.update((text.len() as u64).to_be_bytes());
         hash.update(text);
-        parts.into_iter().for_each(|part| hash.update(part.0));
+        for part in parts {
+            hash.update(part.0);
+        }
         Digest(hash.finalize().into())
     }
 }

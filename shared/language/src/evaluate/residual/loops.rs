@@ -77,7 +77,9 @@ impl Reducer<'_> {
             }
             self.bound.truncate(outer);
         }
-        undecided.extend(elements(&collection.value).is_none().then_some(collection));
+        if elements(&collection.value).is_none() {
+            undecided.push(collection);
+        }
         Iterations { results, undecided }
     }
 

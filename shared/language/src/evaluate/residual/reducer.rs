@@ -219,8 +219,8 @@ impl<'a> Reducer<'a> {
                 [key, self.reduce(&item.value, locals)]
             })
             .collect();
-        let named = pairs.iter().map(|[key, value]| Some((key_name(&key.value)?, value.clone())));
-        match named.collect::<Option<BTreeMap<_, _>>>() {
+        let entries = pairs.iter().map(|[key, value]| Some((key_name(&key.value)?, value.clone())));
+        match entries.collect::<Option<BTreeMap<_, _>>>() {
             Some(members) => Residual::object(members),
             None => self.operation("object", pairs.as_flattened()),
         }

@@ -17,7 +17,10 @@ const MAX_DEPTH: usize = 10_000;
 
 /// Infers the result type for an unknown string from its known prefix.
 pub(super) fn type_of_prefix(text: &Value) -> Result<Type, Failure> {
-    let prefix = text.refinement().and_then(|r| r.string_prefix.as_deref()).unwrap_or_default();
+    let prefix = text
+        .refinement()
+        .and_then(|refinement| refinement.string_prefix.as_deref())
+        .unwrap_or_default();
     match prefix.trim().chars().next() {
         None | Some('{' | '[' | 'n') => Ok(Type::Dynamic),
         Some('"') => Ok(Type::String),

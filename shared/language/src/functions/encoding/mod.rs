@@ -155,7 +155,7 @@ fn encoding_named(a: &[Value]) -> Result<text::Encoding, Failure> {
             "Plumbline does not support this encoding; convert the text with iconv instead";
         return Err(Failure::limit(message).at(1));
     }
-    text::Encoding::named(name).ok_or_else(|| {
+    text::Encoding::from_name(name).ok_or_else(|| {
         Failure::argument(
             1,
             format!(

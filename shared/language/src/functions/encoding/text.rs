@@ -190,7 +190,7 @@ pub(super) fn is_unsupported(name: &str) -> bool {
 }
 
 impl Encoding {
-    pub(super) fn named(name: &str) -> Option<Encoding> {
+    pub(super) fn from_name(name: &str) -> Option<Encoding> {
         let matches_name = |other: &&str| other.eq_ignore_ascii_case(name);
         let (name, _, kind) = ENCODINGS
             .iter()

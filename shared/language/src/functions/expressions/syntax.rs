@@ -63,12 +63,12 @@ struct Group {
 
 impl Group {
     fn end_alternative(&mut self) {
-        self.alternatives.push(Node::joined(take(&mut self.items), Kind::Sequence));
+        self.alternatives.push(Node::combine(take(&mut self.items), Kind::Sequence));
     }
 
     fn finish(mut self) -> Node {
         self.end_alternative();
-        let content = Node::joined(self.alternatives, Kind::Choice);
+        let content = Node::combine(self.alternatives, Kind::Choice);
         match self.number {
             Some(number) => Node::new(Kind::Capture(number, Box::new(content))),
             None => content,
@@ -284,7 +284,9 @@ impl<'p> Parser<'p> {
                 None => (rest, 0),
             };
             self.at += literal.len() + skip;
-            literal.chars().for_each(|c| self.push_literal(c.into()));
+            for c in literal.chars() {
+                self.push_literal(c.into());
+            }
             return Ok(());
         }
         let anchors = [

@@ -61,7 +61,7 @@ impl Node {
     }
 
     /// A sequence or choice of nodes, or the node itself if there is only one.
-    pub(super) fn joined(nodes: Vec<Node>, join: fn(Vec<Node>) -> Kind) -> Node {
+    pub(super) fn combine(nodes: Vec<Node>, join: fn(Vec<Node>) -> Kind) -> Node {
         match <[Node; 1]>::try_from(nodes) {
             Ok([only]) => only,
             Err(nodes) => Node::new(join(nodes)),

@@ -43,7 +43,7 @@ impl RemoteModule {
         };
         Ok(RemoteModule {
             package: package.into(),
-            subdirectory: joined(&detected.subdirectory, &inside)?.into(),
+            subdirectory: join_subdirectories(&detected.subdirectory, &inside)?.into(),
         })
     }
 
@@ -52,7 +52,7 @@ impl RemoteModule {
     /// # Errors
     /// If the path leads out of the package.
     pub fn below(&self, path: &str) -> Result<RemoteModule, SourceError> {
-        let subdirectory = joined(&self.subdirectory, path)?.into();
+        let subdirectory = join_subdirectories(&self.subdirectory, path)?.into();
         Ok(RemoteModule { package: self.package.clone(), subdirectory })
     }
 }
@@ -70,7 +70,7 @@ impl fmt::Display for RemoteModule {
     }
 }
 
-fn joined(outer: &str, inner: &str) -> Result<String, SourceError> {
+fn join_subdirectories(outer: &str, inner: &str) -> Result<String, SourceError> {
     if outer.is_empty() {
         subdirectory(inner)
     } else if inner.is_empty() {

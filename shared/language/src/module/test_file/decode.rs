@@ -293,7 +293,12 @@ impl Decoder<'_> {
         }
         *first = Some(span);
         let (attributes, _) = self.only_attributes(block.body);
-        Some(attributes.into_iter().map(|a| (a.name.clone(), a.expression)).collect())
+        Some(
+            attributes
+                .into_iter()
+                .map(|attribute| (attribute.name.clone(), attribute.expression))
+                .collect(),
+        )
     }
 
     /// Decodes the `module` block of a run as a module call that is named after the run.

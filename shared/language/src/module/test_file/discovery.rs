@@ -52,11 +52,11 @@ pub fn load_as(
         ));
     }
     names.sort();
-    let mut found = Vec::new();
+    let mut test_files = Vec::new();
     for name in names {
-        found.extend(read(dialect, files, &name, sources, &mut diagnostics));
+        test_files.extend(read(dialect, files, &name, sources, &mut diagnostics));
     }
-    (found, diagnostics)
+    (test_files, diagnostics)
 }
 
 fn shown(directory: &Path) -> std::path::PathBuf {

@@ -124,7 +124,8 @@ impl Decoder<'_> {
             alias = Some(text).filter(|alias| !alias.is_empty());
         }
         let known_in_plan = self.override_during(content.take("override_during")).unwrap_or(false);
-        let source = content.take("source").and_then(|a| self.literal_string(&a.expression));
+        let source =
+            content.take("source").and_then(|attribute| self.literal_string(&attribute.expression));
         let mock = self.mocks(content.blocks, known_in_plan);
         let config = ProviderConfig {
             local_name: label.text,
@@ -250,10 +251,10 @@ impl Decoder<'_> {
     pub(super) fn add_override(
         &mut self,
         overrides: &mut Vec<Override>,
-        found: Option<Override>,
+        new_override: Option<Override>,
         kind: Kind,
     ) {
-        let Some(new_override) = found else { return };
+        let Some(new_override) = new_override else { return };
         if let Some(first) =
             overrides.iter().find(|existing| existing.target == new_override.target)
         {

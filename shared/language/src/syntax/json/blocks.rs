@@ -57,14 +57,14 @@ fn deep_members<'v>(
         ExpressionKind::Literal(Literal::Null) => Vec::new(),
         ExpressionKind::Object(_) => members(value).collect(),
         ExpressionKind::Tuple(items) => {
-            let mut found = Vec::new();
+            let mut all_members = Vec::new();
             for item in items.iter() {
                 match &item.kind {
-                    ExpressionKind::Object(_) => found.extend(members(item)),
+                    ExpressionKind::Object(_) => all_members.extend(members(item)),
                     _ => refuse("A JSON object", item),
                 }
             }
-            found
+            all_members
         }
         _ => {
             refuse("Either a JSON object or JSON array of objects", value);

@@ -58,13 +58,13 @@ impl<'t> Scanner<'t> {
 
     fn token(&mut self, first: u8) -> TokenKind {
         match first {
-            b'{' => self.one(TokenKind::OpenBrace),
-            b'}' => self.one(TokenKind::CloseBrace),
-            b'[' => self.one(TokenKind::OpenBracket),
-            b']' => self.one(TokenKind::CloseBracket),
-            b',' => self.one(TokenKind::Comma),
-            b':' => self.one(TokenKind::Colon),
-            b'=' => self.one(TokenKind::Equals),
+            b'{' => self.single_byte(TokenKind::OpenBrace),
+            b'}' => self.single_byte(TokenKind::CloseBrace),
+            b'[' => self.single_byte(TokenKind::OpenBracket),
+            b']' => self.single_byte(TokenKind::CloseBracket),
+            b',' => self.single_byte(TokenKind::Comma),
+            b':' => self.single_byte(TokenKind::Colon),
+            b'=' => self.single_byte(TokenKind::Equals),
             b'"' => self.string(),
             b'-' | b'+' | b'.' | b'0'..=b'9' => {
                 self.skip(|byte| matches!(byte, b'-' | b'+' | b'.' | b'e' | b'E' | b'0'..=b'9'));
@@ -76,14 +76,14 @@ impl<'t> Scanner<'t> {
             }
             _ => {
                 // End the input here, because the rest cannot be parsed.
-                self.one(TokenKind::Invalid);
+                self.single_byte(TokenKind::Invalid);
                 self.text = &self.text[..self.at];
                 TokenKind::Invalid
             }
         }
     }
 
-    fn one(&mut self, kind: TokenKind) -> TokenKind {
+    fn single_byte(&mut self, kind: TokenKind) -> TokenKind {
         self.at += 1;
         kind
     }

@@ -441,13 +441,13 @@ struct Builder {
     end: Span,
 }
 
-/// The content of a directive as a template. An empty one gets the span `place`.
-fn branch(mut parts: Vec<TemplatePart>, place: Span) -> Expression {
+/// The content of a directive as a template. An empty one gets the span `empty_span`.
+fn branch(mut parts: Vec<TemplatePart>, empty_span: Span) -> Expression {
     if parts.is_empty() {
-        parts.push(TemplatePart::Literal { text: Arc::from(""), span: place });
+        parts.push(TemplatePart::Literal { text: Arc::from(""), span: empty_span });
     }
-    let first = parts.first().map_or(place, TemplatePart::span);
-    let span = parts.last().map_or(place, |last| first.to(last.span()));
+    let first = parts.first().map_or(empty_span, TemplatePart::span);
+    let span = parts.last().map_or(empty_span, |last| first.to(last.span()));
     let template = Template { parts: parts.into() };
     Expression { kind: ExpressionKind::Template(template), span }
 }

@@ -234,9 +234,10 @@ fn dynamic_blocks_nest() {
         "{\"outer\": [{\"inner\": [{\"name\": \"a\", \"port\": 1}, {\"name\": \"a\", \"port\": 2}]}, {\"inner\": []}]}"
     );
     let scope = Constants::new();
-    let found = references_in_body(&scope.parse_body(&text.replace("[1, 2]", "var.list")), &schema);
+    let references =
+        references_in_body(&scope.parse_body(&text.replace("[1, 2]", "var.list")), &schema);
     let references: Vec<String> =
-        found.into_iter().map(|reference| reference.unwrap().to_string()).collect();
+        references.into_iter().map(|reference| reference.unwrap().to_string()).collect();
     assert_eq!(references, ["var.list"]);
 }
 

@@ -68,7 +68,7 @@ fn parts(text: &str) -> Vec<(String, Vec<String>)> {
 fn assert_parts(text: &str, expected: &[(&str, &[&str])]) {
     let expected: Vec<(String, Vec<String>)> = expected
         .iter()
-        .map(|(name, reads)| ((*name).into(), reads.iter().map(|r| (*r).into()).collect()))
+        .map(|(name, reads)| ((*name).into(), reads.iter().map(|read| (*read).into()).collect()))
         .collect();
     assert_eq!(parts(text), expected, "{text}");
 }

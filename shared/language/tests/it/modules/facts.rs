@@ -67,7 +67,8 @@ fn show(diagnostic: &Diagnostic, sources: &Sources) -> String {
 fn check(table: &str) {
     let mut failures = String::new();
     for case in parse(table) {
-        let files: Memory = case.files.iter().map(|(n, t)| (n.as_str(), t.as_str())).collect();
+        let files: Memory =
+            case.files.iter().map(|(name, text)| (name.as_str(), text.as_str())).collect();
         let sources = Arc::new(Sources::new());
         let (configuration, mut diagnostics) =
             load(&files, Path::new("."), sources.clone(), LoadOptions::default());
@@ -75,7 +76,8 @@ fn check(table: &str) {
             diagnostics.extend(validate_module_arguments(&configuration));
             diagnostics.extend(validate_references(&configuration));
         }
-        let mut actual: Vec<String> = diagnostics.iter().map(|d| show(d, &sources)).collect();
+        let mut actual: Vec<String> =
+            diagnostics.iter().map(|diagnostic| show(diagnostic, &sources)).collect();
         actual.sort();
         let missing = case.expected.iter().filter(|line| !actual.contains(line));
         let extra = actual.iter().filter(|line| !case.expected.contains(line));

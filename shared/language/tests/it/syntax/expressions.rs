@@ -168,16 +168,16 @@ fn traversal(text: &str, partial: bool) -> (Option<Traversal>, Vec<String>) {
 #[test]
 fn traversals_read_back_as_written() {
     for text in ["a", "module.a[\"k\\\"\"].b.c[0]", "a[\"$${x}\"]"] {
-        let (found, errors) = traversal(text, false);
+        let (parsed, errors) = traversal(text, false);
         assert_eq!(errors, [""; 0], "{text}");
         assert_eq!(
-            found.map(|parsed| parsed.to_string()).unwrap_or_default(),
+            parsed.map(|parsed| parsed.to_string()).unwrap_or_default(),
             text.replace("$$", "$")
         );
     }
-    let (found, errors) = traversal("a[*].b", true);
+    let (parsed, errors) = traversal("a[*].b", true);
     assert_eq!(
-        (found.map(|parsed| parsed.to_string()).unwrap_or_default(), errors),
+        (parsed.map(|parsed| parsed.to_string()).unwrap_or_default(), errors),
         ("a[*].b".into(), vec![])
     );
     assert_eq!(traversal("a[*]", false).1, ["Attribute name required @ 2-3"]);

@@ -53,8 +53,8 @@ fn what_files_may_begin_and_end_with() {
 
 #[test]
 fn the_first_of_two_attributes_counts() {
-    let (parsed, found) = body("a = 1\na = 2\n");
-    assert_eq!(found, ["Attribute redefined @ 6-7"]);
+    let (parsed, diagnostics) = body("a = 1\na = 2\n");
+    assert_eq!(diagnostics, ["Attribute redefined @ 6-7"]);
     assert_eq!(parsed.attributes.len(), 1);
     let many: String = (0..100).map(|at| format!("a{} = 1\n", at % 60)).collect();
     let (parsed, diagnostics) = body(many);

@@ -119,8 +119,12 @@ impl Description {
     }
 
     fn write(&self, out: &mut Bits) {
-        self.fields.iter().for_each(|(value, width)| out.number(*value, *width));
-        self.runs.iter().for_each(|run| self.code.write(out, *run));
+        for (value, width) in &self.fields {
+            out.number(*value, *width);
+        }
+        for run in &self.runs {
+            self.code.write(out, *run);
+        }
     }
 }
 

@@ -50,7 +50,9 @@ impl Code {
     pub(super) fn optimal(symbols: &[Symbol], limit: usize) -> Code {
         let alphabet = symbols.iter().map(|symbol| symbol.index + 1).max().unwrap_or(0);
         let mut counts = vec![0_usize; alphabet];
-        symbols.iter().for_each(|symbol| counts[symbol.index] += 1);
+        for symbol in symbols {
+            counts[symbol.index] += 1;
+        }
         let mut rarest_first: Vec<usize> =
             (0..alphabet).filter(|index| counts[*index] > 0).collect();
         rarest_first.sort_by_key(|index| counts[*index]);
@@ -73,7 +75,9 @@ impl Code {
         let mut chosen = 2 * forks;
         for row in rows.iter().rev() {
             let leaves = row.iter().take(chosen).filter(|(_, item)| *item == Item::Leaf).count();
-            rarest_first[..leaves].iter().for_each(|index| lengths[*index] += 1);
+            for index in &rarest_first[..leaves] {
+                lengths[*index] += 1;
+            }
             chosen = 2 * (chosen - leaves);
         }
         Code::with_lengths(lengths)

@@ -81,7 +81,7 @@ impl Writer {
                     self.out.extend([space, "{}"]);
                     return Ok(());
                 }
-                let pairs = e.iter().map(|(k, v)| (&**k, v));
+                let pairs = e.iter().map(|(key, value)| (&**key, value));
                 stacker::maybe_grow(64 << 10, 1 << 20, || self.pairs(pairs, indent, position))?;
             }
         }
