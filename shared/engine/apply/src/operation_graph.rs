@@ -45,7 +45,7 @@ impl OperationGraph {
         OperationGraph::new(&crate::applying::rehearse(configuration, plan, &[]), "values")
     }
 
-    pub(crate) fn of_plan(graph: &Graph<Vertex>) -> OperationGraph {
+    pub(crate) fn from_plan_graph(graph: &Graph<Vertex>) -> OperationGraph {
         OperationGraph::new(graph, "expand")
     }
 

@@ -113,12 +113,12 @@ pub struct Overlay {
 
 impl Overlay {
     /// The estate whose records a read has found.
-    pub(crate) fn of_records(&self, read: &BTreeSet<EstateName>) -> Option<&UpstreamOutputs> {
+    pub(crate) fn find_by_records(&self, read: &BTreeSet<EstateName>) -> Option<&UpstreamOutputs> {
         self.estates.iter().find(|upstream| read.contains(&upstream.records))
     }
 
     /// The estate whose preview has named this state as its own.
-    pub(crate) fn of_state(&self, state_name: &StateName) -> Option<&UpstreamOutputs> {
+    pub(crate) fn find_by_state(&self, state_name: &StateName) -> Option<&UpstreamOutputs> {
         self.estates.iter().find(
             |upstream| matches!(&upstream.planned, PlannedOutputs::Changed { state, .. } if state == state_name),
         )
@@ -126,8 +126,8 @@ impl Overlay {
 
     /// The estate that will have a state which does not exist yet. The backend of a deferred estate
     /// is not known, so it may be any state's.
-    pub(crate) fn of_absent(&self, state_name: &StateName) -> Option<&UpstreamOutputs> {
-        let owner = self.of_state(state_name);
+    pub(crate) fn find_by_absent_state(&self, state_name: &StateName) -> Option<&UpstreamOutputs> {
+        let owner = self.find_by_state(state_name);
         owner.or_else(|| {
             self.estates.iter().find(|upstream| upstream.planned == PlannedOutputs::Deferred)
         })

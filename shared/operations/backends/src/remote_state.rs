@@ -159,7 +159,7 @@ impl StateFiles {
                 let file = state.as_ref().ok().and_then(|state| state.file.as_deref());
                 let failure = state.as_ref().err();
                 let wanted = Wanted { backend: &settings, workspace, file, failure, read };
-                let lookup = estates.of_backend(bucket, &wanted).await;
+                let lookup = estates.find_for_backend(bucket, &wanted).await;
                 if let Some(estate) = lookup.map_err(|error| failed(&error))? {
                     let outputs = current_outputs(&estate, state).await;
                     return outputs.map(OutputsSource::Records).map_err(|error| failed(&error));
@@ -228,7 +228,9 @@ impl StateFiles {
             let workspace = &*request.workspace;
             let wanted =
                 Wanted { backend: &backend, workspace, file: text.as_deref(), failure: None, read };
-            if let Some(estate) = estates.of_file(&wanted).await.map_err(|error| failed(&error))? {
+            if let Some(estate) =
+                estates.find_for_file(&wanted).await.map_err(|error| failed(&error))?
+            {
                 let state = BackendState { place: path, file: text.map(Into::into) };
                 return current_outputs(&estate, Ok(state)).await.map_err(|error| failed(&error));
             }
@@ -336,7 +338,7 @@ impl StateFile {
             let ty = values::json::type_from_json(output.ty.get().as_bytes());
             let value = ty
                 .and_then(|ty| values::json::from_json(output.value.get().as_bytes(), &ty))
-                .map_err(|e| format!("the output {name} in {place}: {e}"))?;
+                .map_err(|error| format!("the output {name} in {place}: {error}"))?;
             let marks = if output.sensitive { Marks::SENSITIVE } else { Marks::NONE };
             outputs.insert(name, value.with_marks(marks));
         }

@@ -133,7 +133,7 @@ pub(crate) async fn lacks_settings(
         return Ok(false);
     }
     let recorded = estate.origin().await?.and_then(|origin| origin.backend).unwrap_or_default();
-    Ok(!BackendSettings::of_location(&recorded).is_hcp())
+    Ok(!BackendSettings::from_location(&recorded).is_hcp())
 }
 
 pub(crate) fn is_superseded(header: &EstateHeader, file: &[u8]) -> bool {

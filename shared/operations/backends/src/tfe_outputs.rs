@@ -75,7 +75,7 @@ impl Tfe {
         let Some((organization, workspace)) = organization.zip(text(config, "workspace")) else {
             return Source::Provider(None);
         };
-        let mut backend = BackendSettings::of_hcp_workspace(&organization, &workspace);
+        let mut backend = BackendSettings::for_hcp_workspace(&organization, &workspace);
         for name in ["hostname", "token"] {
             if let Some(value) = self.setting(name) {
                 backend.set(name, &value);

@@ -47,7 +47,9 @@ impl EarlyStarts {
     pub(crate) fn start_for(&self, plan: &Plan) {
         let used: BTreeSet<_> =
             plan.effective_changes().map(|change| &change.provider.provider).collect();
-        used.into_iter().for_each(|address| self.request(address));
+        for address in used {
+            self.request(address);
+        }
     }
 
     /// A context that starts another process for each one that it takes, if the parallelism has

@@ -201,7 +201,11 @@ async fn make_plan(
 fn doubts(reading: &EstateReading) -> impl Iterator<Item = Diagnostic> {
     let doubted = reading.records.iter().filter(|(_, facts)| facts.doubt.is_some());
     doubted.map(|(address, _)| {
-        let advice: String = reading.candidates(address).iter().map(|c| format!("\n\n{}", c.advice(address))).collect();
+        let advice: String = reading
+            .candidates(address)
+            .iter()
+            .map(|candidate| format!("\n\n{}", candidate.advice(address)))
+            .collect();
         let detail = format!(
             "The creation of {address} was interrupted or failed, so an object may exist that this plan does not show. If it exists, run `{adopt}`. If it does not, or after you delete it or import it at another address, run `{dismiss}`.{advice}",
             adopt = Remedy::Adopt(&address, Some("ID")), dismiss = Remedy::Dismiss(&address)

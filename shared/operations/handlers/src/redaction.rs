@@ -344,7 +344,7 @@ mod tests {
     use super::Redactor;
     use values::Value;
 
-    fn knowing(value: Value) -> Redactor {
+    fn redactor_for(value: Value) -> Redactor {
         let mut redactor = Redactor::default();
         redactor.learn(value, false);
         redactor
@@ -355,29 +355,29 @@ mod tests {
         let secret = Value::string("hunter2-hunter2").sensitive();
         let object = Value::object([("open", Value::string("visible")), ("password", secret)]);
         let redacted =
-            knowing(object).conceal("visible: no user hunter2-hunter2 (hunter2-hunter2)");
+            redactor_for(object).conceal("visible: no user hunter2-hunter2 (hunter2-hunter2)");
         assert_eq!(redacted, "visible: no user (sensitive value) ((sensitive value))");
     }
 
     #[test]
     fn all_of_a_sensitive_whole_is() {
         let sensitive_object = Value::object([("inner", Value::string("abcdefgh"))]).sensitive();
-        assert_eq!(knowing(sensitive_object).conceal("abcdefgh"), "(sensitive value)");
+        assert_eq!(redactor_for(sensitive_object).conceal("abcdefgh"), "(sensitive value)");
     }
 
     #[test]
     fn lines_of_a_key_are_hidden_one_by_one_and_short_words_are_not() {
         let key = Value::string("-----BEGIN-----\nMIIEpAIBAAKC\n").sensitive();
-        let redacted = knowing(key).conceal("│ MIIEpAIBAAKC\n│ end");
+        let redacted = redactor_for(key).conceal("│ MIIEpAIBAAKC\n│ end");
         assert_eq!(redacted, "│ (sensitive value)\n│ end");
-        assert_eq!(knowing(Value::string("a").sensitive()).conceal("a plan"), "a plan");
+        assert_eq!(redactor_for(Value::string("a").sensitive()).conceal("a plan"), "a plan");
     }
 
     #[test]
     fn what_is_quoted_is_hidden_too() {
         let secret = r#"one"two\three"#;
         assert_eq!(
-            knowing(Value::string(secret).sensitive()).conceal(&format!("{secret:?}")),
+            redactor_for(Value::string(secret).sensitive()).conceal(&format!("{secret:?}")),
             "\"(sensitive value)\""
         );
     }
@@ -385,7 +385,8 @@ mod tests {
     #[test]
     fn the_longer_of_two_goes_first() {
         let secrets = ["secret", "secret-and-more"].map(|text| Value::string(text).sensitive());
-        let redacted = knowing(Value::tuple(secrets.to_vec())).conceal("secret-and-more, secret");
+        let redacted =
+            redactor_for(Value::tuple(secrets.to_vec())).conceal("secret-and-more, secret");
         assert_eq!(redacted, "(sensitive value), (sensitive value)");
     }
 }

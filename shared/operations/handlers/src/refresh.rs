@@ -129,7 +129,9 @@ impl RefreshSettings {
                 index.forget(address);
             }
         }
-        reading.strays.iter().for_each(|stray| index.forget(&stray.address));
+        for stray in &reading.strays {
+            index.forget(&stray.address);
+        }
         Some(index)
     }
 }

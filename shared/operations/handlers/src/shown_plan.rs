@@ -33,7 +33,7 @@ pub fn write_json(saved: &SavedPlan, reads: bool, out: &mut dyn Write) -> io::Re
         .module
         .variables
         .values()
-        .filter_map(|v| Some((v.name.clone(), v.default.clone()?)));
+        .filter_map(|variable| Some((variable.name.clone(), variable.default.clone()?)));
     let configuration =
         configuration_json::configuration(&source.configuration, &saved.plan.schemas);
     let document = PlanDocument {

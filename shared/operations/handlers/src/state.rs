@@ -136,12 +136,15 @@ impl Decoder {
             }
             (started, _) => started,
         };
-        let provider = started.map_err(|e| failed(e.to_string()))?;
-        let response = provider.schema().await.map_err(|e| failed(e.to_string()))?;
+        let provider = started.map_err(|error| failed(error.to_string()))?;
+        let response = provider.schema().await.map_err(|error| failed(error.to_string()))?;
         match response.into_result() {
             Ok((schemas, _)) => Ok(Decoder { provider, schemas }),
             Err(diagnostics) => {
-                let reason = diagnostics.first().map(|d| d.summary.clone()).unwrap_or_default();
+                let reason = diagnostics
+                    .first()
+                    .map(|diagnostic| diagnostic.summary.clone())
+                    .unwrap_or_default();
                 Err(failed(reason))
             }
         }
@@ -178,12 +181,15 @@ impl Decoder {
                     json: Arc::from(stored.attributes.as_bytes()),
                 };
                 let response = self.provider.upgrade_resource_state(request).await;
-                let response = response.map_err(|e| undecodable(address, &e.to_string()))?;
+                let response =
+                    response.map_err(|error| undecodable(address, &error.to_string()))?;
                 match response.into_result() {
                     Ok((value, _)) => value,
                     Err(diagnostics) => {
-                        let reason =
-                            diagnostics.first().map(|d| d.summary.clone()).unwrap_or_default();
+                        let reason = diagnostics
+                            .first()
+                            .map(|diagnostic| diagnostic.summary.clone())
+                            .unwrap_or_default();
                         return Err(undecodable(address, &reason));
                     }
                 }

@@ -27,12 +27,16 @@ impl PlanSettings<'_> {
     pub fn warnings(&self, configuration: &Configuration, plan: &Plan) -> Vec<Diagnostic> {
         let has_approvals = self.project.approvals.is_some()
             || self.estate.is_some_and(|estate| estate.approvals.is_some());
-        let approvals = has_approvals.then(|| Diagnostic::warning(
-            SUMMARY,
-            "`approvals` is ignored, because a commit could change it. Only a deployment asks for approvals, by the rules under [approvals] in its deployment.toml. Move the setting there, or remove it.",
-        ));
+        let mut warnings = Vec::new();
+        if has_approvals {
+            warnings.push(Diagnostic::warning(
+                SUMMARY,
+                "`approvals` is ignored, because a commit could change it. Only a deployment asks for approvals, by the rules under [approvals] in its deployment.toml. Move the setting there, or remove it.",
+            ));
+        }
         let limits = self.unmatched_limits(configuration, plan).unwrap_or_default();
-        approvals.into_iter().chain(limits.into_iter().map(limit_warning)).collect()
+        warnings.extend(limits.into_iter().map(limit_warning));
+        warnings
     }
 
     /// The limits that match nothing in any estate. `None` if that is not known.

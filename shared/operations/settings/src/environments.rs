@@ -50,7 +50,7 @@ pub(crate) fn listed(names: &[String]) -> Result<BTreeSet<String>, String> {
 /// The environments that have a directory or at least one file of the entry, and those paths. An
 /// environment that lacks another of its files still counts, so that its runs fail instead of the
 /// estate disappearing.
-pub(crate) fn found(
+pub(crate) fn discover(
     entry: &Entry,
     files: &dyn FileSystem,
 ) -> Result<(BTreeSet<String>, Vec<PathBuf>), String> {

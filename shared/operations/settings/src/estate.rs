@@ -147,7 +147,9 @@ impl Entry {
     /// The entry with an environment's name in place of `{env}`.
     pub(crate) fn for_environment(&self, environment: &str) -> Entry {
         let mut entry = Entry { environments: None, ..self.clone() };
-        entry.texts().for_each(|text| *text = text.replace(PLACEHOLDER, environment));
+        for text in entry.texts() {
+            *text = text.replace(PLACEHOLDER, environment);
+        }
         if let Some(path) = entry.mirror.as_mut().and_then(|mirror| mirror.path.as_mut()) {
             *path = path.to_string_lossy().replace(PLACEHOLDER, environment).into();
         }
@@ -166,7 +168,7 @@ impl Entry {
         single
             .into_iter()
             .flatten()
-            .chain(lists.into_iter().flatten().flatten())
+            .chain(lists.into_iter().filter_map(Option::as_mut).flatten())
             .chain(self.backend_config.values_mut())
             .chain(object.into_iter().flat_map(|object| [&mut object.bucket, &mut object.key]))
     }

@@ -63,7 +63,7 @@ impl Project {
             let wrong = |problem| ProjectError::Estate { estate: format!("{pattern:?}"), problem };
             let (environments, paths) = match (&entry.environments, files) {
                 (Some(names), _) => (environments::listed(names).map_err(wrong)?, Vec::new()),
-                (None, Some(files)) => environments::found(&entry, files).map_err(wrong)?,
+                (None, Some(files)) => environments::discover(&entry, files).map_err(wrong)?,
                 (None, None) => continue,
             };
             self.matched_paths.extend(paths);

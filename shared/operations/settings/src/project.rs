@@ -160,7 +160,8 @@ impl Project {
             // far.
             let mut path: Vec<(&String, usize)> = vec![(start, 0)];
             while let Some((name, next)) = path.last_mut() {
-                let depends_on = self.estates.get(*name).map_or(&[][..], |e| &e.depends_on);
+                let depends_on =
+                    self.estates.get(*name).map_or(&[][..], |estate| &estate.depends_on);
                 let Some(dependency) = depends_on.get(*next) else {
                     settled.insert((*name).clone());
                     path.pop();

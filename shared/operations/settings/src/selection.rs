@@ -53,9 +53,9 @@ impl Project {
             .map(|(name, _)| name)
             .collect();
         let name = match (selection.name, &in_directory[..]) {
-            (Some(name), _) => self.asked_for(name, &directory)?,
+            (Some(name), _) => self.check_requested(name, &directory)?,
             (None, [only]) => only,
-            (None, []) => return self.alone(directory),
+            (None, []) => return self.select_unlisted(directory),
             (None, _) => {
                 let estates = in_directory.into_iter().cloned().collect();
                 return Err(ProjectError::Ambiguous { directory, estates });
@@ -65,7 +65,7 @@ impl Project {
         Ok(SelectedEstate { name: valid(name)?, settings })
     }
 
-    fn asked_for<'n>(&self, name: &'n str, directory: &str) -> Result<&'n str, ProjectError> {
+    fn check_requested<'n>(&self, name: &'n str, directory: &str) -> Result<&'n str, ProjectError> {
         match self.estates.get(name) {
             Some(estate) if shown(&estate.directory) == directory => Ok(name),
             Some(estate) => Err(ProjectError::Selection(format!(
@@ -84,7 +84,7 @@ impl Project {
 
     /// The estate of a directory that `plumb.toml` does not list. It may go unnamed only if its
     /// store is not shared.
-    fn alone(&self, directory: String) -> Result<SelectedEstate, ProjectError> {
+    fn select_unlisted(&self, directory: String) -> Result<SelectedEstate, ProjectError> {
         let store = match &self.store {
             StoreTable::Dir(settings) if settings.path.is_none() => {
                 return Ok(SelectedEstate { name: valid(UNNAMED_ESTATE)?, settings: None });

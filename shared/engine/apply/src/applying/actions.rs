@@ -191,11 +191,13 @@ async fn invoke(walk: &Arc<ApplyWalk>, invocation: &ActionInvocation) -> bool {
         }
     }
     let environment = &walk.context.environment;
-    environment.hook(|h| h.pre_invoke(invocation));
+    environment.hook(|hook| hook.pre_invoke(invocation));
     let secrets = secrets(&config);
     let on_progress = |message: &str| {
         let message = concealed(&secrets, message);
-        environment.hooks.iter().for_each(|h| h.invocation_progress(invocation, &message));
+        for hook in environment.hooks.iter() {
+            hook.invocation_progress(invocation, &message);
+        }
     };
     let request = InvokeActionRequest {
         ty: invocation.address.action.ty.clone(),
@@ -235,7 +237,7 @@ async fn invoke(walk: &Arc<ApplyWalk>, invocation: &ActionInvocation) -> bool {
         walk.invocation_failed(invocation, Diagnostic::error(e.summary, e.detail));
         ok = false;
     }
-    environment.hook(|h| h.post_invoke(invocation, error.as_deref()));
+    environment.hook(|hook| hook.post_invoke(invocation, error.as_deref()));
     if ok {
         walk.count(|summary| summary.invoke += 1);
     }
@@ -349,7 +351,7 @@ fn secrets(config: &Value) -> BTreeSet<String> {
 
 fn concealed(secrets: &BTreeSet<String>, text: &str) -> String {
     let mut present_secrets: Vec<&String> =
-        secrets.iter().filter(|s| text.contains(s.as_str())).collect();
+        secrets.iter().filter(|secret| text.contains(secret.as_str())).collect();
     // Replace longer secrets first, because one may contain another.
     present_secrets.sort_by_key(|secret| std::cmp::Reverse(secret.len()));
     present_secrets

@@ -109,8 +109,8 @@ impl Target {
                 (false, Some(text), None)
             }
             Some(Ok(mut response)) => {
-                let first = response.diagnostics.iter().find(|d| d.is_error());
-                let error = first.map(|d| d.summary.clone());
+                let first = response.diagnostics.iter().find(|diagnostic| diagnostic.is_error());
+                let error = first.map(|diagnostic| diagnostic.summary.clone());
                 let state = response.value.as_ref().and_then(|value| value.new_state.as_ref());
                 let has_result = state.is_some_and(|state| !state.is_null())
                     && has_remote_effects(&change.provider.provider);
@@ -129,7 +129,8 @@ impl Target {
                 }
                 if !has_result
                     && matches!(search, Some(Search::Impossible))
-                    && let Some(first) = response.diagnostics.iter_mut().find(|d| d.is_error())
+                    && let Some(first) =
+                        response.diagnostics.iter_mut().find(|diagnostic| diagnostic.is_error())
                 {
                     let note = unchecked("Objects of this type cannot be listed");
                     first.detail = format!("{}\n\n{note}", first.detail).trim_start().to_owned();

@@ -51,7 +51,7 @@ async fn change(walk: &Arc<ApplyWalk>, address: &ResourceInstance, permit: &Visi
     let progress = walk.progress(change, Part::Change);
     match (progress, address.resource.mode) {
         (StepProgress::Failed, _) => {
-            walk.note_earlier_failure(address);
+            walk.record_earlier_failure(address);
             false
         }
         (StepProgress::ToDo { .. } | StepProgress::ToProvision, _)
@@ -96,7 +96,7 @@ impl ApplyWalk {
         if !call.reaches_outside || self.recorder.claim(settling.address).is_none() {
             return None;
         }
-        let destination = self.destinations.of_call(settling, None).await;
+        let destination = self.destinations.for_call(settling, None).await;
         CallDetails { destination, create: None }.to_stored()
     }
 }
@@ -106,7 +106,7 @@ impl Target {
         let this = self;
         let Some(config) = this.configuration().await else { return false };
         let environment = &this.walk.context.environment;
-        environment.hook(|h| h.pre_read(&this.address));
+        environment.hook(|hook| hook.pre_read(&this.address));
         // Arguments that were unknown during planning have not been validated yet.
         let valid = this
             .provider
@@ -133,7 +133,7 @@ impl Target {
                 value
             }
             Err(failure) => {
-                environment.hook(|h| h.post_read(&this.address, Err(&failure.summary())));
+                environment.hook(|hook| hook.post_read(&this.address, Err(&failure.summary())));
                 if this.walk.has_cut_short() {
                     // A read changes nothing, so the next invocation repeats it.
                     this.walk.leave();
@@ -157,7 +157,7 @@ impl Target {
                     .await;
             }
         };
-        environment.hook(|h| h.post_read(&this.address, Ok(&value)));
+        environment.hook(|hook| hook.post_read(&this.address, Ok(&value)));
         let files = &*environment.files;
         let directory = &environment.working_directory;
         let written = |block| written::private_data(block, &config, &value, files, directory);
@@ -248,7 +248,7 @@ impl Target {
             | StepProgress::Provisioning(_) => None,
         };
         let is_update = work.is_some() && change.action == Action::Update;
-        if is_update && !Box::pin(self.note_outside_changes(None)).await {
+        if is_update && !Box::pin(self.log_outside_changes(None)).await {
             return false;
         }
         match work {
@@ -306,12 +306,13 @@ impl Target {
         };
         let hooked = HookObject { address: &self.address, deposed: None };
         let environment = &self.walk.context.environment;
-        environment.hook(|h| h.pre_apply(&hooked, action, &change.before, &remote_object.value));
+        environment
+            .hook(|hook| hook.pre_apply(&hooked, action, &change.before, &remote_object.value));
         let object = self.object(change, remote_object, ObjectStatus::Ready);
         let value = object.value.clone();
         let made = self.record_made(change, object).await;
         let error = made.as_ref().err().and_then(Option::as_deref);
-        environment.hook(|h| h.post_apply(&hooked, action, &value, error));
+        environment.hook(|hook| hook.post_apply(&hooked, action, &value, error));
         made.is_ok() && self.made(change, value).await
     }
 
@@ -399,7 +400,7 @@ impl Target {
         let action = if plan.creates() { Action::Create } else { Action::Update };
         let object = HookObject { address: &self.address, deposed: None };
         let environment = &self.walk.context.environment;
-        environment.hook(|h| h.pre_apply(&object, action, &plan.prior, &plan.planned));
+        environment.hook(|hook| hook.pre_apply(&object, action, &plan.prior, &plan.planned));
         let is_findable =
             call.token.is_some() || matches!(search, Some(Search::Key(_) | Search::Listing));
         let stopwatch = self.walk.stopwatch(planned);
@@ -422,7 +423,8 @@ impl Target {
         if is_findable && self.walk.members.is_left_in_flight(&self.address) {
             self.walk.needs_recovery.store(true, Ordering::SeqCst);
         }
-        environment.hook(|h| h.post_apply(&object, action, &taken.value, taken.error.as_deref()));
+        environment
+            .hook(|hook| hook.post_apply(&object, action, &taken.value, taken.error.as_deref()));
         taken.ok && self.made(change, taken.value).await
     }
 
@@ -476,7 +478,7 @@ impl Target {
         let mut details = CallDetails { create, destination: None };
         // A create that cannot be looked up is in doubt wherever it went.
         if details.create.is_some() && self.walk.recorder.claim(&self.address).is_some() {
-            details.destination = self.walk.destinations.of_call(&settling, Some(config)).await;
+            details.destination = self.walk.destinations.for_call(&settling, Some(config)).await;
             if matches!(search, Some(Search::Listing)) {
                 self.walk.creates.prepare(&settling, config).await;
             }

@@ -98,7 +98,7 @@ fn refreshed_records(walk: &ApplyWalk) -> Records<'_> {
         let mut encoded = true;
         if let Some(object) = &refreshed.current {
             let mut object = object.clone();
-            if let Some(change) = change.filter(|c| !c.after.is_null()) {
+            if let Some(change) = change.filter(|change| !change.after.is_null()) {
                 // If the change was not made, the object keeps its old dependencies.
                 if change.action == Action::NoOp {
                     object.dependencies = change.dependencies.clone();
@@ -127,8 +127,9 @@ fn refreshed_records(walk: &ApplyWalk) -> Records<'_> {
         if let Some(written) = &written {
             state.deposed.clone_from(&written.deposed);
         }
-        let is_same =
-            recorded.is_some_and(|r| r.current == state.current && r.deposed == state.deposed);
+        let is_same = recorded.is_some_and(|record| {
+            record.current == state.current && record.deposed == state.deposed
+        });
         if encoded && !is_same {
             records.insert(address, state);
         }

@@ -64,7 +64,7 @@ async fn delete(
     let progress = walk.progress(change, Part::Destroy(deposed));
     match progress {
         StepProgress::Failed => {
-            walk.note_earlier_failure(address);
+            walk.record_earlier_failure(address);
             return false;
         }
         StepProgress::Done => {
@@ -97,7 +97,7 @@ async fn delete(
     let schemas = walk.context.pool.schema(&change.provider.provider);
     let schema = schemas
         .as_ref()
-        .and_then(|s| resource_schema(s, address.resource.mode, &address.resource.ty));
+        .and_then(|schemas| resource_schema(schemas, address.resource.mode, &address.resource.ty));
     let (Some(provider), Some(schema)) = (provider, schema) else {
         deletion.fail(
             "Provider not available",
@@ -257,9 +257,9 @@ impl Deletion<'_> {
         let object = self.hooked();
         let null = schema.null();
         let hooks = &self.walk.context.environment;
-        hooks.hook(|h| h.pre_apply(&object, Action::Delete, &self.change.before, &null));
+        hooks.hook(|hook| hook.pre_apply(&object, Action::Delete, &self.change.before, &null));
         let removed = self.remove_record().await;
-        hooks.hook(|h| h.post_apply(&object, Action::Delete, &null, None));
+        hooks.hook(|hook| hook.post_apply(&object, Action::Delete, &null, None));
         if removed {
             self.walk.count_deletion(self.change);
         }
@@ -300,7 +300,9 @@ impl Deletion<'_> {
         }
         let hooked = self.hooked();
         let null = schema.null();
-        context.environment.hook(|h| h.pre_apply(&hooked, Action::Delete, &object.value, &null));
+        context
+            .environment
+            .hook(|hook| hook.pre_apply(&hooked, Action::Delete, &object.value, &null));
         let stopwatch = walk.stopwatch(planned);
         if let Err(unprovisioned) = self.provision(recorded, &object).await {
             stopwatch.stop(false);
@@ -319,7 +321,7 @@ impl Deletion<'_> {
             planned_identity: object.identity_value(schema),
         };
         let answer = walk.answer(provider.apply_resource(request)).await;
-        let outcome = self.left(provider, schema, &object, answer);
+        let outcome = self.interpret_response(provider, schema, &object, answer);
         stopwatch.stop(matches!(outcome, Left::Known(_, None)));
         let (remaining_object, error) = match outcome {
             Left::Known(remaining_object, error) => (remaining_object, error),
@@ -353,7 +355,7 @@ impl Deletion<'_> {
         let after = remaining_object.map_or(null, |object| object.value);
         context
             .environment
-            .hook(|h| h.post_apply(&hooked, Action::Delete, &after, error.as_deref()));
+            .hook(|hook| hook.post_apply(&hooked, Action::Delete, &after, error.as_deref()));
         if ok {
             walk.count_deletion(self.change);
         }
@@ -421,11 +423,11 @@ impl Deletion<'_> {
     fn not_deleted(&self, object: &Object, reason: &str) {
         let hooks = &self.walk.context.environment;
         let hooked = self.hooked();
-        hooks.hook(|h| h.post_apply(&hooked, Action::Delete, &object.value, Some(reason)));
+        hooks.hook(|hook| hook.post_apply(&hooked, Action::Delete, &object.value, Some(reason)));
     }
 
     /// Interprets the provider's response to a delete.
-    fn left(
+    fn interpret_response(
         &self,
         provider: &dyn Provider,
         schema: &TypedSchema,
@@ -449,8 +451,11 @@ impl Deletion<'_> {
             }
             Some(Ok(response)) => response,
         };
-        let mut error =
-            response.diagnostics.iter().find(|d| d.is_error()).map(|d| d.summary.clone());
+        let mut error = response
+            .diagnostics
+            .iter()
+            .find(|diagnostic| diagnostic.is_error())
+            .map(|diagnostic| diagnostic.summary.clone());
         if error.is_some() && cut_short {
             if !self.is_remote(provider) {
                 return Left::CutShort;
@@ -529,9 +534,9 @@ async fn current_object(
 ) -> Result<Object, Vec<Diagnostic>> {
     let Deletion { walk, address, deposed, .. } = deletion;
     let refreshed = walk.plan.refreshed.get(*address);
-    let planned = refreshed.and_then(|r| match deposed {
-        Some(key) if walk.deposed_key(address) != Some(key) => r.deposed.get(*key),
-        _ => r.current.as_ref(),
+    let planned = refreshed.and_then(|instance| match deposed {
+        Some(key) if walk.deposed_key(address) != Some(key) => instance.deposed.get(*key),
+        _ => instance.current.as_ref(),
     });
     match planned {
         Some(object) => Ok(object.clone()),

@@ -65,7 +65,7 @@ type Described = Result<Destination, Vec<Diagnostic>>;
 pub(super) struct Destinations(Mutex<HashMap<ProviderConfigAddress, Arc<OnceCell<Described>>>>);
 
 impl Destinations {
-    async fn of_provider(&self, settling: &Settling<'_>) -> Described {
+    async fn for_provider(&self, settling: &Settling<'_>) -> Described {
         let cell = {
             let mut cells = self.0.lock().unwrap_or_else(PoisonError::into_inner);
             cells.entry(settling.configured.clone()).or_default().clone()
@@ -75,12 +75,12 @@ impl Destinations {
 
     /// Where the call for an object goes. `config` is the configuration of a create. `None` if the
     /// provider did not say.
-    pub(super) async fn of_call(
+    pub(super) async fn for_call(
         &self,
         settling: &Settling<'_>,
         config: Option<&Value>,
     ) -> Option<Destination> {
-        let mut destination = self.of_provider(settling).await.ok()?;
+        let mut destination = self.for_provider(settling).await.ok()?;
         // A lookup names the region that the resource itself sets.
         let has_own_region = config.and_then(|config| text(config, aws::REGION)).is_some();
         if has_own_region || aws::is_global(&settling.address.resource.ty) {
@@ -97,7 +97,7 @@ impl Destinations {
     ) -> Result<(), Unreachable> {
         let details = claim.details();
         if let Some(then) = &details.destination {
-            let now = self.of_provider(settling).await.map_err(Unreachable::NotNow)?;
+            let now = self.for_provider(settling).await.map_err(Unreachable::NotNow)?;
             then.difference(&now)
                 .map_or(Ok(()), |difference| Err(Unreachable::Elsewhere(difference)))?;
         }

@@ -130,7 +130,8 @@ fn assemble(
             // A partial plan evaluates only the outputs that it planned.
             Vertex::Output(module, name) => {
                 let planned = plan.changes.outputs.contains_key(name);
-                let output = configuration.get(module).and_then(|n| n.module.outputs.get(name));
+                let output =
+                    configuration.get(module).and_then(|node| node.module.outputs.get(name));
                 let checked = output.is_some_and(|output| !output.preconditions.is_empty());
                 if module.is_root() { planned && !destroying } else { checked && checks_all }
             }
@@ -341,15 +342,17 @@ fn add_change<'a>(
     parts: &mut Vec<Part<'a>>,
 ) {
     let address = &change.address;
-    let changed = is_change(change.action).then(|| {
+    let changed = if is_change(change.action) {
         let id = edges.graph.add(Vertex::Change(address.clone()));
         let expansion = edges.graph.add(Vertex::Expansion(address.config()));
         edges.graph.connect(id, expansion);
         let whole_resource = edges.graph.add(Vertex::Resource(address.config()));
         edges.graph.connect(whole_resource, id);
         parts.push(Part { id, work: Work::Change, change });
-        id
-    });
+        Some(id)
+    } else {
+        None
+    };
     if matches!(change.action, Action::Create | Action::Update | Action::Read | Action::NoOp) {
         return;
     }

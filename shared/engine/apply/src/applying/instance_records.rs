@@ -45,7 +45,7 @@ impl InstanceRecords {
         }
         drop(begun);
         let recorded = self.plan.prior.instances.get(address);
-        let mut state = recorded.map(|s| (**s).clone()).unwrap_or_default();
+        let mut state = recorded.map(|state| (**state).clone()).unwrap_or_default();
         // Objects that the refresh found missing need no deletion.
         if let Some(refreshed) = self.plan.refreshed.get(address) {
             if refreshed.current.is_none() {
@@ -135,9 +135,9 @@ pub(crate) fn stored(
     schema: &TypedSchema,
     object: &Object,
 ) -> Result<StoredObject, RecordError> {
-    encode(provider, schema, object).map_err(|e| RecordError {
+    encode(provider, schema, object).map_err(|error| RecordError {
         summary: "Object cannot be recorded".into(),
-        detail: format!("The object that the provider returned cannot be encoded: {e}."),
+        detail: format!("The object that the provider returned cannot be encoded: {error}."),
     })
 }
 

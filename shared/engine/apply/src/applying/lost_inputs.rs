@@ -203,7 +203,7 @@ impl ApplyWalk {
         if is_read {
             return !Arc::new(target).restore_files(&recorded.private).await;
         }
-        match target.read_world(&recorded).await {
+        match target.read_remote_object(&recorded).await {
             Ok(Some(_)) => return false,
             Ok(None) => target.fail(
                 "A written file was lost",

@@ -220,9 +220,9 @@ impl ApplyWalk {
 
     /// Notes a change that had failed before this walk. A recovery walk skips this, because the
     /// normal walk has reported the error.
-    fn note_earlier_failure(&self, address: &ResourceInstance) {
+    fn record_earlier_failure(&self, address: &ResourceInstance) {
         if self.pass != Pass::Recovery {
-            self.members.note_earlier_failure(address);
+            self.members.record_earlier_failure(address);
         }
     }
 

@@ -240,7 +240,9 @@ fn affected_outputs(
             Newest::Unknown => unclear.push(address),
             Newest::Recorded => {}
         }
-        unverified.extend(result.has_new_arguments.then_some(address));
+        if result.has_new_arguments {
+            unverified.push(address);
+        }
     }
     let [changed, read, unclear, unverified] =
         [changed.collect(), read, unclear, unverified].map(|addresses: Vec<&ResourceInstance>| {

@@ -104,11 +104,11 @@ impl Pausing {
     /// this after an invocation that finished nothing: the awaited changes have then failed before
     /// their calls, which no record shows, so waiting would never end.
     pub(super) fn without_waiting(mut self) -> Pausing {
-        self.groups
-            .groups
-            .iter_mut()
-            .filter_map(|group| group.estimate.as_mut())
-            .for_each(|estimate| estimate.with_prerequisites = None);
+        for group in &mut self.groups.groups {
+            if let Some(estimate) = &mut group.estimate {
+                estimate.with_prerequisites = None;
+            }
+        }
         self
     }
 

@@ -82,11 +82,13 @@ impl Preparation {
         context.impure = Some(impure.unwrap_or_default());
         let ApplyGraph { mut graph, deposed, skipped } =
             graph::build(&context, &plan, &invocation.targets, options.resumed.as_ref());
-        let fresh_inputs = (inputs == ProviderInputs::Fresh).then(|| {
+        let fresh_inputs = if inputs == ProviderInputs::Fresh {
             let inputs = FreshInputs::new(&context.configuration, &plan, options.waivers.clone());
             inputs.attach_to_apply(&mut graph);
-            Arc::new(inputs)
-        });
+            Some(Arc::new(inputs))
+        } else {
+            None
+        };
         let index = PlanIndex::new(&plan);
         let parts = graph.ids().filter_map(|id| match graph.vertex(id) {
             Vertex::Change(address) | Vertex::Destroy(address, _) => Some(address.clone()),

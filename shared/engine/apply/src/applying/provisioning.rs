@@ -78,7 +78,7 @@ impl ApplyWalk {
             return Err(Unprovisioned::Failed("invalid provisioner configuration".into()));
         };
         let environment = &self.context.environment;
-        environment.hook(|h| h.pre_provision(address, kind));
+        environment.hook(|hook| hook.pre_provision(address, kind));
         let show = |line: &str| {
             for hook in &environment.hooks {
                 hook.provision_output(address, kind, line);
@@ -96,7 +96,7 @@ impl ApplyWalk {
                 detail: "Starting processes is disabled in this environment, so provisioners cannot run.".into(),
             },
         };
-        environment.hook(|h| h.post_provision(address, kind, outcome == Outcome::Done));
+        environment.hook(|hook| hook.post_provision(address, kind, outcome == Outcome::Done));
         let error = match outcome {
             Outcome::Done => return Ok(()),
             Outcome::Failed { detail, .. }
@@ -148,7 +148,8 @@ impl ApplyWalk {
             let node = walk.context.node(&on.scope.path())?;
             let scope = ModuleScope::new(&walk.context, node, &on.scope, &on.data, this)
                 .provisioning(&on.address);
-            walk.context.evaluate_in(&scope, |e| e.body(&provisioner.config, schema))
+            walk.context
+                .evaluate_in(&scope, |evaluation| evaluation.body(&provisioner.config, schema))
         });
         config.await
     }
@@ -165,7 +166,11 @@ fn not_run(address: &ResourceInstance, reason: &NothingMore) -> Diagnostic {
 impl Target {
     fn creation_provisioners(&self) -> Vec<Provisioner> {
         let provisioners = self.block().map_or(&[][..], |block| block.provisioners.as_slice());
-        provisioners.iter().filter(|p| p.when == ProvisionerWhen::Create).cloned().collect()
+        provisioners
+            .iter()
+            .filter(|provisioner| provisioner.when == ProvisionerWhen::Create)
+            .cloned()
+            .collect()
     }
 
     /// Whether provisioners run once this change has made its object.
@@ -254,13 +259,13 @@ impl Target {
         let environment = &self.walk.context.environment;
         let hooked = HookObject { address: &self.address, deposed: None };
         let action = Action::Create;
-        environment.hook(|h| h.pre_apply(&hooked, action, &change.before, &object.value));
+        environment.hook(|hook| hook.pre_apply(&hooked, action, &change.before, &object.value));
         let value = object.value.clone();
         let stopwatch = self.walk.stopwatch(&planned);
         let done = self.provision(object).await;
         stopwatch.stop(done.is_ok());
         let error = done.as_ref().err().map(|error| error.as_deref().unwrap_or(LEFT));
-        environment.hook(|h| h.post_apply(&hooked, action, &value, error));
+        environment.hook(|hook| hook.post_apply(&hooked, action, &value, error));
         done.is_ok() && self.made(change, value).await
     }
 

@@ -114,7 +114,7 @@ impl Relocation<'_> {
                 }
                 match self.record_import(address).await {
                     Ok(()) => {
-                        self.context.environment.hook(|h| h.post_import(address, key));
+                        self.context.environment.hook(|hook| hook.post_import(address, key));
                         None
                     }
                     Err(e) => {

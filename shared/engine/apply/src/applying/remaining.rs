@@ -87,7 +87,9 @@ pub(super) fn remaining_users(
             match graph.vertex(dependent) {
                 Vertex::Change(_) | Vertex::InvokedAfter(_) | Vertex::Invoked(_) => {
                     let Remaining { calls, change, .. } = &remaining[dependent.index()];
-                    users.extend((!calls.is_empty() || change.is_some()).then_some(dependent));
+                    if !calls.is_empty() || change.is_some() {
+                        users.push(dependent);
+                    }
                 }
                 Vertex::Resource(_) | Vertex::Provider(_) | Vertex::Destroy(..) => {}
                 _ => pending.push(dependent),

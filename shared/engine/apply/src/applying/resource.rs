@@ -33,8 +33,8 @@ pub(crate) async fn expand(walk: Arc<ApplyWalk>, resource: ConfigResource) -> Wa
                 let data = RepetitionData::default();
                 let vertex = Vertex::Expansion(resource.clone());
                 walk.context
-                    .evaluate_at(Site::Expansion(&module, &vertex), &module, &data, |e| {
-                        evaluate_expansion(e, &block.repetition, false)
+                    .evaluate_at(Site::Expansion(&module, &vertex), &module, &data, |evaluation| {
+                        evaluate_expansion(evaluation, &block.repetition, false)
                     })
                     .flatten()
             })

@@ -161,7 +161,7 @@ impl Target {
         match settling.settle_change(recorded.as_ref()).await {
             Outcome::There(mut object) => {
                 object.value = mark_by_configuration(&self.schema, config, &object.value);
-                if self.note_outside_changes(Some(&object)).await {
+                if self.log_outside_changes(Some(&object)).await {
                     self.fail_unanswered(change, *object).await;
                 } else {
                     walk.leave();
@@ -377,6 +377,6 @@ impl Target {
         if let Err(e) = recorder.doubt_with(&self.address, claim, candidates).await {
             self.fail(&e.summary, e.detail);
         }
-        self.walk.members.note_doubt(&self.address);
+        self.walk.members.record_doubt(&self.address);
     }
 }

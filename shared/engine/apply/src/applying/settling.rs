@@ -68,7 +68,10 @@ impl Settling<'_> {
         check_storable(self.provider, self.schema, self.address, &answer.state)?;
         let identity = StoredIdentity::from_response(self.schema, answer.identity.as_ref());
         let state = with_empty_blocks(&self.schema.block, &answer.state);
-        Ok((!state.is_null()).then(|| Object {
+        if state.is_null() {
+            return Ok(None);
+        }
+        Ok(Some(Object {
             private: answer.private,
             identity: identity.or_else(|| known_object.identity.clone()),
             ..Object::from_value(mark_by_schema(self.schema, &state))

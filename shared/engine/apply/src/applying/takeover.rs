@@ -84,7 +84,8 @@ impl Takeover<'_> {
         let context = settling.context;
         let needs = self.estimate.duration;
         let end = context.environment.clock.now().checked_add(needs);
-        let has_time = self.deadline.is_none_or(|d| end.is_ok_and(|end| end <= d.calls_end()));
+        let has_time =
+            self.deadline.is_none_or(|deadline| end.is_ok_and(|end| end <= deadline.calls_end()));
         if !has_time
             || context.stop.is_stopping()
             || !reservation.reserve(candidate(Objection::NeedsUpdate), needs).await

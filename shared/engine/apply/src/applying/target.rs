@@ -171,7 +171,7 @@ impl Target {
         })
         .await?;
         let environment = &self.walk.context.environment;
-        environment.hook(|h| h.arguments_known(&mark_by_schema(&self.schema, &config)));
+        environment.hook(|hook| hook.arguments_known(&mark_by_schema(&self.schema, &config)));
         self.walk.store_impure_inputs().await.then_some(config)
     }
 
@@ -313,7 +313,7 @@ impl Target {
         match decode(&*self.provider, &self.schema, &self.address, &recorded).await {
             Ok((object, warnings)) => {
                 self.walk.context.report(warnings);
-                self.walk.context.environment.hook(|h| h.object_known(&object.value));
+                self.walk.context.environment.hook(|hook| hook.object_known(&object.value));
                 Ok(Some(object))
             }
             Err(errors) => {
@@ -323,8 +323,8 @@ impl Target {
         }
     }
 
-    /// Reads the current state of `known` from its provider.
-    pub(super) async fn read_world(
+    /// Reads the current state of `known_object` from its provider.
+    pub(super) async fn read_remote_object(
         &self,
         known_object: &Object,
     ) -> Result<Option<Object>, CallFailure> {
@@ -350,7 +350,7 @@ impl Target {
             return true;
         }
         permit.mark_used();
-        let actual = match self.read_world(planned).await {
+        let actual = match self.read_remote_object(planned).await {
             Ok(actual) => actual,
             Err(failure) => {
                 self.report_failure(failure);

@@ -128,14 +128,15 @@ fn listed(skipped: &BTreeSet<String>) -> String {
 
 /// The warning for a plan that shows more changes than its apply makes.
 pub(super) fn will_skip(skipped: &BTreeSet<String>) -> Option<Diagnostic> {
-    (!skipped.is_empty()).then(|| {
-        let detail = format!(
-            "The plan shows and counts these changes, but the apply skips them, because no target \
-             waits for them:{}\n\nTo apply them, target them too, or plan without -target.",
-            listed(skipped)
-        );
-        Diagnostic::warning("Some planned changes will not be applied", detail)
-    })
+    if skipped.is_empty() {
+        return None;
+    }
+    let detail = format!(
+        "The plan shows and counts these changes, but the apply skips them, because no target \
+         waits for them:{}\n\nTo apply them, target them too, or plan without -target.",
+        listed(skipped)
+    );
+    Some(Diagnostic::warning("Some planned changes will not be applied", detail))
 }
 
 /// The warning after applying a targeted plan.

@@ -87,9 +87,9 @@ impl Target {
         }))
     }
 
-    /// Logs the outside changes that recording the object after an update would copy. `found` is a
-    /// read that was just made. Returns `false` after an error.
-    pub(super) async fn note_outside_changes(&self, remote_object: Option<&Object>) -> bool {
+    /// Logs the outside changes that recording the object after an update would copy.
+    /// `remote_object` is a read that was just made. Returns `false` after an error.
+    pub(super) async fn log_outside_changes(&self, remote_object: Option<&Object>) -> bool {
         let Some(parents) = &self.walk.parents else { return true };
         let reading = async {
             match remote_object.or(self.reading.get()) {

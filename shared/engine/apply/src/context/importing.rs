@@ -183,7 +183,12 @@ impl Context {
         provider.close().await;
         let answer = answer.map_err(|error| failed(format!("{error}.")))?.into_result();
         let (schemas, _) = answer.map_err(|diagnostics| {
-            failed(diagnostics.first().map(|d| d.summary.clone()).unwrap_or_default())
+            failed(
+                diagnostics
+                    .first()
+                    .map(|diagnostic| diagnostic.summary.clone())
+                    .unwrap_or_default(),
+            )
         })?;
         let schema = resource_schema(&schemas, address.resource.mode, &address.resource.ty)
             .ok_or_else(|| failed("Its provider has no such resource type.".into()))?;

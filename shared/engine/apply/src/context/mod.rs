@@ -114,7 +114,7 @@ impl Context {
         let now = self.environment.clock.now();
         let operation = Operation::Inspect;
         let context = self.evaluation(configuration, operation, variables, Some(now), &pool);
-        match self.attend(&pool, None, Inspection::begin(context, basis)).await {
+        match self.run_stoppable(&pool, None, Inspection::begin(context, basis)).await {
             Some((inspection, diagnostics)) => (Some(inspection), diagnostics),
             None => {
                 pool.close().await;

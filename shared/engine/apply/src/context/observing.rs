@@ -84,10 +84,9 @@ impl Context {
                 is_tracked.then(|| tracker.clone()),
             );
             let (plan, mut diagnostics) = Box::pin(walk).await;
-            plan.drift
-                .iter()
-                .filter(|change| change.action != Action::NoOp)
-                .for_each(|change| tracker.mark_unclean(&change.address));
+            for change in plan.drift.iter().filter(|change| change.action != Action::NoOp) {
+                tracker.mark_unclean(&change.address);
+            }
             let (observed, mut skipped) = tracker.take();
             // A dependency is planned before the change that reads it, so the read set is known
             // only now.
@@ -101,7 +100,9 @@ impl Context {
             walks += 1;
             let skippable = Arc::make_mut(&mut skippable);
             if walks < MAX_PARTIAL_WALKS {
-                needed.iter().for_each(|address| skippable.forget(address));
+                for address in &needed {
+                    skippable.forget(address);
+                }
             } else {
                 skippable.0.clear();
             }

@@ -111,7 +111,7 @@ impl Context {
         let context =
             self.evaluation(configuration, Operation::Plan, Variables::new(), None, &self.pool());
         let options = PlanOptions { mode, ..PlanOptions::default() };
-        OperationGraph::of_plan(
+        OperationGraph::from_plan_graph(
             &planner::build_graph(&context, &options, previous, &Rehearsed::default()).1,
         )
     }

@@ -33,7 +33,8 @@ impl Context {
         for name in &saved.ephemeral_variables {
             let declared = configuration.root.module.variables.get(name);
             // A write-only argument can be planned without its value.
-            let missing = declared.is_some_and(|v| v.default.is_none()).then(Value::dynamic);
+            let missing =
+                declared.is_some_and(|variable| variable.default.is_none()).then(Value::dynamic);
             if let Some(value) = ephemeral.get(name).map(|input| input.value.clone()).or(missing) {
                 saved.plan.variables.insert(name.clone(), value);
             }

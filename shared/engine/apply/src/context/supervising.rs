@@ -19,15 +19,15 @@ impl Context {
         self.supervise_until(pool, None, work).await
     }
 
-    /// Runs the work like [`Context::attend`]. Then closes open ephemeral resources, as far as time
-    /// allows, and always stops and reaps the providers.
+    /// Runs the work like [`Context::run_stoppable`]. Then closes open ephemeral resources, as far
+    /// as time allows, and always stops and reaps the providers.
     pub(super) async fn supervise_until<T>(
         &self,
         pool: &Arc<ProviderPool>,
         deadline: Option<Deadline>,
         work: impl Future<Output = T>,
     ) -> Option<T> {
-        let result = self.attend(pool, deadline, work).await;
+        let result = self.run_stoppable(pool, deadline, work).await;
         let in_time = result.is_some() || self.stop.cause() == Some(StopCause::Interrupt);
         if in_time && pool.ephemerals.are_open() {
             tokio::select! {
@@ -42,7 +42,7 @@ impl Context {
 
     /// Runs the work, and forwards a stop request to the providers. Returns `None` if the operation
     /// is aborted or reaches its deadline.
-    pub(super) async fn attend<T>(
+    pub(super) async fn run_stoppable<T>(
         &self,
         pool: &Arc<ProviderPool>,
         deadline: Option<Deadline>,

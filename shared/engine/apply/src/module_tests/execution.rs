@@ -94,7 +94,8 @@ impl Execution<'_> {
         let plan_diagnostics = expectations.explain(raw_diagnostics);
         let failed = plan_diagnostics.has_errors();
         // Drop the plan's check warnings, because the apply evaluates the checks again.
-        let reported = plan_diagnostics.into_iter().filter(|d| failed || !is_check(d));
+        let reported =
+            plan_diagnostics.into_iter().filter(|diagnostic| failed || !is_check(diagnostic));
         diagnostics.extend(reported);
         if failed {
             return RunReport::error(diagnostics);
@@ -204,8 +205,8 @@ impl Execution<'_> {
         if diagnostics.has_errors() { Err(diagnostics) } else { Ok(options) }
     }
 
-    /// The values of all declared outputs. `known` omits null ones, so a missing output is null
-    /// after a complete, untargeted plan, and unknown otherwise.
+    /// The values of all declared outputs. `known_outputs` omits null ones, so a missing output is
+    /// null after a complete, untargeted plan, and unknown otherwise.
     fn outputs(
         &self,
         configuration: &Configuration,
@@ -259,7 +260,8 @@ impl Execution<'_> {
             RuleOutcome::Fail(_) => TestStatus::Fail,
             RuleOutcome::Unknown | RuleOutcome::Error => TestStatus::Error,
         });
-        let failed = outcomes.iter().filter(|o| matches!(o, RuleOutcome::Fail(_))).count();
+        let failed =
+            outcomes.iter().filter(|outcome| matches!(outcome, RuleOutcome::Fail(_))).count();
         RunReport {
             status: status.max().unwrap_or(TestStatus::Pass),
             diagnostics,
@@ -288,8 +290,8 @@ fn planned_outputs(plan: &Plan) -> BTreeMap<Arc<str>, Value> {
 
 fn is_check(diagnostic: &Diagnostic) -> bool {
     let condition = diagnostic.condition.as_ref();
-    condition.is_some_and(|c| {
-        matches!(c.object, language::diagnostics::Checkable::Check(_))
+    condition.is_some_and(|condition| {
+        matches!(condition.object, language::diagnostics::Checkable::Check(_))
             && diagnostic.severity == Severity::Warning
     })
 }

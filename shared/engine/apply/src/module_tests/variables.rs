@@ -179,7 +179,7 @@ impl Valuation<'_> {
             .module
             .variables
             .values()
-            .filter(|v| v.is_required() && !inputs.contains_key(&v.name));
+            .filter(|variable| variable.is_required() && !inputs.contains_key(&variable.name));
         let error = |variable: &Variable| {
             Diagnostic::error(
                 "No value for required variable",

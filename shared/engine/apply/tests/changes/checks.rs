@@ -8,13 +8,13 @@ use language::diagnostics::Diagnostics;
 
 /// Every object with its result.
 fn objects(results: &CheckResults) -> Vec<(String, &CheckResult)> {
-    let mut lines = Vec::new();
+    let mut instance_results = Vec::new();
     for (block, result) in results {
         for (instance, result) in result.instances.iter().flatten() {
-            lines.push((block.address(instance), result));
+            instance_results.push((block.address(instance), result));
         }
     }
-    lines
+    instance_results
 }
 
 fn statuses(results: &CheckResults) -> Vec<(String, CheckStatus)> {
@@ -23,7 +23,7 @@ fn statuses(results: &CheckResults) -> Vec<(String, CheckStatus)> {
 
 fn warnings(diagnostics: &Diagnostics) -> Vec<&str> {
     assert!(!diagnostics.has_errors(), "{diagnostics:#?}");
-    diagnostics.iter().map(|d| d.summary.as_str()).collect()
+    diagnostics.iter().map(|diagnostic| diagnostic.summary.as_str()).collect()
 }
 
 const TEXT: &str = r#"
@@ -74,7 +74,7 @@ async fn an_assertion_that_cannot_be_evaluated_is_an_error() {
         }
     "#;
     let (_, plan, diagnostics) = estate.plan_in(&[("main.tf", text)], &[], PlanMode::Normal).await;
-    assert_eq!(diagnostics.iter().filter(|d| d.is_error()).count(), 1);
+    assert_eq!(diagnostics.iter().filter(|diagnostic| diagnostic.is_error()).count(), 1);
     assert_eq!(statuses(&plan.checks), [("check.c".into(), CheckStatus::Error)]);
 }
 
@@ -219,8 +219,10 @@ async fn what_a_refresh_only_plan_warns_of_of_outputs_is_an_error_once_it_is_app
     let (configuration, plan, diagnostics) = estate.plan_in(&files, &[], mode).await;
     assert_eq!(warnings(&diagnostics), ["Module output value precondition failed"; 2]);
     let (applied, diagnostics) = estate.apply_plan(&files, &configuration, plan).await;
-    let mut failed: Vec<_> =
-        diagnostics.iter().map(|d| (d.is_error(), d.detail.as_str())).collect();
+    let mut failed: Vec<_> = diagnostics
+        .iter()
+        .map(|diagnostic| (diagnostic.is_error(), diagnostic.detail.as_str()))
+        .collect();
     failed.sort_unstable();
     assert_eq!(failed, [(true, "module"), (true, "root")]);
     let problems: Vec<_> = objects(&applied.checks).into_iter().map(|(_, r)| &r.problems).collect();
@@ -241,7 +243,7 @@ async fn conditions_of_a_refresh_only_plan_fail_where_that_is_asked() {
         ..PlanOptions::default()
     };
     let (_, _, diagnostics) = estate.plan_with(&files, &[], options).await;
-    let failed = diagnostics.iter().filter(|d| d.is_error());
+    let failed = diagnostics.iter().filter(|diagnostic| diagnostic.is_error());
     assert_eq!(failed.count(), 2, "{diagnostics:#?}");
 }
 
@@ -274,7 +276,10 @@ async fn what_stays_as_it_is_is_checked_once_what_it_depends_on_has_changed() {
     let three = text.replace("default = 1", "default = 3");
     let files = [("main.tf", three.as_str())];
     let (_, applied, diagnostics) = estate.apply_in(&files, &[], PlanMode::Normal).await;
-    let errors: Vec<_> = diagnostics.iter().map(|d| (d.summary.as_str(), d.is_error())).collect();
+    let errors: Vec<_> = diagnostics
+        .iter()
+        .map(|diagnostic| (diagnostic.summary.as_str(), diagnostic.is_error()))
+        .collect();
     assert_eq!(errors, [("Resource precondition failed", true)]);
     let applied = objects(&applied.checks);
     let problems = vec!["it is 3".to_owned()];

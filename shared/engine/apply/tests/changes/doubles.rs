@@ -178,7 +178,7 @@ async fn values_may_be_known_while_planning_and_stay_what_they_are() {
         .changes
         .resources
         .iter()
-        .find(|c| c.address.resource.ty.as_ref() == "test_thing")
+        .find(|change| change.address.resource.ty.as_ref() == "test_thing")
         .unwrap();
     let zone = text(&planned.after, &["zone"]);
     assert_eq!((text(&planned.after, &["id"]).as_str(), zone.len()), ("fixed", 8));

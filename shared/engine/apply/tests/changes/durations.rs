@@ -99,7 +99,7 @@ fn delete(ty: &'static str, before: &[(&'static str, Value)]) -> Change {
     Change { ty, before: Some(before.to_vec()), ..Change::default() }
 }
 
-/// An update from "old" to the values in `changed`, which keeps those in `same`.
+/// An update from "old" to the values in `changed`, which keeps those in `unchanged`.
 fn update(
     ty: &'static str,
     changed: &[(&'static str, Value)],

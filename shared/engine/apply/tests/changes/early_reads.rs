@@ -289,7 +289,11 @@ async fn observe(
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 96, failure_persistence: None, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig {
+        cases: 96,
+        failure_persistence: None,
+        ..ProptestConfig::default()
+    })]
 
     /// With a parallelism of 1, the walk makes every read itself.
     #[test]
@@ -307,10 +311,19 @@ proptest! {
             cloud.run(observe(&cloud, &estate, &blocks, request))
         };
         let limits = vec![
-            CallLimit { types: vec!["*_s3_*".into()], concurrency: NonZeroUsize::new(concurrency), ..CallLimit::default() },
-            CallLimit { provider: Some("aws".into()), calls_per_second: NonZeroU32::new(rate), ..CallLimit::default() },
+            CallLimit {
+                types: vec!["*_s3_*".into()],
+                concurrency: NonZeroUsize::new(concurrency),
+                ..CallLimit::default()
+            },
+            CallLimit {
+                provider: Some("aws".into()),
+                calls_per_second: NonZeroU32::new(rate),
+                ..CallLimit::default()
+            },
         ];
-        let refreshes = if adapts { RefreshConcurrency::Adaptive } else { RefreshConcurrency::Fixed };
+        let refreshes =
+            if adapts { RefreshConcurrency::Adaptive } else { RefreshConcurrency::Fixed };
         let mut without_early_reads = observed(1, CallLimits::default());
         let mut with_early_reads = observed(parallelism, CallLimits { limits, refreshes });
         if without_early_reads.failed {

@@ -60,13 +60,13 @@ impl Fixture {
 }
 
 fn summaries(diagnostics: &Diagnostics) -> Vec<&str> {
-    diagnostics.iter().map(|d| d.summary.as_str()).collect()
+    diagnostics.iter().map(|diagnostic| diagnostic.summary.as_str()).collect()
 }
 
 fn position(calls: &[String], call: &str) -> usize {
     calls
         .iter()
-        .position(|c| c.starts_with(call))
+        .position(|logged| logged.starts_with(call))
         .unwrap_or_else(|| panic!("no {call:?} in {calls:?}"))
 }
 

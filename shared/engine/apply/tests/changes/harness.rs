@@ -168,7 +168,11 @@ impl TestEstate {
     /// The summaries of the errors that planning one file gives.
     pub(crate) async fn errors(&self, text: &str) -> Vec<String> {
         let (_, _, diagnostics) = self.plan_in(&[("main.tf", text)], &[], PlanMode::Normal).await;
-        diagnostics.iter().filter(|d| d.is_error()).map(|d| d.summary.clone()).collect()
+        diagnostics
+            .iter()
+            .filter(|diagnostic| diagnostic.is_error())
+            .map(|diagnostic| diagnostic.summary.clone())
+            .collect()
     }
 
     pub(crate) async fn apply_in(
@@ -235,10 +239,10 @@ pub(crate) fn actions(plan: &Plan) -> Vec<String> {
     plan.changes
         .resources
         .iter()
-        .filter(|c| c.action != Action::NoOp)
-        .map(|c| match c.reason {
-            Some(reason) => format!("{} {:?} ({})", c.address, c.action, reason.as_str()),
-            None => format!("{} {:?}", c.address, c.action),
+        .filter(|change| change.action != Action::NoOp)
+        .map(|change| match change.reason {
+            Some(reason) => format!("{} {:?} ({})", change.address, change.action, reason.as_str()),
+            None => format!("{} {:?}", change.address, change.action),
         })
         .collect()
 }

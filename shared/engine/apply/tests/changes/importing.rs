@@ -122,7 +122,11 @@ async fn an_address_that_cannot_be_meant_is_found_by_validation() {
         );
         let files = [("main.tf", text.as_str()), ("m/main.tf", "")];
         let diagnostics = estate.validate_in(&files).await;
-        diagnostics.iter().filter(|d| d.is_error()).map(|d| d.detail.clone()).collect::<Vec<_>>()
+        diagnostics
+            .iter()
+            .filter(|diagnostic| diagnostic.is_error())
+            .map(|diagnostic| diagnostic.detail.clone())
+            .collect::<Vec<_>>()
     };
     for (to, detail) in [
         ("terraform_data.one[0]", "The target resource does not use count."),

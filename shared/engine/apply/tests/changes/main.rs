@@ -258,7 +258,7 @@ async fn cycles_and_undeclared_names_are_refused() {
         "#,
         )
         .await;
-    assert!(errors.iter().any(|e| e.starts_with("Cycle: local.")), "{errors:?}");
+    assert!(errors.iter().any(|error| error.starts_with("Cycle: local.")), "{errors:?}");
     let errors =
         estate.errors(r#"resource "terraform_data" "a" { input = terraform_data.b.id }"#).await;
     assert_eq!(errors, ["Reference to undeclared resource"]);

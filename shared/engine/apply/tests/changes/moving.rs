@@ -12,7 +12,9 @@ fn moves(plan: &Plan) -> Vec<String> {
     plan.changes
         .resources
         .iter()
-        .filter_map(|c| Some(format!("{} <- {}", c.address, c.previous_address.as_ref()?)))
+        .filter_map(|change| {
+            Some(format!("{} <- {}", change.address, change.previous_address.as_ref()?))
+        })
         .collect()
 }
 

@@ -14,8 +14,8 @@ fn looked_at(plan: &Plan) -> Vec<String> {
         .changes
         .resources
         .iter()
-        .filter(|c| c.action != engine_model::plan::changes::Action::NoOp)
-        .map(|c| c.address.clone())
+        .filter(|change| change.action != engine_model::plan::changes::Action::NoOp)
+        .map(|change| change.address.clone())
         .collect();
     let read = plan.reads.instances.iter().filter(|(address, _)| !changed.contains(address));
     read.map(|(address, looked_at)| match looked_at {
@@ -48,7 +48,7 @@ async fn after_base() -> TestEstate {
     estate
 }
 
-/// Checks the reads of a new instance with these `arguments`. `more` is the rest of the
+/// Checks the reads of a new instance with these `arguments`. `extra_text` is the rest of the
 /// configuration.
 async fn assert_reads(extra_text: &str, arguments: &str, expected: &[&str]) {
     let estate = after_base().await;
@@ -437,8 +437,8 @@ fn wanted(plan: &Plan) -> Vec<Value> {
     plan.changes
         .resources
         .iter()
-        .filter(|c| c.address.resource.name.starts_with("wanted"))
-        .map(|c| c.after.attribute("input").unwrap())
+        .filter(|change| change.address.resource.name.starts_with("wanted"))
+        .map(|change| change.after.attribute("input").unwrap())
         .collect()
 }
 

@@ -53,7 +53,11 @@ async fn only_a_normal_plan_replaces() {
     let estate = TestEstate::new();
     estate.apply(TEXT).await;
     let (_, diagnostics) = replaced(&estate, &["terraform_data.a"], PlanMode::Destroy).await;
-    assert!(diagnostics.iter().any(|d| d.is_error() && d.summary == "Unsupported plan mode"));
+    assert!(
+        diagnostics.iter().any(
+            |diagnostic| diagnostic.is_error() && diagnostic.summary == "Unsupported plan mode"
+        )
+    );
 }
 
 #[tokio::test]

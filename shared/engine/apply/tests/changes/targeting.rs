@@ -34,7 +34,8 @@ async fn a_target_is_planned_with_what_it_depends_on() {
     let estate = TestEstate::new();
     let (plan, diagnostics) =
         targeted(&estate, CHAIN, &["terraform_data.b"], PlanMode::Normal).await;
-    let summaries: Vec<_> = diagnostics.iter().map(|d| d.summary.as_str()).collect();
+    let summaries: Vec<_> =
+        diagnostics.iter().map(|diagnostic| diagnostic.summary.as_str()).collect();
     assert_eq!(summaries, ["Resource targeting is in effect"]);
     assert_eq!(actions(&plan), ["terraform_data.a Create", "terraform_data.b Create"]);
     assert_eq!(plan.changes.outputs.keys().map(|k| &**k).collect::<Vec<_>>(), ["of_b"]);
@@ -126,7 +127,7 @@ async fn both_ends_of_a_move_are_planned_or_none() {
         + "moved {\n from = terraform_data.other\n to = terraform_data.new\n}";
     let (_, diagnostics) =
         targeted(&estate, &text, &["terraform_data.new"], PlanMode::Normal).await;
-    let error = diagnostics.iter().find(|d| d.is_error()).unwrap();
+    let error = diagnostics.iter().find(|diagnostic| diagnostic.is_error()).unwrap();
     assert_eq!(error.summary, "Moved resource instances excluded by targeting");
     assert!(error.detail.contains("\n  -target=\"terraform_data.other\"\n"), "{}", error.detail);
     let both_addresses = ["terraform_data.new", "terraform_data.other"];
@@ -148,7 +149,11 @@ async fn the_last_step_of_a_module_needs_no_key() {
         let options = PlanOptions { targets, ..PlanOptions::default() };
         let (_, plan, diagnostics) = estate.plan_with(&files, &[], options).await;
         assert!(!diagnostics.has_errors(), "{diagnostics:#?}");
-        plan.changes.resources.iter().map(|c| c.address.module.to_string()).collect::<Vec<_>>()
+        plan.changes
+            .resources
+            .iter()
+            .map(|change| change.address.module.to_string())
+            .collect::<Vec<_>>()
     };
     assert_eq!(
         planned("module.a[1].module.b").await,

@@ -19,7 +19,7 @@ const UPDATE: (&str, ClaimedAction) = ("test_thing.b", ClaimedAction::Update);
 
 /// Makes all writes of an apply, and tracks whether a provider call was made whose result is not
 /// recorded yet.
-async fn apply(estate: &Estate, plan: &str, was_called: &AtomicBool) {
+async fn apply(estate: &Estate, plan: &str, is_creating: &AtomicBool) {
     let members = members_now(estate, &[CREATE, UPDATE]).await;
     let begun = Transaction::begin(estate, request(plan, "r1")).await.unwrap();
     let Begun::Undecided(mut begun) = begun else { panic!("decided before") };
@@ -29,9 +29,9 @@ async fn apply(estate: &Estate, plan: &str, was_called: &AtomicBool) {
     for (name, action) in [CREATE, UPDATE] {
         let a = address(name);
         run.recorder().begin(&a, &call(action)).await.unwrap();
-        was_called.store(action == ClaimedAction::Create, Ordering::SeqCst);
+        is_creating.store(action == ClaimedAction::Create, Ordering::SeqCst);
         run.recorder().write(&a, &instance("new"), Step::Done).await.unwrap();
-        was_called.store(false, Ordering::SeqCst);
+        is_creating.store(false, Ordering::SeqCst);
     }
     run.commit().await.unwrap();
 }
@@ -60,10 +60,10 @@ async fn dies_after(last: u64, lose_answers: bool) -> bool {
         }
         if lose_answers { Answer::Lose } else { Answer::Deliver }
     });
-    let was_called = AtomicBool::new(false);
+    let is_creating = AtomicBool::new(false);
     let dying = estate_with(Arc::new(store), clock.clone(), 1);
     let is_dead = tokio::select! {
-        () = apply(&dying, "p1", &was_called) => false,
+        () = apply(&dying, "p1", &is_creating) => false,
         () = died.notified() => true,
     };
     clock.0.store(NOW + 200, Ordering::Relaxed);
@@ -73,11 +73,13 @@ async fn dies_after(last: u64, lose_answers: bool) -> bool {
     let was_in_flight = claim.is_some_and(|claim| claim.state == ClaimState::Applying);
     let recorded = reading.state.instances.contains_key(&address(CREATE.0));
     // If the provider was called, the record shows either the call in flight or its result.
-    assert!(!was_called.load(Ordering::SeqCst) || was_in_flight || recorded, "after {last}");
+    assert!(!is_creating.load(Ordering::SeqCst) || was_in_flight || recorded, "after {last}");
     let members = members_now(&estate, &[CREATE, UPDATE]).await;
     let mut next = undecided(&estate, request("p2", "r2")).await;
     let mut verdicts = next.claim(members, None).await.unwrap();
-    if !verdicts.is_empty() && verdicts.iter().all(|v| v.code == Some(RejectCode::Stale)) {
+    if !verdicts.is_empty()
+        && verdicts.iter().all(|verdict| verdict.code == Some(RejectCode::Stale))
+    {
         // The takeover has changed the records that were in flight. A plan from the current records
         // is valid.
         next.reject().await.unwrap();
@@ -85,7 +87,7 @@ async fn dies_after(last: u64, lose_answers: bool) -> bool {
         next = undecided(&estate, request("p3", "r3")).await;
         verdicts = next.claim(members, None).await.unwrap();
     }
-    let doubted = verdicts.iter().any(|v| v.code == Some(RejectCode::InDoubt));
+    let doubted = verdicts.iter().any(|verdict| verdict.code == Some(RejectCode::InDoubt));
     assert_eq!(doubted, was_in_flight, "after {last}: {verdicts:?}");
     if doubted {
         next.reject().await.unwrap();

@@ -116,7 +116,7 @@ async fn what_an_apply_works_on_is_not_edited() {
             let plan = edits.as_plan(PlanId::from_stored(name.as_str()), &estate, &reading);
             verdicts = begun.verify(&plan, None).await.unwrap().1;
         }
-        let refused = verdicts.iter().any(|v| v.code == Some(RejectCode::Busy));
+        let refused = verdicts.iter().any(|verdict| verdict.code == Some(RejectCode::Busy));
         assert_eq!(refused, busy, "{verdicts:?}");
     }
     drop(apply);

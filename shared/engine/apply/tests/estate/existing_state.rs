@@ -24,7 +24,7 @@ fn refusal(backend: &ConfiguredBackend, files: &'static [&'static str]) -> Optio
     };
     assert!(check(true, NewEstate::NotDeclared).is_ok(), "records speak for themselves");
     assert!(check(false, NewEstate::Declared).is_ok(), "a person has said that nothing exists");
-    check(false, NewEstate::NotDeclared).err().map(|e| e.to_string())
+    check(false, NewEstate::NotDeclared).err().map(|error| error.to_string())
 }
 
 #[test]

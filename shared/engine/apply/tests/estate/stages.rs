@@ -54,7 +54,7 @@ pub(crate) fn rejects(verdict: &Verdict, code: RejectCode, words: &str) {
     assert_eq!(verdict.outcome, Outcome::Reject, "{verdict}");
     assert_eq!(verdict.code, Some(code), "{verdict}");
     assert!(verdict.to_string().contains(words), "{verdict}");
-    assert!(verdict.remedy.as_deref().is_some_and(|r| !r.is_empty()), "{verdict}");
+    assert!(verdict.remedy.as_deref().is_some_and(|remedy| !remedy.is_empty()), "{verdict}");
 }
 
 #[tokio::test]
@@ -240,7 +240,9 @@ async fn records_that_appeared_or_were_removed_are_stale() {
     );
     let verdicts = records_stage(&estate, &saved, &EstateReading::default()).await;
     assert_eq!(verdicts.len(), 2);
-    verdicts.iter().for_each(|v| rejects(v, RejectCode::Stale, "its record was removed"));
+    for verdict in &verdicts {
+        rejects(verdict, RejectCode::Stale, "its record was removed");
+    }
 }
 
 #[tokio::test]
@@ -364,7 +366,8 @@ async fn the_snapshot_costs_one_request_where_nothing_moved() {
         .unwrap();
     run.recorder().write(&address("test_thing.c"), &instance("i"), Step::Done).await.unwrap();
     let verdicts = check_snapshot(&estate, &before).await;
-    let addresses: Vec<_> = verdicts.iter().filter_map(|v| v.address.as_deref()).collect();
+    let addresses: Vec<_> =
+        verdicts.iter().filter_map(|verdict| verdict.address.as_deref()).collect();
     assert_eq!(addresses, ["test_thing.a", "test_thing.b", "test_thing.c"]);
     for (verdict, words) in verdicts.iter().zip(["was changed", "was removed", "was created"]) {
         assert_eq!(verdict.outcome, Outcome::Warn);
@@ -418,7 +421,7 @@ async fn validation_runs_every_stage_and_stops_at_none() {
     let parse = || UnverifiedPlan::parse(&bytes).unwrap();
     let validation = validate_saved_plan(parse(), &key(), facts).await.unwrap();
     assert!(validation.passes(), "{:#?}", validation.verdicts);
-    let stages: Vec<Stage> = validation.verdicts.iter().map(|v| v.stage).collect();
+    let stages: Vec<Stage> = validation.verdicts.iter().map(|verdict| verdict.stage).collect();
     assert!(stages.is_sorted());
     let all_stages = [
         Stage::Snapshot,

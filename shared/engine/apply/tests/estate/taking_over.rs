@@ -54,7 +54,7 @@ fn what_is_read_is_written_again() {
     before["outputs"]["o"]["value"][0] = serde_json::from_str("1.5").unwrap();
     let in_order = |mut file: serde_json::Value| {
         let resources = file["resources"].as_array_mut().unwrap();
-        resources.sort_by_key(|r| r["mode"].to_string());
+        resources.sort_by_key(|resource| resource["mode"].to_string());
         file
     };
     assert_eq!(in_order(after), in_order(before));

@@ -61,7 +61,7 @@ fn sets_have_no_order_and_write_only_attributes_are_left_out() {
     ));
     let verdict = one(resources(&[set(&[rule(1, None)])], &[set(&[rule(3, None)])]));
     assert_eq!(verdict.path.as_deref(), Some(".rule"));
-    assert!(verdict.planned.as_deref().is_some_and(|p| p.contains('1')), "{verdict}");
+    assert!(verdict.planned.as_deref().is_some_and(|planned| planned.contains('1')), "{verdict}");
     let disks = |size: i64, hidden: &str| {
         let disk =
             Value::object([("size", Value::number(size)), ("hidden", Value::string(hidden))]);

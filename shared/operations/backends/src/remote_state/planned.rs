@@ -32,7 +32,7 @@ impl StateFiles {
         outputs: &mut Outputs,
     ) -> bool {
         let Some(overlay) = &self.overlay else { return false };
-        let Some(estate) = overlay.of_records(&read.names()) else { return false };
+        let Some(estate) = overlay.find_by_records(&read.names()) else { return false };
         overlay.apply(estate, selector, outputs);
         true
     }
@@ -48,7 +48,7 @@ impl StateFiles {
                 self.add_planned(read, StateSelector::from_request(request), outputs);
             }
             Err(RemoteStateError::Absent { .. }) => {
-                if let Some(outputs) = self.of_new_estate(request, read) {
+                if let Some(outputs) = self.new_estate_outputs(request, read) {
                     return Ok((outputs, None));
                 }
             }
@@ -69,11 +69,15 @@ impl StateFiles {
             &known_estates.root,
         );
         self.read.add_absent(state.clone());
-        Some(&self.overlay.as_ref()?.of_state(&state)?.records)
+        Some(&self.overlay.as_ref()?.find_by_state(&state)?.records)
     }
 
     /// The planned outputs for a state that does not exist. Also notes that it was requested.
-    fn of_new_estate(&self, request: &RemoteStateRequest, read: &EstatesRead) -> Option<Outputs> {
+    fn new_estate_outputs(
+        &self,
+        request: &RemoteStateRequest,
+        read: &EstatesRead,
+    ) -> Option<Outputs> {
         let selector = StateSelector::from_request(request);
         let mut outputs = Outputs::new();
         if !read.names().is_empty() {
@@ -91,7 +95,7 @@ impl StateFiles {
         );
         self.read.add_absent(state.clone());
         let overlay = self.overlay.as_ref()?;
-        overlay.apply(overlay.of_absent(&state)?, selector, &mut outputs);
+        overlay.apply(overlay.find_by_absent_state(&state)?, selector, &mut outputs);
         Some(outputs)
     }
 }

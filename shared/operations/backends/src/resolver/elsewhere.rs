@@ -62,7 +62,10 @@ impl Resolver {
             && !former.is_same_as(location)
             && self.records(&former).await?.is_some()
             && self.origin(location).await?.is_none();
-        Ok(is_former.then(|| Elsewhere::DefaultStore {
+        if !is_former {
+            return Ok(None);
+        }
+        Ok(Some(Elsewhere::DefaultStore {
             store: resolution.store(),
             former: path.display().to_string(),
         }))

@@ -130,7 +130,7 @@ impl Entry {
             if backend.is_on_other_host(recorded) {
                 return false;
             }
-            let mut own_settings = BackendSettings::of_location(recorded);
+            let mut own_settings = BackendSettings::from_location(recorded);
             let is_wanted = |settings: &BackendSettings| {
                 settings.state_id(self.workspace.as_str()).as_ref() == Some(&wanted_id)
             };

@@ -52,7 +52,9 @@ impl EstatesRead {
     }
 
     pub(crate) fn include(&self, other: &EstatesRead) {
-        other.names().iter().for_each(|name| self.add(name));
+        for name in &other.names() {
+            self.add(name);
+        }
     }
 
     pub(crate) fn add(&self, name: &EstateName) {

@@ -67,7 +67,7 @@ impl Location {
     }
 
     /// The estate that a pointer names, if its store is a directory.
-    pub(super) fn of_pointer(pointer: &Pointer) -> Option<Location> {
+    pub(super) fn from_pointer(pointer: &Pointer) -> Option<Location> {
         let path = PathBuf::from(&pointer.store);
         let name = EstateName::new(&pointer.estate).ok()?;
         path.is_absolute().then(|| Location::in_directory(path, name))

@@ -141,7 +141,7 @@ impl RootModule {
             .filter(move |(name, _)| Some(*name) != own_name)
     }
 
-    /// Describes the recorded owner, if it is another estate than `own` and still exists.
+    /// Describes the recorded owner, if it is another estate than `own_owner` and still exists.
     pub(super) fn existing_owner(&self, recorded: &Owner, own_owner: &Owner) -> Option<String> {
         if let Some(name) = recorded.name.as_deref().map(estate_of)
             && recorded.name != own_owner.name

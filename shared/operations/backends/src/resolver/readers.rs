@@ -41,7 +41,7 @@ impl Owners {
     /// names or that recorded this backend, the records next to the state, and the project's
     /// estate that was migrated from this file.
     /// `bucket` is a resolver that is connected to the backend's bucket, if there is one.
-    pub(crate) async fn of_backend(
+    pub(crate) async fn find_for_backend(
         &self,
         bucket: Option<&Resolver>,
         wanted: &Wanted<'_>,
@@ -68,7 +68,10 @@ impl Owners {
 
     /// For the `local` backend: the records next to the file, the estate in the file's folder, or
     /// the project's estate that recorded this path or that the file points to.
-    pub(crate) async fn of_file(&self, wanted: &Wanted<'_>) -> Result<Option<Estate>, Failure> {
+    pub(crate) async fn find_for_file(
+        &self,
+        wanted: &Wanted<'_>,
+    ) -> Result<Option<Estate>, Failure> {
         let known_estates = &self.known;
         let resolver = Resolver::new(
             known_estates.store_environment.clone(),
@@ -133,7 +136,7 @@ impl Owners {
         if candidates.is_empty() && Unregistered::for_state(wanted.file) == Unregistered::Reread {
             candidates = self.find(Unregistered::Reread, &is_wanted).await?;
         }
-        let mut matches = self.believable(candidates, wanted).await?;
+        let mut matches = self.retain_trusted(candidates, wanted).await?;
         matches.sort_by_key(|records| records.origin.moved);
         if let [first, other, ..] = &matches[..]
             && !other.origin.moved

@@ -278,7 +278,7 @@ impl Lookup<'_> {
 impl Resolution {
     /// Whether a pointer has the store and the name of this location, whatever its ID.
     pub fn is_named_by(&self, pointer: &Pointer) -> bool {
-        match Location::of_pointer(pointer) {
+        match Location::from_pointer(pointer) {
             Some(named_location) => named_location.is_same_as(&self.location),
             None => {
                 pointer.store == self.store() && pointer.estate == self.location.name().as_str()

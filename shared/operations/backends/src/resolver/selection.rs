@@ -214,7 +214,7 @@ impl<'a> Lookup<'a> {
         // A commit must not make a run look into a directory of its choice.
         let is_users_file =
             module.backend.kind == BackendSettings::LOCAL && self.caller.local_state().is_some();
-        let named_location = if is_users_file { Location::of_pointer(&pointer) } else { None };
+        let named_location = if is_users_file { Location::from_pointer(&pointer) } else { None };
         if named_location.is_none() && !self.resolution.is_named_by(&pointer) {
             return false;
         }

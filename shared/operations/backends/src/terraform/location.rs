@@ -80,7 +80,7 @@ impl BackendSettings {
     }
 
     /// The settings that an estate has recorded, except those of which it has only a digest.
-    pub(crate) fn of_location(recorded: &BackendLocation) -> BackendSettings {
+    pub(crate) fn from_location(recorded: &BackendLocation) -> BackendSettings {
         let kind = recorded.0.get("type").map_or(BackendSettings::LOCAL, String::as_str);
         let mut backend = BackendSettings::empty(kind);
         let names = NAMES.into_iter().chain([HOSTNAME]);
@@ -97,7 +97,7 @@ impl BackendSettings {
     /// Whether the settings are known to name another state than the recorded ones, even if they
     /// only add or omit a setting.
     pub(crate) fn names_other_state(&self, recorded: &BackendLocation, workspace: &str) -> bool {
-        let ids = self.state_id(workspace).zip(Self::of_location(recorded).state_id(workspace));
+        let ids = self.state_id(workspace).zip(Self::from_location(recorded).state_id(workspace));
         self.is_on_other_host(recorded)
             || self.location() != *recorded
                 && ids.is_some_and(|(own_id, recorded)| own_id != recorded)
@@ -133,7 +133,7 @@ impl BackendSettings {
     /// Adds the settings that an estate has recorded for the same type of backend, and that are
     /// missing here.
     pub fn complete_from(&mut self, recorded: &BackendLocation) {
-        let recorded = BackendSettings::of_location(recorded);
+        let recorded = BackendSettings::from_location(recorded);
         if recorded.kind != self.kind {
             return;
         }

@@ -60,7 +60,7 @@ impl BackendSettings {
     }
 
     /// The `remote` backend of one workspace.
-    pub(crate) fn of_hcp_workspace(organization: &str, workspace: &str) -> BackendSettings {
+    pub(crate) fn for_hcp_workspace(organization: &str, workspace: &str) -> BackendSettings {
         let mut settings = BackendSettings::empty("remote");
         settings.set("organization", organization);
         settings.settings.insert("workspaces".to_owned(), serde_json::json!({ "name": workspace }));

@@ -34,7 +34,9 @@ pub(super) async fn take(
     while let Some(taken) = turns.try_take_estate().await? {
         let reason = taken.to_string();
         if deadline.is_none() {
-            context.environment.hooks.iter().for_each(|hook| hook.waiting_for_turn(None, &reason));
+            for hook in context.environment.hooks.iter() {
+                hook.waiting_for_turn(None, &reason);
+            }
             if turns.wait(&taken, &context.stop).await && context.now() < saved.expires {
                 has_waited = true;
                 continue;

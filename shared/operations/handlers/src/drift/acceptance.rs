@@ -54,7 +54,7 @@ pub(crate) fn complete_plan(
 /// Adds the changes that other applies have copied into the records to the plan's drift, so that
 /// there is something to review and to apply.
 fn show(plan: &mut Plan, unaccepted: &BTreeMap<ResourceInstance, ObjectDrift>) {
-    let own_explanations = OwnExplanations::of_plan(plan);
+    let own_explanations = OwnExplanations::from_plan(plan);
     let mut drift: BTreeMap<_, _> = std::mem::take(&mut plan.drift)
         .into_iter()
         .map(|change| (change.address.clone(), change))

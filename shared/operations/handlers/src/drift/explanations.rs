@@ -146,7 +146,9 @@ mod tests {
     ) -> Vec<String> {
         let parent = value(&parent);
         let mut explanations = Explanations::default();
-        children.iter().for_each(|(ty, record)| explanations.add(ty, &value(record)));
+        for (ty, record) in children {
+            explanations.add(ty, &value(record));
+        }
         let unexplained_in = |part: &Part| {
             let mut entries = part.entries(&parent);
             entries.retain(|entry| {
@@ -167,13 +169,29 @@ mod tests {
             json!({"protocol": "udp", "from_port": 53, "to_port": 53, "cidr_blocks": [cidr],
             "description": "elbv2.k8s.aws/targetGroupBinding=shared"})
         };
-        let group = json!({"id": "sg-1", "ingress": [https, all_traffic, controller("10.0.0.0/8"), controller("0.0.0.0/0")], "egress": [all_traffic]});
+        let group = json!({
+            "id": "sg-1",
+            "ingress": [https, all_traffic, controller("10.0.0.0/8"), controller("0.0.0.0/0")],
+            "egress": [all_traffic],
+        });
         let new = |group, source: &str, value| {
-            let rule = json!({"security_group_id": group, "ip_protocol": "6", "from_port": 443, "to_port": 443, source: value});
+            let rule = json!({
+                "security_group_id": group,
+                "ip_protocol": "6",
+                "from_port": 443,
+                "to_port": 443,
+                source: value,
+            });
             ("aws_vpc_security_group_ingress_rule", rule)
         };
-        let egress = json!({"security_group_id": "sg-1", "type": "egress", "protocol": "all", "from_port": 0,
-            "to_port": 65535, "cidr_blocks": ["0.0.0.0/0"]});
+        let egress = json!({
+            "security_group_id": "sg-1",
+            "type": "egress",
+            "protocol": "all",
+            "from_port": 0,
+            "to_port": 65535,
+            "cidr_blocks": ["0.0.0.0/0"],
+        });
         let rules = [
             new("sg-1", "cidr_ipv4", "10.0.0.0/8"),
             new("sg-1", "referenced_security_group_id", "sg-1"),

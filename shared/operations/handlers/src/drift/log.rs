@@ -146,7 +146,10 @@ impl EstateDriftLog {
             Some(upgraded) if !self.accepted.names(address) => Some(upgraded.clone()),
             _ => decode_record(stored, &schema).map(|object| object.value),
         };
-        (stored.attributes == planned.attributes).then(|| ObjectChange {
+        if stored.attributes != planned.attributes {
+            return None;
+        }
+        Some(ObjectChange {
             address: address.clone(),
             provider: read.provider.clone(),
             schema,
@@ -201,7 +204,7 @@ impl EstateDriftLog {
             let is_trusted = |address: &ResourceInstance| {
                 !drifted.contains(address) && !self.listed.contains(&address.to_string())
             };
-            OwnExplanations::of_records(&self.plan, &[&self.plan.prior], &is_trusted)
+            OwnExplanations::from_records(&self.plan, &[&self.plan.prior], &is_trusted)
         })
     }
 
@@ -327,7 +330,7 @@ impl DriftLog for EstateDriftLog {
         records: &State,
     ) -> Result<(), RecordError> {
         let own_explanations =
-            OwnExplanations::of_records(&self.plan, &[&self.plan.prior, records], &|_| true);
+            OwnExplanations::from_records(&self.plan, &[&self.plan.prior, records], &|_| true);
         let objects: Vec<_> = changes
             .iter()
             .map(|change| {

@@ -25,8 +25,8 @@ impl OwnExplanations {
     /// The plan's recorded, refreshed and imported objects. Refreshed values are included so that a
     /// security group rule that was edited outside is reported only for its own resource, and not
     /// for its group as well.
-    pub(super) fn of_plan(plan: &Plan) -> OwnExplanations {
-        let mut explanations = OwnExplanations::of_records(plan, &[&plan.prior], &|_| true);
+    pub(super) fn from_plan(plan: &Plan) -> OwnExplanations {
+        let mut explanations = OwnExplanations::from_records(plan, &[&plan.prior], &|_| true);
         let imported = plan
             .changes
             .resources
@@ -40,7 +40,7 @@ impl OwnExplanations {
     }
 
     /// The wanted instances of these states.
-    pub(super) fn of_records(
+    pub(super) fn from_records(
         plan: &Plan,
         states: &[&State],
         is_wanted: &dyn Fn(&ResourceInstance) -> bool,
@@ -72,7 +72,7 @@ impl OwnExplanations {
     }
 
     /// The resources that may refer to an object. `None` if there are none.
-    pub(super) fn of_object(
+    pub(super) fn for_object(
         &self,
         object: &Snapshot<'_>,
         provider: &ProviderConfigAddress,
@@ -91,7 +91,7 @@ impl OwnExplanations {
         path: &Path,
         provider: &ProviderConfigAddress,
     ) -> BTreeSet<String> {
-        let Some((part, explanations)) = object.part(path).zip(self.of_object(object, provider))
+        let Some((part, explanations)) = object.part(path).zip(self.for_object(object, provider))
         else {
             return BTreeSet::new();
         };

@@ -50,7 +50,7 @@ pub async fn suspects(
     let unaccepted = by_instance(unaccepted, &plan.prior, &plan.moves);
     let drift: BTreeMap<_, _> =
         plan.drift.iter().map(|change| (&change.address, &change.before)).collect();
-    let own_explanations = LazyCell::new(|| OwnExplanations::of_plan(plan));
+    let own_explanations = LazyCell::new(|| OwnExplanations::from_plan(plan));
     let mut suspects = Vec::new();
     for change in &plan.changes.resources {
         let address = &change.address;
@@ -83,11 +83,14 @@ pub async fn suspects(
         for mut suspect in
             instance.real.arguments().iter().flat_map(|attribute| instance.suspects(attribute))
         {
-            if let Some(explanations) = own_explanations.of_object(&instance.real, &change.provider)
+            if let Some(explanations) =
+                own_explanations.for_object(&instance.real, &change.provider)
             {
                 explanations.answer(&mut suspect.question);
             }
-            suspects.extend(suspect.question.is_open().then_some(suspect));
+            if suspect.question.is_open() {
+                suspects.push(suspect);
+            }
         }
     }
     Ok(suspects)

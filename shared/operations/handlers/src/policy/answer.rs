@@ -22,7 +22,7 @@ pub(super) struct Objection {
 impl PolicyAnswer {
     /// Interprets a command's result. Exit code 0 passes. Otherwise each line of output is an
     /// objection.
-    pub(super) fn of_command(
+    pub(super) fn from_command(
         finished: &ProgramOutput,
         redactor: &Redactor,
     ) -> Result<PolicyAnswer, String> {
@@ -46,7 +46,7 @@ impl PolicyAnswer {
     }
 
     /// Interprets the output of `opa eval --format=json`.
-    pub(super) fn of_opa(
+    pub(super) fn from_opa(
         finished: &ProgramOutput,
         redactor: &Redactor,
     ) -> Result<PolicyAnswer, String> {
@@ -73,25 +73,25 @@ impl PolicyAnswer {
         }
         let mut objections = Vec::new();
         for expression in expressions {
-            objections.extend(of_value(&expression["value"], redactor)?);
+            objections.extend(parse_objections(&expression["value"], redactor)?);
         }
         Ok(PolicyAnswer { objections })
     }
 }
 
 /// The objections in a query's value: one for each element of a set or list, or one for `true`.
-fn of_value(value: &Value, redactor: &Redactor) -> Result<Vec<Objection>, String> {
+fn parse_objections(value: &Value, redactor: &Redactor) -> Result<Vec<Objection>, String> {
     match value {
         Value::Bool(false) => Ok(Vec::new()),
         Value::Bool(true) => {
             Ok(vec![objection("it rejected the plan without giving a reason", None)])
         }
-        Value::Array(items) => items.iter().map(|item| of_item(item, redactor)).collect(),
+        Value::Array(items) => items.iter().map(|item| parse_objection(item, redactor)).collect(),
         other => Err(format!("the query returned {} instead of a set", kind(other))),
     }
 }
 
-fn of_item(item: &Value, redactor: &Redactor) -> Result<Objection, String> {
+fn parse_objection(item: &Value, redactor: &Redactor) -> Result<Objection, String> {
     match item {
         Value::String(text) => Ok(objection(&redactor.conceal(text), None)),
         Value::Object(fields) => {
@@ -141,8 +141,12 @@ mod tests {
     fn opa(text: &str) -> Result<Vec<(String, Option<String>)>, String> {
         let finished =
             ProgramOutput { ended: Ended::Code(0), output: text.into(), error_output: Vec::new() };
-        let answer = PolicyAnswer::of_opa(&finished, &Redactor::default())?;
-        Ok(answer.objections.into_iter().map(|o| (o.message, o.address)).collect())
+        let answer = PolicyAnswer::from_opa(&finished, &Redactor::default())?;
+        Ok(answer
+            .objections
+            .into_iter()
+            .map(|objection| (objection.message, objection.address))
+            .collect())
     }
 
     fn value(value: &str) -> String {
@@ -172,7 +176,9 @@ mod tests {
             error_output: "no bundle".into(),
         };
         assert!(
-            PolicyAnswer::of_opa(&failed, &Redactor::default()).unwrap_err().contains("no bundle")
+            PolicyAnswer::from_opa(&failed, &Redactor::default())
+                .unwrap_err()
+                .contains("no bundle")
         );
     }
 
@@ -182,8 +188,8 @@ mod tests {
             let ended = Ended::Code(code);
             let finished =
                 ProgramOutput { ended, output: output.into(), error_output: error_output.into() };
-            let answer = PolicyAnswer::of_command(&finished, &Redactor::default()).unwrap();
-            answer.objections.into_iter().map(|o| o.message).collect::<Vec<_>>()
+            let answer = PolicyAnswer::from_command(&finished, &Redactor::default()).unwrap();
+            answer.objections.into_iter().map(|objection| objection.message).collect::<Vec<_>>()
         };
         assert!(objections(0, "all fine\n", "").is_empty());
         assert_eq!(objections(1, "a\n\nb\n", "noise"), ["a", "b"]);

@@ -121,8 +121,8 @@ impl PolicyGate {
         };
         let finished = program.run(input).await?;
         let answer = match self.table.opa {
-            Some(_) => PolicyAnswer::of_opa(&finished, redactor),
-            None => PolicyAnswer::of_command(&finished, redactor),
+            Some(_) => PolicyAnswer::from_opa(&finished, redactor),
+            None => PolicyAnswer::from_command(&finished, redactor),
         };
         Ok(answer.map_err(PolicyError::Answer)?.objections)
     }

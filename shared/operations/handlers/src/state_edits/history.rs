@@ -23,7 +23,8 @@ pub async fn find(estate: &Estate, name: &str) -> Result<Vec<RunHistory>, RunErr
             .as_ref()
             .map(|transaction| &transaction.plan)
             .or_else(|| run.attempts.first().map(|attempt| &attempt.plan));
-        run.run.as_str().starts_with(name) || plan.is_some_and(|p| p.as_str().starts_with(name))
+        run.run.as_str().starts_with(name)
+            || plan.is_some_and(|plan| plan.as_str().starts_with(name))
     };
     let mut runs: Vec<RunHistory> = estate.history().await?.into_iter().filter(is_named).collect();
     if let Some(exact) = runs.iter().position(|run| run.run.as_str() == name) {

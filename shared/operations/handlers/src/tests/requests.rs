@@ -181,7 +181,7 @@ impl Costs {
         costs
     }
 
-    fn of_instances(keys: &[String]) -> Vec<&String> {
+    fn instance_keys(keys: &[String]) -> Vec<&String> {
         keys.iter().filter(|key| key.starts_with("records/r/i/")).collect()
     }
 }
@@ -222,9 +222,9 @@ async fn requests_are_as_few_as_is_promised() {
     let cost = apply(&server, "two").await;
     let limit = CHANGED + 2 * CHANGED + 1 + 10;
     assert!(cost.writes.len() <= limit, "{} of {limit}: {cost:?}", cost.writes.len());
-    let changed: BTreeSet<&String> = Costs::of_instances(&cost.writes).into_iter().collect();
+    let changed: BTreeSet<&String> = Costs::instance_keys(&cost.writes).into_iter().collect();
     assert_eq!(changed.len(), CHANGED, "{cost:?}");
-    assert!(Costs::of_instances(&cost.reads).iter().all(|key| changed.contains(key)), "{cost:?}");
+    assert!(Costs::instance_keys(&cost.reads).iter().all(|key| changed.contains(key)), "{cost:?}");
     assert_eq!(cost.contract.len(), 5, "{cost:?}");
 
     // The next plan reads only the records that the apply changed.
@@ -232,7 +232,7 @@ async fn requests_are_as_few_as_is_promised() {
     assert!(planned.plan().changes.is_empty());
     let cost = Costs::from_server(&server);
     assert_eq!(cost.lists, PAGES, "{cost:?}");
-    let instance_reads = Costs::of_instances(&cost.reads);
+    let instance_reads = Costs::instance_keys(&cost.reads);
     assert_eq!(instance_reads.len(), CHANGED, "{cost:?}");
     // The output that changed is a record too.
     assert_eq!(cost.reads.len(), UNCHANGED.len() + CHANGED + 1, "{cost:?}");

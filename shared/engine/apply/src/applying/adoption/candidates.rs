@@ -36,7 +36,10 @@ impl Settling<'_> {
             return None;
         }
         let region = if block.attributes.contains_key(aws::REGION) { region } else { None };
-        Some(with_attributes(&block.empty_value(), region.map(|r| (aws::REGION, Value::string(r)))))
+        Some(with_attributes(
+            &block.empty_value(),
+            region.map(|region| (aws::REGION, Value::string(region))),
+        ))
     }
 
     /// Lists the objects of the type where a create with `config` would make one. Returns whether

@@ -15,8 +15,8 @@ use values::{Kind, Value};
 /// The paths of the labels that a create sends in its first request, each with the name to show.
 const FIRST_LABELS: [(&str, &str); 2] = [("tags_all", "tags"), ("metadata.labels", "labels")];
 
-/// Whether `found` has a value that `planned` does not. Sensitivity marks must have been removed
-/// from both.
+/// Whether `actual_value` has a value that `planned` does not. Sensitivity marks must have been
+/// removed from both.
 pub(crate) fn contradicts(actual_value: &Value, planned: &Value) -> bool {
     if !actual_value.is_known()
         || !planned.is_known()
@@ -91,8 +91,8 @@ fn is_same_document(first: &str, second: &str) -> bool {
 }
 
 impl Settling<'_> {
-    /// The top-level attributes in which `found` contradicts the plan. `updated` is the provider's
-    /// plan from `found` to the configuration: a difference that the provider would not change,
+    /// The top-level attributes in which `actual` contradicts the plan. `updated` is the provider's
+    /// plan from `actual` to the configuration: a difference that the provider would not change,
     /// such as the form of a policy, does not count.
     pub(super) fn contradictions(
         &self,

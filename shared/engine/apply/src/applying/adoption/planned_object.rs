@@ -55,7 +55,10 @@ impl PlannedObject {
     /// `None` if the provider's schema has changed since.
     pub(crate) fn load(schema: &TypedSchema, stored: &IntendedValues) -> Option<PlannedObject> {
         let decode = |text: &str| from_msgpack(&STANDARD.decode(text).ok()?, schema.ty()).ok();
-        (stored.schema_version == schema.version).then_some(PlannedObject {
+        if stored.schema_version != schema.version {
+            return None;
+        }
+        Some(PlannedObject {
             config: decode(&stored.config)?,
             planned: decode(&stored.planned)?,
             missing_write_only: stored.write_only.clone(),

@@ -48,7 +48,8 @@ impl Settling<'_> {
             .flatten()
             .filter_map(|(name, read)| Some((name, read, self.seed(name, read, create, seeding)?)))
             .collect();
-        let value = with_attributes(&first, seeds.iter().map(|(n, _, seed)| (&***n, seed.clone())));
+        let value =
+            with_attributes(&first, seeds.iter().map(|(name, _, seed)| (&***name, seed.clone())));
         let mut object = Object { value: conceal(&value), ..imported.clone() };
         if seeds.is_empty() {
             return Ok(Reread { object, unread: Vec::new() });

@@ -34,7 +34,7 @@ fn top_level_name(path: &Path) -> Option<Arc<str>> {
 pub(super) fn configured_names(config: &Value, schema: &TypedSchema) -> Vec<String> {
     configured(config, schema)
         .into_iter()
-        .filter_map(|(p, _)| top_level_name(&p))
+        .filter_map(|(path, _)| top_level_name(&path))
         .map(|name| name.to_string())
         .collect::<BTreeSet<_>>()
         .into_iter()

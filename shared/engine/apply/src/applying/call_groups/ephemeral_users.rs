@@ -27,7 +27,9 @@ pub(in crate::applying) fn shared_values(
         return Vec::new();
     }
     let mut edges = ConfigurationEdges { configuration, graph: &mut flows };
-    configuration.modules().for_each(|node| add_values(&mut edges, node));
+    for node in configuration.modules() {
+        add_values(&mut edges, node);
+    }
     let consumers: Vec<VertexId> =
         apply.ids().filter_map(|id| add_consumer(&mut edges, apply.vertex(id))).collect();
 
@@ -37,7 +39,9 @@ pub(in crate::applying) fn shared_values(
     let consumed = flows.reachable(consumers);
     for from in flows.ids().filter(|id| consumed[id.index()]) {
         let inputs: Vec<_> = flows.dependencies(from).filter(|on| derived[on.index()]).collect();
-        inputs.into_iter().for_each(|on| flows.connect(on, from));
+        for on in inputs {
+            flows.connect(on, from);
+        }
     }
     let dependents = apply.dependents();
     flows
@@ -96,7 +100,7 @@ fn sources(configuration: &Configuration) -> impl Iterator<Item = Vertex> {
         node.module
             .resources
             .keys()
-            .filter(|r| r.mode == ResourceMode::Ephemeral)
+            .filter(|resource| resource.mode == ResourceMode::Ephemeral)
             .map(|resource| Vertex::Resource(resource.in_module(&node.path)))
     });
     variables.chain(resources)
@@ -146,7 +150,9 @@ fn add_values(edges: &mut ConfigurationEdges<'_>, node: &ModuleNode) {
     {
         let id = edges.graph.add(Vertex::Resource(block.address.in_module(path)));
         edges.refer_body(id, node, &block.config);
-        block.meta_expressions().for_each(|expression| edges.refer(id, node, expression));
+        for expression in block.meta_expressions() {
+            edges.refer(id, node, expression);
+        }
     }
 }
 

@@ -57,7 +57,7 @@ impl CallGroups {
         costs: &Costs<'_>,
     ) -> CallGroups {
         let ties = Ties::from_plan(configuration, plan, graph);
-        let mut groups = CallGroups::of_cycles(&ties.graph);
+        let mut groups = CallGroups::from_cycles(&ties.graph);
         let timeline = Timeline::simulate(graph, costs);
         groups.duration = timeline.ends.iter().copied().max().unwrap_or_default();
         groups.estimate(ties, graph, costs, &timeline);
@@ -85,11 +85,13 @@ impl CallGroups {
         seen
     }
 
-    fn of_cycles(tied: &Graph<usize>) -> CallGroups {
+    fn from_cycles(tied: &Graph<usize>) -> CallGroups {
         let cycles = tied.cycles();
         let mut in_cycle = vec![None; tied.len()];
         for (index, cycle) in cycles.iter().enumerate() {
-            cycle.iter().for_each(|id| in_cycle[id.index()] = Some(index));
+            for id in cycle {
+                in_cycle[id.index()] = Some(index);
+            }
         }
         let mut count = cycles.len();
         let mut own_group = || {

@@ -38,7 +38,9 @@ impl Ties {
             ties.graph.add(id.index());
         }
         for id in apply.ids() {
-            apply.dependencies(id).for_each(|on| ties.graph.connect(id, on));
+            for on in apply.dependencies(id) {
+                ties.graph.connect(id, on);
+            }
         }
         ties.tie_written_files(configuration, plan, apply);
         for value in shared_values(configuration, apply) {
@@ -80,7 +82,9 @@ impl Ties {
         let Some((_, first)) = writers.first() else { return };
         let ids: Vec<VertexId> = writers.iter().map(|(id, _)| *id).collect();
         let end = self.join(&ids, Bond::WrittenFile(first.to_string()));
-        apply.ids().for_each(|id| self.graph.connect(end, id));
+        for id in apply.ids() {
+            self.graph.connect(end, id);
+        }
     }
 
     /// From its first call until everything that waits for it has ended, a replacement leaves
@@ -130,7 +134,7 @@ fn writes_files(configuration: &Configuration, change: &ResourceInstanceChange) 
     let runs_command = || {
         let block = configuration.resource(&change.address.config());
         block.is_some_and(|block| {
-            block.provisioners.iter().any(|p| p.when == ProvisionerWhen::Create)
+            block.provisioners.iter().any(|provisioner| provisioner.when == ProvisionerWhen::Create)
         })
     };
     match change.action {

@@ -74,7 +74,9 @@ impl<'a> Chains<'a> {
             for link in next {
                 let count_before = links.len();
                 let on = links.add(link);
-                pending.extend((links.len() > count_before).then_some(on));
+                if links.len() > count_before {
+                    pending.push(on);
+                }
                 links.connect(id, on);
             }
         }
@@ -152,7 +154,9 @@ fn scope_of(part: &Part<'_>) -> Scope {
 fn merge_cycles(links: &mut Graph<Link>) {
     let mut merged = Vec::from_iter(links.ids());
     for cycle in links.cycles() {
-        cycle.iter().for_each(|id| merged[id.index()] = cycle[0]);
+        for id in &cycle {
+            merged[id.index()] = cycle[0];
+        }
     }
     for id in links.ids() {
         for dependency in links.dependencies(id).collect::<Vec<_>>() {

@@ -23,7 +23,7 @@ impl<'a> Dependencies<'a> {
     /// The dependencies in the records, after the plan's moves.
     pub(super) fn recorded(plan: &'a Plan) -> Self {
         let planned: HashMap<_, _> =
-            of_current(plan).map(|change| (&change.address, change)).collect();
+            current_changes(plan).map(|change| (&change.address, change)).collect();
         let mut dependencies = Dependencies::default();
         for (address, instance) in &plan.prior.instances {
             for (key, object) in &instance.deposed {
@@ -44,7 +44,7 @@ impl<'a> Dependencies<'a> {
             }
         }
         // If a resource has lost its records, as in a failed replacement, its block fills the gap.
-        for (address, list) in of_blocks(plan) {
+        for (address, list) in configured_dependencies(plan) {
             dependencies.resources.entry(address.config()).or_insert_with(|| [list.clone()].into());
         }
         dependencies
@@ -56,10 +56,13 @@ impl<'a> Dependencies<'a> {
         if plan.mode == PlanMode::Destroy {
             // Chains lead through data sources too, and a destroy plan has only their records.
             dependencies = Dependencies::recorded(plan);
-            of_current(plan)
-                .for_each(|change| dependencies.add(&change.address, None, &change.dependencies));
+            for change in current_changes(plan) {
+                dependencies.add(&change.address, None, &change.dependencies);
+            }
         } else {
-            of_blocks(plan).for_each(|(address, list)| dependencies.add(address, None, list));
+            for (address, list) in configured_dependencies(plan) {
+                dependencies.add(address, None, list);
+            }
         }
         dependencies
     }
@@ -68,7 +71,7 @@ impl<'a> Dependencies<'a> {
     /// changes or deletes that object.
     pub(super) fn certain(plan: &'a Plan) -> Self {
         let mut dependencies = Dependencies::default();
-        for change in of_current(plan).filter(|change| touches_object(change)) {
+        for change in current_changes(plan).filter(|change| touches_object(change)) {
             let address = &change.address;
             if let Some(instance) = plan.recorded(address) && let Some(object) = &instance.current
                 // An object may have moved into the resource that it depended on.
@@ -113,13 +116,13 @@ impl<'a> Dependencies<'a> {
 }
 
 /// The changes of current objects.
-fn of_current(plan: &Plan) -> impl Iterator<Item = &ResourceInstanceChange> {
+fn current_changes(plan: &Plan) -> impl Iterator<Item = &ResourceInstanceChange> {
     plan.changes.resources.iter().filter(|change| change.deposed.is_none())
 }
 
 /// The configured dependencies of each planned instance.
-fn of_blocks(plan: &Plan) -> impl Iterator<Item = (&ResourceInstance, &List)> {
-    let staying = of_current(plan).filter(|change| !change.after.is_null());
+fn configured_dependencies(plan: &Plan) -> impl Iterator<Item = (&ResourceInstance, &List)> {
+    let staying = current_changes(plan).filter(|change| !change.after.is_null());
     let read = plan
         .refreshed
         .iter()

@@ -73,7 +73,9 @@ pub(super) fn order(graph: &mut Graph<Vertex>, plan: &Plan, parts: &[Part<'_>]) 
     optional_waits.extend(chains.after_dependencies(joins, FOLLOWING));
     optional_waits.extend(chains.after_dependencies(joins, PREFERRED));
 
-    required.into_iter().for_each(|(from, on)| graph.connect(from, on));
+    for (from, on) in required {
+        graph.connect(from, on);
+    }
     graph.connect_joins_where_acyclic(&optional_waits, |vertex| matches!(vertex, Vertex::Join(_)));
 }
 

@@ -120,7 +120,7 @@ impl Parents {
             }
             // The child's permit covers the read. If this fails, all that the second read finds
             // counts as an outside change.
-            let _ = self.note_before(walk, &parent, self.read(walk, &parent)).await;
+            let _ = self.log_changes_before_call(walk, &parent, self.read(walk, &parent)).await;
         }
         Some(child)
     }
@@ -160,26 +160,26 @@ impl Parents {
         if self.value_before(address).is_none() {
             self.state().before.remove(address);
         }
-        self.note_before(walk, address, reading).await
+        self.log_changes_before_call(walk, address, reading).await
     }
 
     /// Logs the outside changes that `reading` shows, unless the object was already read before an
     /// earlier call.
-    async fn note_before(
+    async fn log_changes_before_call(
         &self,
         walk: &ApplyWalk,
         address: &ResourceInstance,
         reading: impl Future<Output = Option<Value>>,
     ) -> Result<(), RecordError> {
         let before = self.state().before.entry(address.clone()).or_default().clone();
-        let note = || async {
+        let read_and_log = || async {
             let Some(value) = reading.await else { return Ok::<_, RecordError>(None) };
             let Some(recorded) = self.recorded_or_planned(walk, address) else { return Ok(None) };
             let change = recorded.change(address, &recorded.object.value, &value);
             self.log.changed_outside(&[change]).await?;
             Ok(Some(value))
         };
-        before.get_or_try_init(note).await.map(drop)
+        before.get_or_try_init(read_and_log).await.map(drop)
     }
 
     /// Reads the parents of the calls that have ended, also in earlier invocations. Call this
@@ -242,7 +242,9 @@ impl Parents {
             match written {
                 Written::Nothing => {}
                 Written::Value(value) => values.push((address, value)),
-                Written::Failed => drop(unrecorded.insert(address)),
+                Written::Failed => {
+                    unrecorded.insert(address);
+                }
             }
         }
         own_changes.retain(|change| unrecorded.contains(&change.address));

@@ -80,7 +80,7 @@ impl Owners {
 
     /// Removes the matches that a protected reader cannot believe, because only the header of an
     /// unprotected estate claims the state. If nothing else has the state, a listing confirms one.
-    pub(super) async fn believable(
+    pub(super) async fn retain_trusted(
         &self,
         matches: Vec<RecordedEstate>,
         wanted: &Wanted<'_>,

@@ -40,7 +40,7 @@ pub(super) async fn access_token(
                 if access.is_from_commit(settings, "credentials") && is_federated(&file) {
                     return Err("credentials of the type external_account cannot come from a commit, because they read the deployment's files and identity. Set GOOGLE_CREDENTIALS in the estate's environment in deployment.toml".to_owned());
                 }
-                of_file(access, &file, scope).await?
+                token_from_file(access, &file, scope).await?
             }
         };
         let Some(target) = target else { return Ok(own_token) };
@@ -75,7 +75,7 @@ fn find_file(access: &Access, credentials: Option<&str>) -> Result<Json, String>
         .map_err(|_| format!("{source} is neither JSON nor the path of a JSON file"))
 }
 
-async fn of_file(access: &Access, file: &Json, scope: &str) -> Result<Secret, String> {
+async fn token_from_file(access: &Access, file: &Json, scope: &str) -> Result<Secret, String> {
     const IMPERSONATION: &str = "service_account_impersonation_url";
     if optional(file, "universe_domain").is_some_and(|domain| domain != "googleapis.com") {
         return Err("credentials with another universe_domain are not supported".to_owned());
@@ -115,7 +115,8 @@ async fn of_file(access: &Access, file: &Json, scope: &str) -> Result<Secret, St
         "impersonated_service_account" => {
             let url = field(file, IMPERSONATION)?;
             let source_token =
-                Box::pin(of_file(access, &file["source_credentials"], PLATFORM_SCOPE)).await?;
+                Box::pin(token_from_file(access, &file["source_credentials"], PLATFORM_SCOPE))
+                    .await?;
             impersonate(access, &source_token, url, &file["delegates"], scope).await
         }
         other => Err(format!("credentials of the type {:?} are not supported", rest::line(other))),

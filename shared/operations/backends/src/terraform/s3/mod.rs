@@ -152,7 +152,10 @@ impl StateObjects {
     pub fn of(settings: &BackendSettings) -> Option<StateObjects> {
         // Unlike other settings, this one has a meaning when it is empty.
         let prefix = settings.settings.get("workspace_key_prefix").and_then(|json| json.as_str());
-        (settings.kind == "s3").then_some(StateObjects {
+        if settings.kind != "s3" {
+            return None;
+        }
+        Some(StateObjects {
             bucket: settings.string("bucket")?.to_owned(),
             key: settings.string("key")?.to_owned(),
             workspace_prefix: prefix.unwrap_or(StateObjects::WORKSPACE_PREFIX).to_owned(),

@@ -22,7 +22,9 @@ const FILES: [(&str, &str); 5] = [
 
 fn memory(files: &[(&str, &str)]) -> Memory {
     let mut memory = Memory::new();
-    files.iter().for_each(|(path, text)| memory.insert(path, *text));
+    for (path, text) in files {
+        memory.insert(path, *text);
+    }
     memory
 }
 

@@ -44,7 +44,10 @@ fn s3(project: &Project) -> &S3Table {
 
 fn select(project: &Project, directory: &str, name: Option<&str>) -> Result<String, String> {
     let selection = EstateSelection { directory: Path::new(directory), name };
-    project.select(selection).map(|e| e.name.to_string()).map_err(|e| e.to_string())
+    project
+        .select(selection)
+        .map(|estate| estate.name.to_string())
+        .map_err(|error| error.to_string())
 }
 
 #[test]

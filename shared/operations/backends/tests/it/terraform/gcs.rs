@@ -25,7 +25,12 @@ fn user(name: &str) -> String {
 }
 
 fn federated(source: Json) -> Json {
-    json!({ "type": "external_account", "audience": "pool", "subject_token_type": "t", "credential_source": source })
+    json!({
+        "type": "external_account",
+        "audience": "pool",
+        "subject_token_type": "t",
+        "credential_source": source,
+    })
 }
 
 #[tokio::test]

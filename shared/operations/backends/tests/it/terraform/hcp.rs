@@ -27,7 +27,12 @@ fn backend(kind: &str, overrides: Json) -> BackendSettings {
 }
 
 fn workspace(may_read: bool) -> Json {
-    json!({ "data": { "id": "ws-1", "attributes": { "permissions": { "can-read-state-versions": may_read } } } })
+    json!({
+        "data": {
+            "id": "ws-1",
+            "attributes": { "permissions": { "can-read-state-versions": may_read } },
+        },
+    })
 }
 
 fn scene() -> Scene {
@@ -197,8 +202,12 @@ async fn tfe_outputs_are_never_silently_stale() {
     let pointing = |mirrored: &str| {
         let config =
             json!({ "value": { "id": "1", "store": "s", "estate": "e", "mirrored": mirrored } });
-        let pointer = json!([{ "mode": "data", "type": "terraform_remote_state", "name": "plumbline_records",
-            "instances": [{ "attributes": { "config": config } }] }]);
+        let pointer = json!([{
+            "mode": "data",
+            "type": "terraform_remote_state",
+            "name": "plumbline_records",
+            "instances": [{ "attributes": { "config": config } }],
+        }]);
         STATE.replace("[]", &pointer.to_string())
     };
     for current in [STATE.to_owned(), pointing("true")] {

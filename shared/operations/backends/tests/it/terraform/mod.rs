@@ -159,7 +159,7 @@ impl Scene {
     }
 }
 
-/// The settings in `usual`, overridden by those in `more`.
+/// The settings in `usual`, overridden by those in `extra_settings`.
 fn settings(kind: &str, usual: Json, extra_settings: Json) -> BackendSettings {
     let [usual, overrides] = [usual, extra_settings].map(|config| {
         let note = json!({ "backend": { "type": kind, "config": config } });

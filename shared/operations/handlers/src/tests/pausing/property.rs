@@ -96,7 +96,9 @@ async fn result(fixture: &Fixture) -> String {
             let Some((generated, rest)) = part.split_once('>') else { return part.to_owned() };
             let (name, value) = generated.split_once('=').unwrap();
             let values = seen.entry(name).or_default();
-            values.extend((!values.contains(&value)).then_some(value));
+            if !values.contains(&value) {
+                values.push(value);
+            }
             format!("{name}#{}{rest}", values.iter().position(|earlier| *earlier == value).unwrap())
         })
         .collect()
