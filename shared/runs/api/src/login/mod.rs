@@ -34,7 +34,7 @@ const MAX_RETURN_PATH_LENGTH: usize = 1024;
 const LOGGED_OUT: &str = "<!DOCTYPE html><html lang=\"en\"><meta charset=\"utf-8\">\
     <meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\
     <meta name=\"color-scheme\" content=\"light dark\"><title>Logged out · Plumbline</title>\
-    <main><h1>You are logged out</h1><p><a href=\"login\">Log in should_retry</a></p></main></html>";
+    <main><h1>You are logged out</h1><p><a href=\"login\">Log in again</a></p></main></html>";
 
 /// A login in progress.
 #[derive(Serialize, Deserialize)]

@@ -334,6 +334,7 @@ async fn a_session_ends_when_it_is_edited_expires_or_logs_out() {
     assert_eq!(site.respond(post("/logout", &session, "cross-site")).await.status, 403);
     let logout = site.respond(post("/logout", &session, "same-origin")).await;
     assert_eq!(cookie(&logout), "__Host-plumb-session=");
+    assert!(logout.body.contains(r#"<a href="login">Log in again</a>"#), "{logout:?}");
     site.scene.clock.advance(8 * 60 * 60 - 1);
     assert!(site.estates(&format!("a=b; {session}")).await.is_ok());
     site.scene.clock.advance(1);
