@@ -579,7 +579,8 @@ fn with_text(rows: &mut [views::run_report::DiffRow], text: &str) {
             }
             RowValue::Line(value) | RowValue::Note(value) => *value = text.to_owned(),
             RowValue::Change(before, after) => {
-                (*before, *after) = (text.to_owned(), text.to_owned())
+                *before = text.to_owned();
+                *after = text.to_owned();
             }
             RowValue::Hidden(..) => {}
         }

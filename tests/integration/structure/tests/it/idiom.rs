@@ -12,7 +12,7 @@ const MAX_COLUMNS: usize = 100;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Habit {
     TupleLet,
-    /// Clippy's `match_bool` reports only a `match` without guards.
+    /// Clippy's `match_bool` reports neither a `match` with guards nor one on `()`.
     GuardedBool,
     NamedIt,
     IgnoredElement,
@@ -24,7 +24,7 @@ impl Habit {
     fn advice(self) -> &'static str {
         match self {
             Habit::TupleLet => "write one `let` for each value, instead of a tuple",
-            Habit::GuardedBool => "write `if` and `else if`, instead of a `match` on a bool",
+            Habit::GuardedBool => "write `if` and `else if`, instead of a `match` with guards",
             Habit::NamedIt => "give `it` a noun that says what it is",
             Habit::IgnoredElement => "write `if` or `then`, since the filter ignores its element",
             Habit::MostConstant => "start the name of a limit with `MAX_`",
@@ -55,6 +55,7 @@ fn habit_at(tokens: &[&str]) -> Option<Habit> {
     match tokens {
         ["let", rest @ ..] if is_tuple_binding(rest) => Some(Habit::TupleLet),
         ["{" | "}" | ",", "true" | "false", "if", ..] => Some(Habit::GuardedBool),
+        ["match", "(", ")", "{", ..] => Some(Habit::GuardedBool),
         ["it", ..] => Some(Habit::NamedIt),
         [".", "filter" | "take_if" | "take_while", "(", "|", "_", "|", ..] => {
             Some(Habit::IgnoredElement)
@@ -93,7 +94,7 @@ fn after_tuple<'a>(tokens: &'a [&'a str]) -> Option<&'a [&'a str]> {
 fn is_wide_comment(line: &str) -> bool {
     line.trim_start().starts_with("//")
         && line.chars().count() > MAX_COLUMNS
-        && !line.contains("://")
+        && !line.contains("https://")
 }
 
 /// `token` must be a slice of `text`.
@@ -129,6 +130,7 @@ fn each_habit_is_found() {
         ("let (mut a, b) = (f(1, 2), \"text\");", Habit::TupleLet),
         ("assert!({ let (a, (b, c)) = ([1, 2], pair()); a });", Habit::TupleLet),
         ("match a { true if b => 1, _ => 2 }", Habit::GuardedBool),
+        ("match () { () if a => 1, () => 2 }", Habit::GuardedBool),
         ("names.map(|(_, it)| 1)", Habit::NamedIt),
         ("name.filter(|_| is_known)", Habit::IgnoredElement),
         ("pub const MOST_ROWS: usize = 1;", Habit::MostConstant),
