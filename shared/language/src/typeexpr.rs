@@ -231,7 +231,7 @@ impl Reader {
             if let Some((default, span)) = modifier.default {
                 match convert(&default, &ty) {
                     Ok(default) if is_too_large(&default, nested.as_ref()) => {
-self.kind = FailureKind::Limit;
+                        self.kind = FailureKind::Limit;
                         let detail = format!(
                             "Including its nested defaults, this default value exceeds the limit \
                              of {MAX_VALUES_IN_DEFAULT} elements."

@@ -191,14 +191,13 @@ impl Cron {
 
     /// The first scheduled time of day at or after `earliest`.
     fn time(&self, earliest: Time) -> Option<Time> {
-        let hour = i64::from(earliest.hour());
-        let minute = i64::from(earliest.minute());
-        let (h, m) = self
+        let earliest = (i64::from(earliest.hour()), i64::from(earliest.minute()));
+        let (hour, minute) = self
             .hours
             .iter()
             .flat_map(|hour| self.minutes.iter().map(move |minute| (*hour, *minute)))
-            .find(|time| *time >= (hour, minute))?;
-        let seconds = SignedDuration::from_secs(h * 60 * 60 + m * 60);
+            .find(|time| *time >= earliest)?;
+        let seconds = SignedDuration::from_secs(hour * 60 * 60 + minute * 60);
         Time::midnight().checked_add(seconds).ok()
     }
 }

@@ -52,8 +52,8 @@ pub fn has_valid_escapes(text: &str) -> bool {
     percent_decode_str(text).count() + 2 * text.matches('%').count() == text.len()
 }
 
-/// Decodes one segment of a URL's path. Returns `None` if an escape is invalid or the result is not
-/// UTF-8.
+/// Decodes percent escapes, and keeps `+`. Returns `None` if an escape is invalid or the result is
+/// not UTF-8.
 pub fn percent_decoded(text: &str) -> Option<String> {
     if !has_valid_escapes(text) {
         return None;

@@ -29,10 +29,10 @@ const FAILED: &str = "Failed to migrate the state";
 const DEFAULT: &str = "terraform.tfstate";
 
 pub(super) async fn run(invocation: &Invocation, environment: ProcessEnvironment) -> u8 {
-    super::run_in_session(invocation, environment, migrate_or_go_back).await
+    super::run_in_session(invocation, environment, run_with_flags).await
 }
 
-async fn migrate_or_go_back(session: &Session, flags: &Flags) -> Result<u8, Failure> {
+async fn run_with_flags(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     flags.at_most(0, "To migrate a specific state file, use -state=FILE.")?;
     let is_back = flags.switch("back", false);
     let has_file = flags.value("state").is_some();

@@ -356,7 +356,7 @@ fn schedules(
 ) -> Result<JoinSet<()>, Failure> {
     // Estates with the same schedule share one scan.
     let mut together = BTreeMap::<&str, (Schedule, Vec<String>)>::new();
-    let project_estates = local
+    let project_schedules = local
         .project
         .estates
         .iter()
@@ -365,7 +365,7 @@ fn schedules(
         .estates
         .iter()
         .filter_map(|(name, estate)| Some((name, &estate.schedule.as_ref()?.text)));
-    for (name, text) in project_estates.chain(deployed).collect::<BTreeMap<_, _>>() {
+    for (name, text) in project_schedules.chain(deployed).collect::<BTreeMap<_, _>>() {
         let schedule = Schedule::parse(text).map_err(|error| {
             Failure::error(format!("Invalid {FILE}"), format!("[estates.{name}]: {error}."))
         })?;

@@ -283,13 +283,13 @@ fn a_mute_rule_must_match_something() {
 
     let report = doctor(&scene, &[]);
     for (number, (_, expected)) in (1..).zip(rules) {
-        let messages = report
+        let rule_message = report
             .0
             .iter()
             .map(|finding| finding["message"].as_str().unwrap())
             .find(|message| message.starts_with(&format!("Mute rule {number} ")));
-        assert_eq!(messages.is_some(), expected.is_some(), "{number}: {messages:?}");
-        assert!(messages.unwrap_or("").contains(expected.unwrap_or("")), "{messages:?}");
+        assert_eq!(rule_message.is_some(), expected.is_some(), "{number}: {rule_message:?}");
+        assert!(rule_message.unwrap_or("").contains(expected.unwrap_or("")), "{rule_message:?}");
     }
 }
 

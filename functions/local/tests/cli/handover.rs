@@ -100,8 +100,8 @@ fn a_handover_that_is_killed_after_any_write_loses_nothing_and_can_be_repeated()
                 apply(&scene, newest);
             }
             let kill = [("PLUMB_TEST_KILL_AFTER_WRITE", last.to_string())];
-            let killed = scene.command(command).envs(kill).output().unwrap();
-            let was_killed = killed.status.code().is_none();
+            let attempt = scene.command(command).envs(kill).output().unwrap();
+            let was_killed = attempt.status.code().is_none();
             assert_eq!(server.set_lock(None), was_killed, "{last}");
             if was_killed {
                 let seen = scene.run(&["output", "-raw", "o"]);

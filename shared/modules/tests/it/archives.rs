@@ -1,6 +1,6 @@
 //! Modules in archives over HTTP, and pages that name them.
 
-use super::scene::{Fixture, tar_gz, zip};
+use super::fixture::{Fixture, tar_gz, zip};
 use sha2::{Digest, Sha256};
 use test_servers::{Page, Site};
 

@@ -1,6 +1,6 @@
 //! Modules in S3.
 
-use super::scene::{Fixture, zip};
+use super::fixture::{Fixture, zip};
 use modules::S3ModuleObjects;
 use std::sync::Arc;
 use test_environment::OneBucket;

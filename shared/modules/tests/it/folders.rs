@@ -1,6 +1,6 @@
 //! Modules in local folders, at relative and absolute paths.
 
-use super::scene::Fixture;
+use super::fixture::Fixture;
 use std::os::unix::fs::symlink;
 
 #[tokio::test]

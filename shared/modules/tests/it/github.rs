@@ -1,6 +1,6 @@
 //! Modules on GitHub without git: archives, completed with the files that `export-ignore` omits.
 
-use super::scene::{Fixture, tar_gz};
+use super::fixture::{Fixture, tar_gz};
 use async_trait::async_trait;
 use bytes::Bytes;
 use http::{Request, Response};

@@ -5,9 +5,9 @@
 mod archives;
 mod buckets;
 mod bundle;
+mod fixture;
 mod folders;
 mod github;
 mod registries;
 mod replacing;
 mod repositories;
-mod scene;

@@ -1,6 +1,6 @@
 //! Modules from registries.
 
-use super::scene::{Fixture, tar_gz, zip};
+use super::fixture::{Fixture, tar_gz, zip};
 use providers::services::{Credentials, Token};
 use test_servers::{Page, Site};
 
@@ -51,7 +51,7 @@ fn fixture(server: &Site, source: &str, version: &str) -> Fixture {
 #[tokio::test]
 async fn the_newest_version_that_will_do_is_installed() {
     let server = registry();
-    let scene_of = |source, version| fixture(&server, source, version);
+    let fixture_for = |source, version| fixture(&server, source, version);
     let cases = [
         ("acme/net/aws", "", "1.10.0", "a/main.tf", ""),
         ("acme/net/aws", "< 1.10", "1.2.0", "a/top/main.tf", "/top"),
@@ -60,7 +60,7 @@ async fn the_newest_version_that_will_do_is_installed() {
         ("acme/net/aws//modules/x", "1.2.0", "1.2.0", "a/top/main.tf", "/top/modules/x"),
     ];
     for (source, constraint, version, file, inside) in cases {
-        let fixture = scene_of(source, constraint);
+        let fixture = fixture_for(source, constraint);
         let outcome = fixture.install().await;
         outcome.assert_installed();
         let text = fixture.read(&format!("root/.terraform/modules/{file}"));

@@ -1,6 +1,6 @@
 //! Modules in git repositories, through the git program.
 
-use super::scene::Fixture;
+use super::fixture::Fixture;
 use modules::GitProgram;
 use std::path::Path;
 use std::process::Command;

@@ -114,11 +114,7 @@ async fn many_at_once_share_one_cache() {
             installer.directory
         }
     });
-    let mut directories = Vec::new();
-    for directory in installs {
-        directories.push(directory);
-    }
-    let directories = join(directories).await;
+    let directories = join(installs.collect()).await;
     for directory in directories {
         let program = directory
             .join(format!("{}/acme/x/1.0.0/{LINUX}", fixture.registry.site.host()))

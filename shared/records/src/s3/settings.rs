@@ -152,8 +152,8 @@ pub(super) fn tags_problem(tags: &BTreeMap<String, String>) -> Option<String> {
         {
             return Some(format!(
                 "invalid tag {key:?}: a key must have 1 to {MAX_TAG_KEY_LENGTH} characters and \
-                     must not start with \"aws:\", and a value can have at most \
-                     {MAX_TAG_VALUE_LENGTH} characters"
+                 must not start with \"aws:\", and a value can have at most \
+                 {MAX_TAG_VALUE_LENGTH} characters"
             ));
         }
     }

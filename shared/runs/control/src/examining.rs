@@ -95,8 +95,8 @@ impl Examiner<'_> {
         if log.head() != base {
             return Ok(log);
         }
-        let known_moves = self.moves(&log, base, head, |_| true).await;
-        let moves = known_moves.as_ref().ok();
+        let moves_result = self.moves(&log, base, head, |_| true).await;
+        let moves = moves_result.as_ref().ok();
         let now = self.now();
         let add = |stored: &mut StoredLog| {
             stored.set_lease(None, 0);
@@ -112,7 +112,7 @@ impl Examiner<'_> {
             stored.moved = now;
         };
         let stored = self.states.change_log(self.branch, base, add).await?;
-        known_moves.map(|_| stored.log)
+        moves_result.map(|_| stored.log)
     }
 
     /// Waits until no other function examines the branch, or one has moved the log from `base`.

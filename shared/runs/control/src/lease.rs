@@ -14,7 +14,8 @@ use serde::Serialize;
 
 /// A record that contains a lease. Each one stores it under field names of its own.
 pub(crate) trait Leased: Serialize {
-    /// A store may report equal writes as all successful, so rivals must differ in this.
+    /// Must be unique to each contender: a store may report identical concurrent writes as all
+    /// successful.
     type Holder: Clone + PartialEq;
     /// How long the lease lasts unless it is released.
     const SECONDS: i64;

@@ -239,7 +239,7 @@ impl RunOptions {
     }
 
     /// Whether a plan was made with these options, as far as it records them.
-    pub(crate) fn match_plan(&self, plan: &SavedPlan) -> bool {
+    pub(crate) fn matches_plan(&self, plan: &SavedPlan) -> bool {
         let RecordedOptions { targets, replace, excludes, skip_refresh, .. } = &plan.options;
         plan.plan.mode == self.mode()
             && targets.iter().eq(self.planned_targets())

@@ -392,7 +392,7 @@ impl Origin {
             archive.is_some() && archive == options.archive_digest.as_ref(),
             "plan's source archive",
         )?;
-        require(self.options.match_plan(plan), "plan's mode or one of its options")
+        require(self.options.matches_plan(plan), "plan's mode or one of its options")
     }
 }
 

@@ -154,7 +154,7 @@ fn refusal(module: &Module, variable: &Variable, secret: &Secret) -> Option<Diag
     }
     let detail = format!(
         "The type of \"{name}\" requires a constant expression, as with -var, but the secret \
-             in deployment.toml is not one. Correct the secret or the variable's type."
+         in deployment.toml is not one. Correct the secret or the variable's type."
     );
     Some(Diagnostic::error("Invalid secret value for variable", detail).at(variable.span))
 }

@@ -5,7 +5,6 @@ use crate::json_record::encode;
 use crate::keys;
 use crate::states::{Begun, RunStateError, RunStates, retry_for_run};
 use engine_model::environment::identifiers::RunId;
-
 use run_model::origin::Origin;
 use run_model::reference::EstateReference;
 use run_model::run::{Run, StoredRun};

@@ -91,7 +91,7 @@ async fn work(step: &mut Step<'_>, runner: &Runner) -> Result<Answer, StepError>
         prepared.dependency_verdicts.retain(|verdict| !verdict.is_reject());
         None
     } else {
-        match Box::pin(check_before_first_write(step, &prepared, &plan.id)).await? {
+        match Box::pin(check_before_transaction(step, &prepared, &plan.id)).await? {
             Continue(warning) => warning,
             Break(answer) => return Ok(answer),
         }
@@ -141,9 +141,10 @@ async fn require_approval(
     Ok(approved_by)
 }
 
-/// Checks the run, its settings, its dependencies and its state. Breaks with the step's response if
-/// the plan must not be applied, and continues with a warning if the state could not be checked.
-async fn check_before_first_write(
+/// Checks the run, its settings, its dependencies and its state, and then lists the workspace.
+/// Breaks with the step's response if the plan must not be applied, and continues with a warning if
+/// the state could not be checked.
+async fn check_before_transaction(
     step: &mut Step<'_>,
     prepared: &Prepared<'_>,
     plan: &PlanId,
@@ -171,7 +172,7 @@ async fn check_before_first_write(
     Ok(Continue(warning))
 }
 
-/// Gives the run the status `applying`.
+/// Gives the run the status `applying`. Fails if it was cancelled or superseded meanwhile.
 async fn begin(step: &mut Step<'_>, warning: Option<Diagnostic>) -> Result<(), StepError> {
     let output = warning_output(step, warning)?;
     // The run may have been cancelled since this step began. After this write it can no longer be

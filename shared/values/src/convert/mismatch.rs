@@ -72,7 +72,7 @@ fn objects(got: &Type, want: &Type) -> String {
     match missing.as_slice() {
         [] => {}
         [name] => return format!("attribute {name} is required"),
-        [first, two] => return format!("attributes {first} and {two} are required"),
+        [first, second] => return format!("attributes {first} and {second} are required"),
         [most @ .., last] => {
             return format!("attributes {}, and {last} are required", most.join(", "));
         }

@@ -41,9 +41,9 @@ impl Block {
 }
 
 type Attributes = BTreeMap<Arc<str>, Attribute>;
-type Wanted<'a> = &'a dyn Fn(&Attribute) -> bool;
+type Predicate<'a> = &'a dyn Fn(&Attribute) -> bool;
 
-fn any(attributes: &Attributes, predicate: Wanted<'_>) -> bool {
+fn any(attributes: &Attributes, predicate: Predicate<'_>) -> bool {
     attributes.values().any(|attribute| {
         predicate(attribute)
             || match &attribute.ty {
@@ -53,7 +53,13 @@ fn any(attributes: &Attributes, predicate: Wanted<'_>) -> bool {
     })
 }
 
-fn block(schema: &Block, value: &Value, path: &Path, predicate: Wanted<'_>, paths: &mut Vec<Path>) {
+fn block(
+    schema: &Block,
+    value: &Value,
+    path: &Path,
+    predicate: Predicate<'_>,
+    paths: &mut Vec<Path>,
+) {
     if value.as_map().is_none() {
         return;
     }
@@ -75,7 +81,7 @@ fn attributes(
     schema: &Attributes,
     value: &Value,
     path: &Path,
-    predicate: Wanted<'_>,
+    predicate: Predicate<'_>,
     paths: &mut Vec<Path>,
 ) {
     if value.as_map().is_none() {

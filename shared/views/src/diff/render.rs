@@ -171,10 +171,10 @@ impl Diff {
         let indent = spaces(indent);
         let template = if before {
             "  # [yellow]Warning[reset]: this {} will no longer be marked as sensitive\n{}  # \
-                 after applying this change."
+             after applying this change."
         } else {
             "  # [yellow]Warning[reset]: this {} will be marked as sensitive and will \
-                 not\n{}  # display in UI output after applying this change."
+             not\n{}  # display in UI output after applying this change."
         };
         let mut warning = style.colour.paint(template, &[noun, &indent]);
         if inner == Action::NoOp && matches!(self.kind, DiffKind::Sensitive { .. }) {

@@ -1,6 +1,6 @@
 //! Resolves an address to an instance, or suggests a similar one.
 
-use super::scene::PlanIndex;
+use super::plan_index::PlanIndex;
 use super::{Unexplained, is_whole};
 use engine_model::plan::changes::Action;
 use language::syntax::suggest;

@@ -10,11 +10,11 @@ mod known_addresses;
 mod neighbours;
 mod one_line;
 mod origins;
+mod plan_index;
 mod reasons;
 mod rendering;
-mod scene;
 
-pub use scene::GivenVariables;
+pub use plan_index::GivenVariables;
 
 use crate::json::Json;
 use crate::plan_view::PlanView;
@@ -26,7 +26,7 @@ use engine_model::verdict::Stage;
 use language::module::Configuration;
 use neighbours::Neighbour;
 use origins::Origin;
-use scene::{PlanIndex, SourceLine};
+use plan_index::{PlanIndex, SourceLine};
 use std::fmt;
 use values::address::{InstanceKey, ResourceInstance};
 
@@ -119,8 +119,8 @@ impl fmt::Display for Unexplained {
 
 impl std::error::Error for Unexplained {}
 
-/// Explains a plan's action on an instance. `given` has the sources of the root variables' values,
-/// as far as they are known.
+/// Explains a plan's action on an instance. `given_variables` has the sources of the root
+/// variables' values, as far as they are known.
 ///
 /// # Errors
 /// If there is no such instance, it has moved, or an address without a key matches several.

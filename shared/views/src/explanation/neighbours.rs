@@ -3,7 +3,7 @@
 use super::ExplainedAttribute;
 use super::difference::{differences, is_hidden};
 use super::origins::{InstanceOutcome, Origin, References, Scope, fates, hide_values};
-use super::scene::PlanIndex;
+use super::plan_index::PlanIndex;
 use engine_model::plan::changes::{Action, ResourceInstanceChange};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

@@ -2,7 +2,7 @@
 
 use super::difference::difference_at;
 use super::one_line::{is_sensitive_at, one_line, one_line_json};
-use super::scene::{PlanIndex, SourceLine};
+use super::plan_index::{PlanIndex, SourceLine};
 use crate::json::Json;
 use crate::static_references::{blocks_of_type, instance_key, path_step};
 use crate::value_json::{Shape, known, sensitive};

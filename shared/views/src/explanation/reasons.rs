@@ -2,7 +2,7 @@
 
 use super::ExplainedAttribute;
 use super::origins::{Scope, fates};
-use super::scene::PlanIndex;
+use super::plan_index::PlanIndex;
 use engine_model::plan::PlanMode;
 use engine_model::plan::changes::{Action, ActionReason, ResourceInstanceChange};
 use engine_model::plan::deferral::reason_of;
@@ -229,7 +229,7 @@ fn replaced(
         Some(ActionReason::ReplaceByTriggers) => {
             let scope = Scope::for_resource(&address.module, &address.resource);
             let block = index.block(&address.config());
-let triggers = block.map(|block| &block.lifecycle.replace_triggered_by);
+            let triggers = block.map(|block| &block.lifecycle.replace_triggered_by);
             let references = triggers
                 .into_iter()
                 .flatten()

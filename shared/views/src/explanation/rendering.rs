@@ -2,7 +2,7 @@
 
 use super::neighbours::{Link, Neighbour};
 use super::origins::{InstanceOutcome, Origin};
-use super::scene::SourceLine;
+use super::plan_index::SourceLine;
 use super::{ExplainedAttribute, Explanation, FORMAT_VERSION};
 use crate::colour::Colour;
 use crate::json::Json;
@@ -70,8 +70,8 @@ impl Explanation {
 
     fn declared_at(&self, line: String, text: &mut String) {
         text.push_str(&line);
-        if let Some(line) = &self.declared {
-            let _ = write!(text, " ({line})");
+        if let Some(location) = &self.declared {
+            let _ = write!(text, " ({location})");
         }
         text.push('\n');
     }

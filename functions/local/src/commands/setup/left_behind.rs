@@ -73,7 +73,7 @@ impl<'a> LeftBehind<'a> {
         self.advice.insert(format!("The workspace {workspace:?} next to {}", table.name), advice);
     }
 
-    /// The advice to define an estate with the directory and the backend of `like`.
+    /// The advice to define an estate with the directory and the backend of `template`.
     fn new_estate(&mut self, template: &EstateTable, workspace: Option<&str>) -> String {
         let suffix =
             workspace.filter(|name| *name != DEFAULT_WORKSPACE).map(|name| format!("-{name}"));

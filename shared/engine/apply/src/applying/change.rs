@@ -51,7 +51,7 @@ async fn change(walk: &Arc<ApplyWalk>, address: &ResourceInstance, permit: &Visi
     let progress = walk.progress(change, Part::Change);
     match (progress, address.resource.mode) {
         (StepProgress::Failed, _) => {
-            walk.record_earlier_failure(address);
+            walk.mark_failed_earlier(address);
             false
         }
         (StepProgress::ToDo { .. } | StepProgress::ToProvision, _)

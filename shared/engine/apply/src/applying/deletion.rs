@@ -64,7 +64,7 @@ async fn delete(
     let progress = walk.progress(change, Part::Destroy(deposed));
     match progress {
         StepProgress::Failed => {
-            walk.record_earlier_failure(address);
+            walk.mark_failed_earlier(address);
             return false;
         }
         StepProgress::Done => {

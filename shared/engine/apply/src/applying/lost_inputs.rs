@@ -77,7 +77,7 @@ impl LostInputs {
         });
         lost.awaited = changes.collect();
         let dependents = graph.dependents();
-        // All instances of a block ask for the block's users, so the answers are kept.
+        // All instances of a block look up the block's users, so the results are cached.
         let mut used = HashMap::default();
         let mut is_used = |source: Vertex| {
             *used.entry(source).or_insert_with_key(|source| {

@@ -164,7 +164,7 @@ impl Members {
     }
 
     /// Notes that an instance failed in an earlier invocation.
-    pub(crate) fn record_earlier_failure(&self, address: &ResourceInstance) {
+    pub(crate) fn mark_failed_earlier(&self, address: &ResourceInstance) {
         let mut failed = self.failed_earlier.lock().unwrap_or_else(PoisonError::into_inner);
         failed.insert(address.clone());
     }
@@ -174,7 +174,7 @@ impl Members {
     }
 
     /// Notes that an object may exist that no record describes.
-    pub(crate) fn record_doubt(&self, address: &ResourceInstance) {
+    pub(crate) fn mark_in_doubt(&self, address: &ResourceInstance) {
         self.doubts.lock().unwrap_or_else(PoisonError::into_inner).insert(address.clone());
     }
 

@@ -220,9 +220,9 @@ impl ApplyWalk {
 
     /// Notes a change that had failed before this walk. A recovery walk skips this, because the
     /// normal walk has reported the error.
-    fn record_earlier_failure(&self, address: &ResourceInstance) {
+    fn mark_failed_earlier(&self, address: &ResourceInstance) {
         if self.pass != Pass::Recovery {
-            self.members.record_earlier_failure(address);
+            self.members.mark_failed_earlier(address);
         }
     }
 

@@ -377,6 +377,6 @@ impl Target {
         if let Err(e) = recorder.doubt_with(&self.address, claim, candidates).await {
             self.fail(&e.summary, e.detail);
         }
-        self.walk.members.record_doubt(&self.address);
+        self.walk.members.mark_in_doubt(&self.address);
     }
 }

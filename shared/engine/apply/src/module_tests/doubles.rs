@@ -19,10 +19,10 @@ pub(super) fn overrides<'a>(
     run: &'a Run,
 ) -> impl Iterator<Item = &'a Override> {
     let file_overrides = file.overrides.iter();
-    let hidden = |file_override: &&Override| {
+    let is_kept = |file_override: &&Override| {
         !run.overrides.iter().any(|run_override| run_override.target == file_override.target)
     };
-    run.overrides.iter().chain(file_overrides.filter(hidden))
+    run.overrides.iter().chain(file_overrides.filter(is_kept))
 }
 
 /// The mock providers and overrides of a run.

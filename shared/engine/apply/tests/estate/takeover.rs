@@ -220,7 +220,6 @@ impl Settler for Changed {
     }
 }
 
-/// The new dependencies of an update in flight must not be deleted as if they were unused.
 /// Whether the record of `UPDATED` lists `A` as a dependency.
 async fn refers_to_a(estate: &Estate) -> bool {
     let reading = estate.read().await.unwrap();
@@ -228,6 +227,7 @@ async fn refers_to_a(estate: &Estate) -> bool {
     object.dependencies.iter().any(|resource| resource.to_string() == A)
 }
 
+/// The new dependencies of an update in flight must not be deleted as if they were unused.
 #[tokio::test]
 async fn what_a_call_was_to_refer_to_counts_whoever_finds_it_in_flight() {
     let updated = address(UPDATED.0);

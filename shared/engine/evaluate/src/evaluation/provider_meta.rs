@@ -55,13 +55,11 @@ pub fn unwanted(
     if schemas.provider_meta.is_some() {
         return None;
     }
-    Some(Diagnostic::error(
-            format!("Provider {provider} doesn't support provider_meta"),
-            format!(
-                "The resource {resource} belongs to a provider that doesn't support provider_meta blocks"
-            ),
-        )
-        .at(meta.span))
+    let summary = format!("Provider {provider} doesn't support provider_meta");
+    let detail = format!(
+        "The resource {resource} belongs to a provider that doesn't support provider_meta blocks"
+    );
+    Some(Diagnostic::error(summary, detail).at(meta.span))
 }
 
 fn declared<'c>(
@@ -104,12 +102,12 @@ struct WithMeta {
 
 impl WithMeta {
     /// The module's `provider_meta`, overridden by the attributes that a request already has.
-    fn with(&self, module_meta: Option<Value>) -> Option<Value> {
-        let Some(module_meta) = module_meta else { return Some(self.meta.clone()) };
+    fn with(&self, request_meta: Option<Value>) -> Option<Value> {
+        let Some(request_meta) = request_meta else { return Some(self.meta.clone()) };
         let mut attributes: BTreeMap<Arc<str>, Value> =
             self.meta.as_map().cloned().unwrap_or_default();
         let non_null =
-            module_meta.as_map().into_iter().flatten().filter(|(_, value)| !value.is_null());
+            request_meta.as_map().into_iter().flatten().filter(|(_, value)| !value.is_null());
         attributes.extend(non_null.map(|(name, value)| (name.clone(), value.clone())));
         Some(Value::object(attributes))
     }

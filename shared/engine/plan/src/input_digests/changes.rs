@@ -77,7 +77,7 @@ pub(super) fn provisioner_arguments(
     waiters: &Waiters,
 ) -> ProvisionerArguments {
     let tracer = Tracer::new(context, Secrets::Included);
-    let mut by_instance = ProvisionerArguments::new();
+    let mut by_resource = ProvisionerArguments::new();
     let creates = plan.effective_changes().filter(|change| {
         change.action.creates() && change.dependencies.iter().any(|on| waiters.contains_key(on))
     });
@@ -93,13 +93,13 @@ pub(super) fn provisioner_arguments(
             }
             let reduced =
                 tracer.reduce(site, |reducer| reducer.body(&provisioner.config, &|_| true));
-            by_instance
+            by_resource
                 .entry(address.config())
                 .or_default()
                 .extend(reduced.map(|residual| residual.value));
         }
     }
-    by_instance
+    by_resource
 }
 
 fn digest_block(

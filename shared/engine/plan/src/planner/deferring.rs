@@ -29,10 +29,10 @@ pub(super) struct DeferredWork {
 
 impl DeferredWork {
     pub(super) fn find(walk: &PlanWalk, graph: &Graph<Vertex>) -> DeferredWork {
-        let mut behind = DeferredWork::default();
+        let mut deferred_work = DeferredWork::default();
         let obstacles = walk.context.deferrals.take();
         if obstacles.is_empty() {
-            return behind;
+            return deferred_work;
         }
         let dependents = graph.dependents();
         let mut pending = Vec::new();
@@ -50,7 +50,7 @@ impl DeferredWork {
                     let resource = graph.id(&Vertex::Resource(address.config()));
                     partly_deferred.extend(resource);
                     pending.extend(resource.iter().flat_map(|id| &dependents[id.index()]));
-                    behind.deferred.insert(Deferred::Instance(address), reason);
+                    deferred_work.deferred.insert(Deferred::Instance(address), reason);
                 }
             }
         }
@@ -60,7 +60,7 @@ impl DeferredWork {
                 continue;
             }
             pending.extend(&dependents[id.index()]);
-            behind.vertices.push(graph.vertex(id).clone());
+            deferred_work.vertices.push(graph.vertex(id).clone());
             match graph.vertex(id) {
                 vertex @ Vertex::Resource(resource) => {
                     let mut modules =
@@ -70,30 +70,32 @@ impl DeferredWork {
                         .or_else(|| modules.find_map(|path| reasons.get(&Vertex::Module(path))))
                         .copied()
                         .unwrap_or(DeferralReason::DeferredPrerequisite);
-                    behind.deferred.insert(Deferred::Resource(resource.clone()), reason);
+                    deferred_work.deferred.insert(Deferred::Resource(resource.clone()), reason);
                 }
                 // If a change's actions are deferred, so is the change.
                 Vertex::Triggers(resource) => {
                     pending.extend(graph.id(&Vertex::Resource(resource.clone())))
                 }
                 Vertex::Module(path) if reasons.contains_key(graph.vertex(id)) => {
-                    behind.deferred.insert(
+                    deferred_work.deferred.insert(
                         Deferred::Module(path.clone()),
                         DeferralReason::InstanceCountUnknown,
                     );
                 }
                 Vertex::Output(module, name) if module.is_root() => {
-                    behind.outputs.insert(name.clone());
+                    deferred_work.outputs.insert(name.clone());
                 }
                 _ => {}
             }
         }
         partly_deferred.retain(|id| seen.insert(*id));
-        behind.vertices.extend(partly_deferred.into_iter().map(|id| graph.vertex(id).clone()));
+        deferred_work
+            .vertices
+            .extend(partly_deferred.into_iter().map(|id| graph.vertex(id).clone()));
         if walk.context.deferrals.upstream.is_none() {
-            behind.refuse_forgotten_replacements(walk);
+            deferred_work.refuse_forgotten_replacements(walk);
         }
-        behind
+        deferred_work
     }
 
     /// Refuses to defer a replacement caused by `-replace` or `replace_triggered_by`, because the

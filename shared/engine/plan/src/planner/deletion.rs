@@ -31,7 +31,7 @@ pub(crate) async fn plan(
     if address.resource.mode == ResourceMode::Data {
         // A data source has no remote object. Its record is removed at commit.
         if walk.options.is_targeted() {
-            record_data_source(walk, address, &stored, true);
+            add_unread_data_source(walk, address, &stored, true);
         }
         return true;
     }
@@ -119,14 +119,14 @@ pub(super) fn drop_data_sources(walk: &PlanWalk) {
         if address.resource.mode == ResourceMode::Data {
             let is_gone = walk.plan_graph.targeting.names(address)
                 && walk.context.working.instance(address).is_none();
-            record_data_source(walk, address, instance, is_gone);
+            add_unread_data_source(walk, address, instance, is_gone);
         }
     }
 }
 
 /// Adds the schema of a data source that is not read. A partial plan keeps the record unless it is
 /// marked as gone.
-fn record_data_source(
+fn add_unread_data_source(
     walk: &PlanWalk,
     address: &ResourceInstance,
     instance: &InstanceState,

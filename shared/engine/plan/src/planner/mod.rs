@@ -248,7 +248,7 @@ pub async fn plan(
     let variables =
         context.variables.iter().map(|(name, input)| (name.clone(), input.value.clone())).collect();
     let mode = options.mode;
-    let Planning { walk: walk_state, errored, behind } =
+    let Planning { walk: walk_state, errored, deferred_work } =
         walked(context, options, previous.clone(), rehearsed, clean, end_after_use).await;
     if walk_state.context.has_too_many_instances() {
         // Return an empty plan: up to a million planned changes would only bury the error about too
@@ -294,7 +294,7 @@ pub async fn plan(
         schemas: Schemas(results.schemas),
         complete: false,
     };
-    let unmovable = behind.leave_out(&mut plan);
+    let unmovable = deferred_work.leave_out(&mut plan);
     match &context.deferrals.upstream {
         // The plan is only shown, so a later plan still makes the deferred moves.
         Some(upstream) => walk_state.influences.report(&plan, upstream),
@@ -320,7 +320,7 @@ struct Planning {
     walk: Arc<PlanWalk>,
     /// Whether an error, such as a cycle, kept the walk from starting.
     errored: bool,
-    behind: DeferredWork,
+    deferred_work: DeferredWork,
 }
 
 /// Walks the configuration and evaluates every named value. Diagnostics are left in the context.
@@ -380,13 +380,13 @@ async fn walked(
         walk(graph.clone(), &walk_state, width, visit_and_read_ahead, Vertex::role).await;
         walk_state.early.abandon();
     }
-    let mut behind = DeferredWork::find(&walk_state, &graph);
+    let mut deferred_work = DeferredWork::find(&walk_state, &graph);
     if walk_state.context.deferrals.upstream.is_some() {
         let walk = walk_state.clone();
-        let deferred = std::mem::take(&mut behind.vertices);
+        let deferred = std::mem::take(&mut deferred_work.vertices);
         evaluating(move || upstream::report_undefined_outputs(&walk, &deferred)).await;
     }
-    Planning { behind, walk: walk_state, errored }
+    Planning { deferred_work, walk: walk_state, errored }
 }
 
 /// Adds the diagnostics of `moved` blocks. Their errors replace all others, which they may have

@@ -140,7 +140,8 @@ impl<'a> Attempt<'a> {
         Ok((attempt, begun))
     }
 
-    /// Does everything that can refuse the plan. Returns the records that it was checked against.
+    /// Takes the estate's turn, claims and checks the plan, and registers the estate. Returns the
+    /// records that the plan was checked against.
     pub(super) async fn claim_and_verify(
         &mut self,
         transaction: &mut Transaction,

@@ -75,8 +75,8 @@ impl ConfiguredCollector {
         let drifted = plan.drift.iter().filter(|change| change.action == Action::Update);
         let wanted_addresses: BTreeSet<_> =
             parents.chain(drifted).map(|change| &change.address).chain(unaccepted).collect();
-        let by_address = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        let stored = by_address.iter().filter_map(|(arguments, addresses)| {
+        let by_arguments = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let stored = by_arguments.iter().filter_map(|(arguments, addresses)| {
             let addresses: Vec<_> = addresses
                 .iter()
                 .filter(|at| wanted_addresses.contains(at))
@@ -96,7 +96,7 @@ impl ConfiguredCollector {
 impl Hook for ConfiguredCollector {
     fn configured(&self, address: &ResourceInstance, _: &Block, config: &Value, ignored: &[Path]) {
         let arguments = Arguments::from_config(&address.resource.ty, config).ignoring(ignored);
-        let mut by_address = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        by_address.entry(arguments).or_default().insert(address.clone());
+        let mut by_arguments = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        by_arguments.entry(arguments).or_default().insert(address.clone());
     }
 }

@@ -265,7 +265,11 @@ impl EstateDriftLog {
         Ok(())
     }
 
-    async fn list(&self, objects: &[ObjectAdditions<'_>], mode: Add) -> Result<(), RecordError> {
+    async fn list(
+        &self,
+        objects: &[ObjectAdditions<'_>],
+        add_value: Add,
+    ) -> Result<(), RecordError> {
         // Even a write that changes nothing copies the whole list, which would be quadratic if many
         // objects have drifted.
         let stored = self.stored.lock().await;
@@ -273,7 +277,7 @@ impl EstateDriftLog {
             return Ok(());
         }
         drop(stored);
-        self.write(|drift, _| add(drift, objects, mode)).await.map_err(|error| RecordError {
+        self.write(|drift, _| add(drift, objects, add_value)).await.map_err(|error| RecordError {
             summary: "Outside changes could not be recorded".into(),
             detail: format!(
                 "The estate's record, which keeps outside changes from being accepted by an apply, could not be written: {error}. Run a drift check, and then plan and apply again."
@@ -297,10 +301,10 @@ fn is_listed(drift: &UnacceptedDrift, objects: &[ObjectAdditions<'_>]) -> bool {
 
 type Add = fn(&mut ObjectDrift, &Snapshot<'_>, &Addition);
 
-fn add(drift: &mut UnacceptedDrift, objects: &[ObjectAdditions<'_>], mode: Add) {
+fn add(drift: &mut UnacceptedDrift, objects: &[ObjectAdditions<'_>], add_value: Add) {
     for ObjectAdditions { address, old, additions } in objects {
         for addition in additions {
-            mode(drift.objects.entry(address.to_string()).or_default(), old, addition);
+            add_value(drift.objects.entry(address.to_string()).or_default(), old, addition);
         }
     }
 }

@@ -157,9 +157,9 @@ async fn a_plan_expires() {
 async fn of_two_plans_of_one_instance_the_later_is_stale() {
     let fixture = fixture(CONFIGURATION);
     let first = fixture.saved().await;
-    let two = fixture.saved().await;
+    let second = fixture.saved().await;
     fixture.apply_saved(&first, "one").await.unwrap();
-    let refused = fixture.apply_saved(&two, "two").await.unwrap();
+    let refused = fixture.apply_saved(&second, "two").await.unwrap();
     assert!(refused.applied.is_none());
     assert!(rejecting(&refused.verdicts).contains(&Stage::Records));
     let header = fixture.context.estate.read_header().await.unwrap().unwrap();

@@ -130,10 +130,7 @@ impl ManagedCluster {
         let command = command.strip_suffix(".exe").unwrap_or(command);
         let option = |names: &[&str]| find_option(&exec.arguments, names);
         let variable = |name: &str| {
-            exec.variables
-                .iter()
-                .find(|(variable, _)| variable == name)
-                .map(|(_, value)| value.as_str())
+            exec.variables.iter().find(|(key, _)| key == name).map(|(_, value)| value.as_str())
         };
         let cluster = match command {
             "aws" if exec.arguments.iter().any(|word| word == "get-token") => {

@@ -229,7 +229,7 @@ impl RemoteApi {
                 Err(error) => return Err(error.into()),
             };
             let Some(retrying) = &self.retrying else { return result };
-            if !retrying.should_retry(reply, &mut count).await {
+            if !retrying.wait_for_retry(reply, &mut count).await {
                 return result;
             }
         }

@@ -84,7 +84,7 @@ impl Retrying {
     }
 
     /// Whether to send the request again. If so, this returns after the pause.
-    pub(super) async fn should_retry(&self, reply: Reply, count: &mut RetryCount) -> bool {
+    pub(super) async fn wait_for_retry(&self, reply: Reply, count: &mut RetryCount) -> bool {
         let reply = match reply {
             _ if self.stop.is_stopping() => return false,
             Reply::Busy { .. } if !self.waits_if_busy => Reply::Unavailable,

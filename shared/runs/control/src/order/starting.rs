@@ -352,8 +352,8 @@ impl Starter<'_> {
         Ok(state)
     }
 
-    /// Notes a push in its branch's log. If an earlier webhook is missing, this returns the request
-    /// to check the branch.
+    /// Records a push in its branch's log. If an earlier webhook is missing, this returns the
+    /// request to check the branch.
     async fn record_push(
         &self,
         RunsRequest { commit, mode, before, login, authors, .. }: &RunsRequest,

@@ -129,10 +129,10 @@ fn add_defaults(
         for (name, own_settings) in estates.iter_mut() {
             if patterns.iter().any(|pattern| matches(pattern, name)) {
                 let merged = |environment: &str| {
-                    let mut merged = settings.clone();
-                    substitute(&mut merged, environment);
-                    merge_estate(&mut merged, own_settings.clone());
-                    merged
+                    let mut combined = settings.clone();
+                    substitute(&mut combined, environment);
+                    merge_estate(&mut combined, own_settings.clone());
+                    combined
                 };
                 let environment = environments.get(name);
                 if environment.is_none() && merged(PLACEHOLDER) != merged("") {

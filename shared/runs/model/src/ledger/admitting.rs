@@ -170,8 +170,9 @@ impl Ledger {
         }
         for change in lacked.into_iter().rev() {
             // Until the estate has applied a commit, any may have been applied from the CLI.
-            let may_be_applied = self.applied.is_none() && self.is_forced_out(change, reach);
-            if may_be_applied || (change.is_in_place() && !reach.touches(change)) {
+            let may_be_applied_from_cli =
+                self.applied.is_none() && self.is_forced_out(change, reach);
+            if may_be_applied_from_cli || (change.is_in_place() && !reach.touches(change)) {
                 return Some(&change.commit);
             }
         }

@@ -196,7 +196,7 @@ fn report_applying_role<'p>(
     }
     let detail = format!(
         "A change reads {}. The configuration was given the role that will apply, {}, instead \
-             of the role that made this plan.",
+         of the role that made this plan.",
         list(&used),
         applying.arn
     );
@@ -222,8 +222,8 @@ fn check_outputs(saved: &SavedPlan) -> Option<Diagnostic> {
     }
     let detail = format!(
         "The caller's session name or unique ID is a placeholder in {}, so that it is the same \
-             in every run. To grant access with it, use issuer_arn of an {SESSION_CONTEXT} data \
-             source instead.",
+         in every run. To grant access with it, use issuer_arn of an {SESSION_CONTEXT} data \
+         source instead.",
         list(&names)
     );
     Some(Diagnostic::warning("An output has a placeholder for the caller", detail))
@@ -241,7 +241,7 @@ fn unknown(Uses { reaching, read }: &Uses, reason_and_remedy: &str) -> Option<Di
     }
     let detail = format!(
         "This plan reads {}, and the apply will be refused if that alters a change. \
-             {reason_and_remedy}",
+         {reason_and_remedy}",
         list(read)
     );
     Some(Diagnostic::warning(SUMMARY, detail))
@@ -254,7 +254,7 @@ fn unknown_in_output(uses: &Uses, reason_and_remedy: &str) -> Option<Diagnostic>
     }
     let detail = format!(
         "An output contains {}, which identifies the caller of this plan. Do not grant access \
-             with that output. {reason_and_remedy}",
+         with that output. {reason_and_remedy}",
         list(&uses.reaching)
     );
     Some(Diagnostic::warning("An output names the planning identity", detail))

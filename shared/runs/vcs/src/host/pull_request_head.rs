@@ -37,6 +37,6 @@ pub(super) async fn at_gitlab(
 ) -> Result<Option<String>, HostError> {
     let MergeRequest { sha, source_project_id: source, target_project_id: target } =
         api.get(&format!("{project}/merge_requests/{number}")).await?;
-    let is_fork = source.is_none() || source != target;
-    Ok(if is_fork { None } else { sha })
+    let may_be_fork = source.is_none() || source != target;
+    Ok(if may_be_fork { None } else { sha })
 }

@@ -66,12 +66,12 @@ pub(super) fn find(
     let candidates =
         candidates::for_module(root.repository, (root.directory, root.module), files, config_dirs);
     let block = BackendSettings::of_storage(root.module.settings.storage.as_ref());
-    let backend_names = names(&candidates, Kind::Backend);
-    let variable_file_names = names(&candidates, Kind::Variables);
+    let backend_environments = names(&candidates, Kind::Backend);
+    let variable_environments = names(&candidates, Kind::Variables);
     let workspaces = root.workspaces(&block);
     let may_have_workspaces = workspaces.is_none() && root.uses_workspace(&block);
-    let has_backend_file =
-        !backend_names.is_empty() || !root.settings(&candidates, None).backend_files.is_empty();
+    let has_backend_file = !backend_environments.is_empty()
+        || !root.settings(&candidates, None).backend_files.is_empty();
     let missing = if has_backend_file { Vec::new() } else { block.missing_settings() };
     // A module that is itself one environment reads only that one's files. The others belong to
     // sibling modules.
@@ -80,18 +80,17 @@ pub(super) fn find(
             root.environments_of([name.as_str()], &candidates).into_values().next()
         });
     let in_path = root.directory.iter().rev().filter_map(|part| part.to_str());
-    let own_environment = block_environment
-        .as_deref()
-        .into_iter()
-        .chain(in_path)
-        .find(|part| backend_names.contains(part) || variable_file_names.contains(part));
+    let own_environment =
+        block_environment.as_deref().into_iter().chain(in_path).find(|part| {
+            backend_environments.contains(part) || variable_environments.contains(part)
+        });
     let mut environments = Environments::default();
     if own_environment.is_none() {
-        for &name in &backend_names {
+        for &name in &backend_environments {
             environments.named.insert(name.to_owned(), root.settings(&candidates, Some(name)));
         }
     }
-    let has_alternatives = own_environment.is_none() && !variable_file_names.is_empty();
+    let has_alternatives = own_environment.is_none() && !variable_environments.is_empty();
     if let Some(workspace_names) = workspaces
         .as_ref()
         .filter(|workspace_names| workspace_names.iter().any(|name| name != DEFAULT_WORKSPACE))

@@ -62,7 +62,6 @@ impl FreshInputs {
     ) -> Option<Walked> {
         let vertex = Vertex::Provider(address.clone());
         let fresh = self.scope(caller, &vertex, DataSources::ReadAgain).await?;
-
         let Some(planned) = self.planned_arguments(caller, address, &fresh).await else {
             return Some(configure_as_evaluated(caller, &fresh.context, address).await);
         };
@@ -72,23 +71,6 @@ impl FreshInputs {
         let examined = read(&self.progress).arguments.examined.clone();
         if differing.keys().all(|at| examined.get(at) == Some(&true)) {
             return Some(configure_as_evaluated(caller, &fresh.context, address).await);
-        }
-
-        /// Configures a provider block with the arguments that it has in `scope`.
-        async fn configure_as_evaluated(
-            caller: &Arc<EvalContext>,
-            scope: &Arc<EvalContext>,
-            address: &ProviderConfigAddress,
-        ) -> Walked {
-            let walked = provider(scope, address).await;
-            forward_diagnostics(scope, caller);
-            walked
-        }
-
-        fn forward_diagnostics(scope: &Arc<EvalContext>, caller: &Arc<EvalContext>) {
-            if !Arc::ptr_eq(scope, caller) {
-                caller.report(scope.take_diagnostics());
-            }
         }
         let list = listed(caller, address);
         let adjust = |instance: &ProviderConfigAddress, kept: Value| {
@@ -206,6 +188,23 @@ impl FreshInputs {
         let mut planned = arguments(caller, address).await;
         planned.retain(|name, _| block_providers.contains_key(name));
         Some(planned)
+    }
+}
+
+/// Configures a provider block with the arguments that it has in `scope`.
+async fn configure_as_evaluated(
+    caller: &Arc<EvalContext>,
+    scope: &Arc<EvalContext>,
+    address: &ProviderConfigAddress,
+) -> Walked {
+    let walked = provider(scope, address).await;
+    forward_diagnostics(scope, caller);
+    walked
+}
+
+fn forward_diagnostics(scope: &Arc<EvalContext>, caller: &Arc<EvalContext>) {
+    if !Arc::ptr_eq(scope, caller) {
+        caller.report(scope.take_diagnostics());
     }
 }
 

@@ -49,7 +49,7 @@ pub(super) fn implied(
     previous: &State,
     stated: &[Statement],
 ) -> Vec<(ResourceInstance, ResourceInstance)> {
-    let mut statements = Vec::new();
+    let mut moves = Vec::new();
     for address in
         previous.instances.keys().filter(|address| address.resource.mode == ResourceMode::Managed)
     {
@@ -65,10 +65,10 @@ pub(super) fn implied(
         if module.is_some() || key.is_some() {
             let module = module.unwrap_or_else(|| address.module.clone());
             let key = key.unwrap_or_else(|| address.key.clone());
-            statements.push((address.clone(), address.resource.absolute(&module).instance(key)));
+            moves.push((address.clone(), address.resource.absolute(&module).instance(key)));
         }
     }
-    statements
+    moves
 }
 
 /// The implied new key: 0 for an instance without a key if the block now has `count`, and no key

@@ -91,7 +91,7 @@ impl Needs {
         let Some(keys) = repetition.expression() else { return };
         for module in walk.modules(path).iter() {
             self.add(walk, module, &RepetitionData::default(), |evaluation| {
-                // Only this evaluation leaves its reads in `e`.
+                // Only this call leaves its reads in `evaluation`.
                 evaluation.expression(keys);
                 !matches!(
                     evaluate_expansion(evaluation, repetition, true),
