@@ -137,7 +137,8 @@ fn a_doubt_is_settled_by_an_object_that_exists() {
     scene.succeed(&["adopt", "terraform_data.second", "made-by-hand"]);
     let (_, body) = record(&scene, "terraform_data.second");
     assert_eq!(body["object"]["values"]["id"], "made-by-hand");
-    assert_eq!((&body["kind"], body.get("doubt")), (&json!("live"), None));
+    assert_eq!(&body["kind"], &json!("live"));
+    assert_eq!(body.get("doubt"), None);
     scene.succeed(&["apply", "-auto-approve"]);
     assert_eq!(scene.run(&["plan", "-detailed-exitcode"]).code, 0);
 }

@@ -113,11 +113,8 @@ fn keys_that_others_can_read() {
 fn of_the_two_errors_about_a_name_without_attribute_one_has_a_place() {
     let scene = Scene::new(&[("main.tf", "output \"o\" { value = var }\n")]);
     let stderr = scene.run(&["validate"]).stderr;
-    assert_eq!(
-        (stderr.matches("Error: ").count(), stderr.matches("on main.tf").count()),
-        (2, 1),
-        "{stderr}"
-    );
+    assert_eq!(stderr.matches("Error: ").count(), 2, "{stderr}");
+    assert_eq!(stderr.matches("on main.tf").count(), 1, "{stderr}");
 }
 
 #[test]

@@ -42,7 +42,8 @@ fn commands_flags_and_names_in_the_records_are_offered() {
     // Without records, nothing is offered and no error is printed.
     let empty = Scene::new(&[]);
     let output = empty.succeed(&["__complete", "plumb taint "]);
-    assert_eq!((output.stdout.as_str(), output.stderr.as_str()), ("", ""));
+    assert_eq!(output.stdout.as_str(), "");
+    assert_eq!(output.stderr.as_str(), "");
 }
 
 /// Whether a program can be started.

@@ -40,10 +40,8 @@ fn assert_failures(scene: &Scene, environment: &[(&str, &str)], expected: &[&str
             "{text:?} is not in {failed:#?}"
         );
     }
-    assert_eq!(
-        (output.code, &report["ok"]),
-        (i32::from(!failed.is_empty()), &json!(failed.is_empty()))
-    );
+    assert_eq!(output.code, i32::from(!failed.is_empty()));
+    assert_eq!(&report["ok"], &json!(failed.is_empty()));
 }
 
 pub(crate) fn secret(scene: &Scene, name: &str, text: &str, mode: u32) {

@@ -101,10 +101,9 @@ fn progress_and_skipped_checks_are_shown() {
     );
     let output = scene.run_with(&["doctor", "-json"], &ada(), "");
     let report = output.json();
-    assert_eq!(
-        (output.code, report["ok"].as_bool(), report["complete"].as_bool()),
-        (0, Some(true), Some(false))
-    );
+    assert_eq!(output.code, 0);
+    assert_eq!(report["ok"].as_bool(), Some(true));
+    assert_eq!(report["complete"].as_bool(), Some(false));
 }
 
 #[test]

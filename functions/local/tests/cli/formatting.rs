@@ -32,11 +32,13 @@ fn files_of_the_directory_are_rewritten_and_listed() {
 fn check_changes_nothing_and_exits_with_3() {
     let scene = scene();
     let output = scene.run(&["fmt", "-check", "main.tf", "fine.tf"]);
-    assert_eq!((output.code, &*output.stdout), (3, "main.tf\n"));
+    assert_eq!(output.code, 3);
+    assert_eq!(&*output.stdout, "main.tf\n");
     assert_eq!(scene.read("main.tf"), UGLY.as_bytes());
     assert_eq!(scene.run(&["fmt", "-check", "fine.tf"]).code, 0);
     let quiet = scene.run(&["fmt", "-check", "-list=false"]);
-    assert_eq!((quiet.code, &*quiet.stdout), (3, ""));
+    assert_eq!(quiet.code, 3);
+    assert_eq!(&*quiet.stdout, "");
 }
 
 #[test]
@@ -62,10 +64,8 @@ fn what_cannot_be_laid_out_is_named_and_exits_with_2() {
     let scene = scene();
     scene.write("bad.tf", b"a = {\n");
     let formatted = scene.run(&["fmt"]);
-    assert_eq!(
-        (formatted.code, &*formatted.stdout),
-        (2, "main.tf\nt.tftest.hcl\nterraform.tfvars\n")
-    );
+    assert_eq!(formatted.code, 2);
+    assert_eq!(&*formatted.stdout, "main.tf\nt.tftest.hcl\nterraform.tfvars\n");
     assert!(formatted.stderr.contains("on bad.tf line 2"), "{}", formatted.stderr);
     assert_eq!(scene.read("bad.tf"), b"a = {\n");
     let output = scene.run(&["fmt", "missing.tf", "sub"]);

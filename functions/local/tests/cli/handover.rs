@@ -109,7 +109,8 @@ fn a_handover_that_is_killed_after_any_write_loses_nothing_and_can_be_repeated()
                 let again = scene.run(command);
                 assert!(again.code == 0 || again.stderr.contains("no records"), "{}", again.stderr);
             }
-            assert_eq!((team.has_pointer(), &*output(&scene)), (!is_back, newest), "{last}");
+            assert_eq!(team.has_pointer(), !is_back, "{last}");
+            assert_eq!(&*output(&scene), newest, "{last}");
             if !was_killed {
                 assert!(last > 3, "the command was hardly ever killed");
                 break;

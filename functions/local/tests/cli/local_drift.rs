@@ -90,7 +90,8 @@ fn a_deployment_is_asked_unless_the_check_is_local() {
     api.put("/drift", Page::json(report.to_string()));
     let environment = [("PLUMB_REMOTE", &*api.url("")), ("PLUMB_TOKEN", "token")];
     let code = |arguments: &[&str]| scene.run_with(arguments, &environment, "").code;
-    assert_eq!((code(&["drift"]), code(&["drift", "-detailed-exitcode"])), (0, 2));
+    assert_eq!(code(&["drift"]), 0);
+    assert_eq!(code(&["drift", "-detailed-exitcode"]), 2);
     api.take_visits();
     assert_eq!(code(&["drift", "-local", "-detailed-exitcode"]), 0);
     assert_eq!(api.take_visits(), []);
@@ -117,7 +118,8 @@ fn the_exit_code_is_for_the_selected_estate_and_needs_a_first_check() {
     let all_estates = run("drift -detailed-exitcode");
     all_estates.assert_refused("`plumb submit -drift` with -estate=new, or set its `schedule`");
     let plain = run("-estate=near drift");
-    assert_eq!((plain.code, plain.stdout), (0, all_estates.stdout));
+    assert_eq!(plain.code, 0);
+    assert_eq!(plain.stdout, all_estates.stdout);
 }
 
 #[test]

@@ -113,7 +113,8 @@ fn another_or_an_older_state_is_pushed_by_force_alone() {
     scene.succeed(&["state", "push", "-force", "pushed.tfstate"]);
     let now = pulled(&scene);
     // The serial never decreases, because plans and runs compare it.
-    assert_eq!((&now["lineage"], now["serial"].as_u64()), (&other["lineage"], Some(serial + 1)));
+    assert_eq!(&now["lineage"], &other["lineage"]);
+    assert_eq!(now["serial"].as_u64(), Some(serial + 1));
     scene.run(&["state", "push", "none.tfstate"]).assert_refused("Failed to open");
     scene.write("broken.tfstate", b"{");
     scene.run(&["state", "push", "broken.tfstate"]).assert_refused("not a Terraform state file");

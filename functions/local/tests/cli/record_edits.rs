@@ -106,7 +106,8 @@ fn an_instance_moves_and_its_object_with_it() {
         |run: &Value| run["attempts"][0]["entries"].as_array().cloned().unwrap_or_default();
     let moves = |run: &&Value| entries(run).iter().any(|entry| entry["action"] == json!(["move"]));
     let moved: Vec<&Value> = runs["runs"].as_array().unwrap().iter().filter(moves).collect();
-    assert_eq!((moved.len(), entries(moved[0]).len()), (1, 2), "{runs:#}");
+    assert_eq!(moved.len(), 1, "{runs:#}");
+    assert_eq!(entries(moved[0]).len(), 2, "{runs:#}");
 }
 
 #[test]

@@ -518,7 +518,8 @@ fn a_schedule_looks_at_its_estates_together_and_reports_once() {
     assert!(ended.ends_with("1 of 2 estates have drifted, 1 could not be checked"), "{ended}");
     let [report] = &receiver.take_visits()[..] else { panic!("it is told otherwise than once") };
     let report: Value = serde_json::from_slice(&report.body).unwrap();
-    assert_eq!((&report["estates"], &report["not_checked"]), (&json!(2), &json!(1)), "{report}");
+    assert_eq!(&report["estates"], &json!(2), "{report}");
+    assert_eq!(&report["not_checked"], &json!(1), "{report}");
     assert_eq!(report["looks"][1]["estate"], "service", "{report}");
     assert_eq!(report["looks"][1]["code"], "source", "{report}");
     assert!(laptop.statuses().is_empty(), "drift belongs to no commit");

@@ -184,7 +184,8 @@ fn a_restore_asks_first_follows_a_move_and_can_be_undone() {
         let bad = pull(&scene);
         let refused = scene.run_with(&["state", "restore", &format!("-to={run}")], &[], "no\n");
         assert!(refused.stdout.contains("(moves back from terraform_data.orders)"));
-        assert_eq!((refused.code, pull(&scene)), (1, bad.clone()));
+        assert_eq!(refused.code, 1);
+        assert_eq!(pull(&scene), bad.clone());
 
         let printed = restore(&scene, &run[..8], addresses);
         let now = content(&pull(&scene));

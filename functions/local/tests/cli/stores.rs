@@ -53,7 +53,8 @@ fn a_contract_is_checked_for_people_and_for_programs() {
     let checked = scene.succeed(&["contract", "check"]);
     assert!(checked.stdout.contains("The store meets all requirements."), "{}", checked.stdout);
     let report = scene.succeed(&["contract", "check", "-json"]).json();
-    assert_eq!((&report["clean"], &report["refused"]), (&Value::from(true), &Value::from(false)));
+    assert_eq!(&report["clean"], &Value::from(true));
+    assert_eq!(&report["refused"], &Value::from(false));
     let settings = [
         "versioning",
         "lifecycle",

@@ -104,7 +104,8 @@ fn a_state_that_cannot_be_read_is_never_shown_as_empty() {
         for command in [&["output", "-json"][..], &["show"], &["state", "list"], &["state", "pull"]]
         {
             let output = scene.run(command);
-            assert_eq!((output.code, &*output.stdout), (1, ""), "{command:?}");
+            assert_eq!(output.code, 1, "{command:?}");
+            assert_eq!(&*output.stdout, "", "{command:?}");
             assert!(flat(&output.stderr).contains(says), "{}", output.stderr);
         }
     }

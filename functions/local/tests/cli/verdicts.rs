@@ -93,10 +93,8 @@ fn an_unrelated_change_leaves_a_plan_as_it_was_and_a_related_one_refuses_it() {
     let messages = applied.messages();
     let verdicts_message =
         messages.iter().find(|message| message["type"] == "plan_verdicts").unwrap();
-    assert_eq!(
-        (&verdicts_message["code"], &verdicts_message["verdicts"]["result"]),
-        (&json!("stale"), &json!("reject"))
-    );
+    assert_eq!(&verdicts_message["code"], &json!("stale"));
+    assert_eq!(&verdicts_message["verdicts"]["result"], &json!("reject"));
     assert_eq!(scene.run(&["apply", "later.bin"]).code, 1);
 }
 
@@ -198,7 +196,8 @@ fn records_that_appear_vanish_or_are_in_doubt() {
     });
     let doubtful = scene.validate("left.bin", &[]);
     assert_verdict(&doubtful, "records", "reject", "may have created an unrecorded object");
-    assert_eq!((doubtful.code, &doubtful.json()["code"]), (7, &json!("in_doubt")));
+    assert_eq!(doubtful.code, 7);
+    assert_eq!(&doubtful.json()["code"], &json!("in_doubt"));
     std::fs::remove_file(scene.record("left")).unwrap();
     let vanished = scene.validate("left.bin", &[]);
     assert_verdict(&vanished, "records", "reject", "no longer exists: its record was removed");
@@ -259,7 +258,8 @@ fn plans_of_others_expired_used_or_damaged() {
     let aside = scene.path().join("key");
     std::fs::rename(&key, &aside).unwrap();
     let foreign = scene.validate("left.bin", &[]);
-    assert_eq!((foreign.code, &foreign.json()["code"]), (5, &json!("unauthentic")));
+    assert_eq!(foreign.code, 5);
+    assert_eq!(&foreign.json()["code"], &json!("unauthentic"));
     assert_verdict(&foreign, "authenticity", "reject", "was signed with the key");
     // The plan is not trusted, so no provider is run for it. The other checks are still shown.
     assert_verdict(&foreign, "resources", "not_checked", "not read again");
@@ -358,10 +358,8 @@ fn outputs_of_another_estate_are_read_again_path_by_path() {
     assert_verdict(&moved, "upstream", "reject", "has changed since");
     let upstream_verdict = verdict(&moved, "upstream");
     assert_eq!(upstream_verdict["path"], ".outputs.subnet.id");
-    assert_eq!(
-        (&upstream_verdict["planned"], &upstream_verdict["actual"]),
-        (&json!("\"subnet-1\""), &json!("\"subnet-2\""))
-    );
+    assert_eq!(&upstream_verdict["planned"], &json!("\"subnet-1\""));
+    assert_eq!(&upstream_verdict["actual"], &json!("\"subnet-2\""));
     assert_eq!(moved.code, 3);
     let waiver = "-accept-drift=data.terraform_remote_state.net.outputs.subnet.id";
     let waived = validate(&[waiver]);

@@ -75,11 +75,8 @@ async fn absolute_paths_are_copied_as_packages() {
     assert!(fixture.path("root/.terraform/modules/a/in/main.tf").exists(), "links inside stay");
     assert!(outcome.warnings.iter().any(|warning| warning.contains("link out in the package")));
     let again = fixture.again(&outcome, true).await;
-    assert_eq!(
-        (again.progress, again.manifest),
-        (outcome.progress, outcome.manifest),
-        "the same once more"
-    );
+    assert_eq!(again.progress, outcome.progress, "the same once more");
+    assert_eq!(again.manifest, outcome.manifest, "the same once more");
 }
 
 #[tokio::test]

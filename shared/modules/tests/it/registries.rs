@@ -94,7 +94,8 @@ async fn a_version_that_will_do_stays_until_it_is_upgraded() {
     fixture.write("root/main.tf", &main.replace("1.2.0", ">= 1.0"));
     server.take_visits();
     let again = fixture.again(&first, false).await;
-    assert_eq!((again.progress.len(), again.manifest.clone()), (0, first.manifest.clone()));
+    assert_eq!(again.progress.len(), 0);
+    assert_eq!(again.manifest.clone(), first.manifest.clone());
     assert!(server.take_visits().is_empty(), "nothing is asked");
     assert!(fixture.again(&first, true).await.manifest.contains("\"Version\":\"1.10.0\""));
     fixture.write("root/main.tf", &main.replace("1.2.0", "> 1.2.0"));

@@ -46,7 +46,8 @@ host "localhost:8443" {
     assert_eq!(token(&config, "xn--mnchen-3ya.example").as_deref(), Some("two"));
     assert_eq!(token(&config, "example.com:8443"), None);
     let helper = config.credentials_helper.as_ref().unwrap();
-    assert_eq!((&*helper.name, &helper.args[..]), ("vault", &["--verbose".to_owned()][..]));
+    assert_eq!(&*helper.name, "vault");
+    assert_eq!(&helper.args[..], &["--verbose".to_owned()][..]);
     assert_eq!(config.hosts.len(), 1);
     assert!(!format!("{config:?}").contains("one\""), "tokens are not printed");
     for text in ["credentials \"a b\" {\n}\n", "host { services = 1 }"] {
@@ -60,7 +61,8 @@ fn what_login_commands_write() {
     let config = parse_as("credentials.tfrc.json", text).unwrap();
     let helper = r#"{"credentials_helper": {"vault": {"args": ["-x"]}}}"#;
     let helper = parse_as("a.tfrc.json", helper).unwrap().credentials_helper.unwrap();
-    assert_eq!((&*helper.name, helper.args.len()), ("vault", 1));
+    assert_eq!(&*helper.name, "vault");
+    assert_eq!(helper.args.len(), 1);
     assert_eq!(token(&config, "app.terraform.io").as_deref(), Some("mine"));
     assert_eq!(config.plugin_cache_dir.unwrap(), Path::new("/home/me/c"));
     assert!(

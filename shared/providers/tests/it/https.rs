@@ -97,10 +97,12 @@ async fn too_much_is_not_taken_and_too_little_is_an_error() {
     }
     let mut into = Vec::new();
     let answer = client.download(get(&site.url("/large")), 1000, &mut into).await.unwrap();
-    assert_eq!((*answer.body(), into.len()), (1000, 1000));
+    assert_eq!(*answer.body(), 1000);
+    assert_eq!(into.len(), 1000);
     let mut into = Vec::new();
     let answer = client.download(get(&site.url("/nothing")), 1000, &mut into).await.unwrap();
-    assert_eq!((answer.status().as_u16(), into.len()), (404, 0));
+    assert_eq!(answer.status().as_u16(), 404);
+    assert_eq!(into.len(), 0);
 }
 
 #[tokio::test]

@@ -175,7 +175,8 @@ mod tests {
         pace.turn().await.throttled();
         pace.turn().await.throttled();
         pace.turn().await.throttled();
-        assert_eq!((pace.allowed(), pace.permits.available_permits()), (1, 1));
+        assert_eq!(pace.allowed(), 1);
+        assert_eq!(pace.permits.available_permits(), 1);
     }
 
     #[tokio::test]
@@ -187,9 +188,11 @@ mod tests {
         for _ in 0..1 + 2 + 3 {
             pace.turn().await.answered();
         }
-        assert_eq!((pace.allowed(), pace.permits.available_permits()), (4, 4));
+        assert_eq!(pace.allowed(), 4);
+        assert_eq!(pace.permits.available_permits(), 4);
         pace.turn().await.answered();
-        assert_eq!((pace.allowed(), pace.permits.available_permits()), (4, 4));
+        assert_eq!(pace.allowed(), 4);
+        assert_eq!(pace.permits.available_permits(), 4);
     }
 
     #[test]

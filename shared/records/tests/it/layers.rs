@@ -26,7 +26,8 @@ async fn counts_are_by_method_and_start_anew() {
     let counts = store.counts();
     assert_eq!(counts.of(Method::PutIfVersion), 2);
     assert_eq!(counts.of(Method::List), 0);
-    assert_eq!((counts.writes(), counts.total()), (3, 4));
+    assert_eq!(counts.writes(), 3);
+    assert_eq!(counts.total(), 4);
     assert_eq!(counts.to_string(), "get 1, put_if_absent 1, put_if_version 2");
     assert_eq!(store.reset(), counts);
     assert_eq!(store.counts().to_string(), "none");
@@ -49,7 +50,9 @@ async fn an_account_says_who_asked_for_what_and_how_often() {
     let repeats: Vec<_> = account.repeats().into_iter().collect();
     assert_eq!(repeats, [((Method::Get, "r/a".into()), 4)]);
     let of = |accessor: &str| account.by_accessor().get(&(accessor.into(), Method::Get)).copied();
-    assert_eq!((of("planning"), of("apply\tand %more\n"), of("")), (Some(3), Some(1), Some(1)));
+    assert_eq!(of("planning"), Some(3));
+    assert_eq!(of("apply\tand %more\n"), Some(1));
+    assert_eq!(of(""), Some(1));
     let site = format!("{}:{line}", file!());
     assert_eq!(&*account.calls[0].site, site);
     assert_eq!(account.by_site()[&(site.into(), Method::Get)], 3);

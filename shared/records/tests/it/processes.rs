@@ -120,7 +120,8 @@ async fn stored(store: &DirectoryStore) -> u64 {
     let listed = store.list("").await.unwrap();
     assert_eq!(listed.len(), 1, "{listed:?}");
     let record = store.get(&key("r/a")).await.unwrap().unwrap();
-    assert_eq!((&listed[0].version, listed[0].size), (&record.version, record.body.len() as u64));
+    assert_eq!(&listed[0].version, &record.version);
+    assert_eq!(listed[0].size, record.body.len() as u64);
     number_of(&record.body)
 }
 

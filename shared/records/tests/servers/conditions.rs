@@ -97,7 +97,8 @@ async fn a_lost_answer_is_settled_by_reading_back() {
         let version = store.put_if_absent(&key("a"), body("mine")).await.unwrap();
         assert_eq!(methods(&proxy), ["PUT", "GET"], "{fate:?}");
         let record = store.get(&key("a")).await.unwrap().unwrap();
-        assert_eq!((record.body, record.version), (body("mine"), version));
+        assert_eq!(record.body, body("mine"));
+        assert_eq!(record.version, version);
     }
 }
 

@@ -115,7 +115,8 @@ async fn a_rule_that_deletes_records_is_taken_out_and_the_others_stay() {
     paste(server, &put, ROOT.0, ROOT.1);
     let contract = contract(&settings);
     let before = finding(&contract, Setting::Lifecycle).await;
-    assert_eq!((before.outcome, before.waivable), (Outcome::Failed, false), "{before:#?}");
+    assert_eq!(before.outcome, Outcome::Failed, "{before:#?}");
+    assert!(!before.waivable, "{before:#?}");
     paste_all(server, &before);
     let after = finding(&contract, Setting::Lifecycle).await;
     assert_eq!(after.outcome, Outcome::Passed, "{after:#?}");
@@ -138,13 +139,15 @@ async fn a_key_that_was_disabled_fails_until_it_is_enabled_again() {
 
     kms.disable_key().key_id(&key).send().await.unwrap();
     let disabled = finding(&contract, Setting::EncryptionKey).await;
-    assert_eq!((disabled.outcome, disabled.waivable), (Outcome::Failed, false), "{disabled:#?}");
+    assert_eq!(disabled.outcome, Outcome::Failed, "{disabled:#?}");
+    assert!(!disabled.waivable, "{disabled:#?}");
     paste_all(server, &disabled);
     assert_eq!(finding(&contract, Setting::EncryptionKey).await.outcome, Outcome::Warned);
 
     kms.schedule_key_deletion().key_id(&key).pending_window_in_days(7).send().await.unwrap();
     let pending = finding(&contract, Setting::EncryptionKey).await;
-    assert_eq!((pending.outcome, pending.waivable), (Outcome::Failed, false), "{pending:#?}");
+    assert_eq!(pending.outcome, Outcome::Failed, "{pending:#?}");
+    assert!(!pending.waivable, "{pending:#?}");
     assert!(pending.found.contains("will be deleted"), "{}", pending.found);
     paste_all(server, &pending);
     assert_eq!(finding(&contract, Setting::EncryptionKey).await.outcome, Outcome::Warned);
@@ -162,7 +165,8 @@ async fn a_key_that_does_not_exist_fails_and_is_replaced_by_a_new_one() {
     paste(server, &put, ROOT.0, ROOT.1);
     let contract = contract(&settings);
     let missing = finding(&contract, Setting::EncryptionKey).await;
-    assert_eq!((missing.outcome, missing.waivable), (Outcome::Failed, false), "{missing:#?}");
+    assert_eq!(missing.outcome, Outcome::Failed, "{missing:#?}");
+    assert!(!missing.waivable, "{missing:#?}");
     paste_all(server, &missing);
     assert_eq!(finding(&contract, Setting::EncryptionKey).await.outcome, Outcome::Warned);
 }
@@ -243,7 +247,8 @@ async fn rules_count_in_every_form_that_a_server_keeps() {
             &format!("--lifecycle-configuration '{rules}'"),
         );
         let result = finding(&contract, Setting::Lifecycle).await;
-        assert_eq!((result.outcome, result.waivable), (outcome, waivable), "{rule}: {result:#?}");
+        assert_eq!(result.outcome, outcome, "{rule}: {result:#?}");
+        assert_eq!(result.waivable, waivable, "{rule}: {result:#?}");
         assert!(result.found.contains(text), "{rule}: {}", result.found);
         if outcome != Outcome::Passed {
             paste_all(server, &result);
@@ -290,7 +295,8 @@ async fn what_was_suspended_or_half_set_fails_until_it_is_mended() {
         (Setting::PublicAccessBlock, "does not have RestrictPublicBuckets."),
     ] {
         let result = finding(&contract, setting).await;
-        assert_eq!((result.outcome, result.waivable), (Outcome::Failed, true), "{result:#?}");
+        assert_eq!(result.outcome, Outcome::Failed, "{result:#?}");
+        assert!(result.waivable, "{result:#?}");
         assert!(result.found.contains(text), "{}", result.found);
         paste_all(server, &result);
         assert_eq!(finding(&contract, setting).await.outcome, Outcome::Passed);
@@ -306,7 +312,8 @@ async fn a_bucket_that_is_missing_fails_until_it_is_made() {
     let missing = contract.check(Access::Write).await;
     assert_eq!(missing.len(), 6);
     for finding in &missing {
-        assert_eq!((finding.outcome, finding.waivable), (Outcome::Failed, false), "{finding:#?}");
+        assert_eq!(finding.outcome, Outcome::Failed, "{finding:#?}");
+        assert!(!finding.waivable, "{finding:#?}");
         assert!(finding.found.contains("There is no bucket"), "{}", finding.found);
     }
     paste_all(server, &missing[0]);
@@ -388,7 +395,8 @@ async fn a_key_that_an_identity_may_not_look_at_is_unreadable_until_it_may() {
     let connection = S3Connection::new(settings, &sdk).unwrap();
     let contract = BucketContract::new(connection, Prefixes::new(["team-a/"], ["artifacts/"]));
     let denied = finding(&contract, Setting::EncryptionKey).await;
-    assert_eq!((denied.outcome, denied.waivable), (Outcome::Unreadable, true), "{denied:#?}");
+    assert_eq!(denied.outcome, Outcome::Unreadable, "{denied:#?}");
+    assert!(denied.waivable, "{denied:#?}");
     assert!(denied.found.contains("is not allowed to use the KMS key"), "{}", denied.found);
     assert!(denied.found.contains("kms:DescribeKey"), "{}", denied.found);
     paste_all(server, &denied);

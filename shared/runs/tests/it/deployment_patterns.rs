@@ -39,10 +39,8 @@ fn an_estate_gets_the_most_specific_of_its_settings() {
     let dev = &deployment.estates["app-dev"];
     let prod = &deployment.estates["app-prod"];
     assert_eq!(dev.apply.role.as_deref(), Some("dev-writer"));
-    assert_eq!(
-        (prod.plan.role.as_deref(), prod.apply.role.as_deref()),
-        (Some("prod-reader"), Some("admin"))
-    );
+    assert_eq!(prod.plan.role.as_deref(), Some("prod-reader"));
+    assert_eq!(prod.apply.role.as_deref(), Some("admin"));
     assert_eq!(
         [dev, prod].map(|estate| estate.approvals.as_ref().unwrap().required),
         [false, true]

@@ -127,7 +127,8 @@ fn stopping_a_run_ends_its_wait_or_starts_it() {
     assert_eq!(after(&[waits.clone(), superseded()]).effect, wake(Stop::Superseded));
     assert_eq!(after(&[cancelled()]).effect, Some(Effect::Start(deploy().reference())));
     let approved = after(&[waits, Event::Approved, superseded()]);
-    assert_eq!((approved.state.is_stopped(), approved.effect), (false, None));
+    assert!(!approved.state.is_stopped());
+    assert_eq!(approved.effect, None);
 }
 
 #[test]
@@ -143,7 +144,8 @@ fn a_failure_keeps_its_most_specific_reason() {
     let rejected =
         Event::Planned { changes, result: PlanResult::Rejected { code: "policy".into() } };
     let state = after(&[rejected, reported(Outcome::Failed, Some("States.Timeout"))]).state;
-    assert_eq!((state.status(), state.progress.code.as_deref()), (Status::Failed, Some("policy")));
+    assert_eq!(state.status(), Status::Failed);
+    assert_eq!(state.progress.code.as_deref(), Some("policy"));
     assert_eq!(
         after(&[reported(Outcome::Failed, Some("cancelled"))]).state.status(),
         Status::Cancelled

@@ -456,7 +456,8 @@ async fn a_stale_run_is_planned_again_once_with_its_options() {
     let service = fixture.push("service", "c1").await;
     fixture.end_with_code(&network, Status::Rejected, "stale").await;
     let [again] = fixture.started("c1", ["network"]).await;
-    assert_eq!((&again.options, &again.source), (&network.options, &network.source));
+    assert_eq!(&again.options, &network.options);
+    assert_eq!(&again.source, &network.source);
     assert_eq!(fixture.check(&service).await, OrderAnswer::Waiting);
     fixture.end_with_code(&again, Status::Rejected, "stale").await;
     fixture.started("c1", []).await;

@@ -31,9 +31,11 @@ async fn an_objection_of_a_mandatory_policy_ends_the_run_before_anybody_is_asked
         let run = scene.begin(run, mode).await;
         let run = success(scene.fetch(&run, FILES).await);
         let Answer::Rejected { run, code } = scene.plan(&run).await else { panic!("it goes on") };
-        assert_eq!((code.as_str(), &run.plan), ("policy", &None), "no plan is kept");
+        assert_eq!(code.as_str(), "policy", "no plan is kept");
+        assert_eq!(&run.plan, &None, "no plan is kept");
         let report = scene.report(&run, Outcome::Rejected, Some(&code)).await;
-        assert_eq!((report.status, report.code.as_deref()), (Status::Rejected, Some("policy")));
+        assert_eq!(report.status, Status::Rejected);
+        assert_eq!(report.code.as_deref(), Some("policy"));
         let next = report.details.as_ref().unwrap().next.as_ref().unwrap();
         assert!(next.commands.is_empty(), "the same commit is objected to again: {next:?}");
         assert_eq!(report.changes.unwrap().add, 2);

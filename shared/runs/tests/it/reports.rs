@@ -272,11 +272,15 @@ fn sweep(estates: usize) -> SweepReport {
 #[test]
 fn a_sweep_names_what_differs_first_and_fits_into_a_message() {
     let small = sweep(6);
-    assert_eq!((small.estates, small.drifted, small.not_checked, small.left_out), (6, 2, 2, 0));
+    assert_eq!(small.estates, 6);
+    assert_eq!(small.drifted, 2);
+    assert_eq!(small.not_checked, 2);
+    assert_eq!(small.left_out, 0);
     let estates: Vec<&str> = small.looks.iter().map(|look| look.estate.as_str()).collect();
     assert_eq!(estates, ["estate-00002", "estate-00005", "estate-00001", "estate-00004"]);
     let large = sweep(30_000);
-    assert_eq!((large.drifted, large.not_checked), (10_000, 10_000));
+    assert_eq!(large.drifted, 10_000);
+    assert_eq!(large.not_checked, 10_000);
     assert_eq!(large.left_out + large.looks.len(), 20_000);
     assert!(large.looks.iter().all(|look| look.look.outcome == DriftOutcome::Drifted));
     // The size limit of an SNS message.

@@ -76,10 +76,12 @@ async fn the_same_run_begins_once() {
     let (states, clock) = states();
     let author = Author::Login("ada".into());
     let (first, begun) = states.begin(new("r1", "network", author.clone())).await.unwrap();
-    assert_eq!((begun, first.status), (Begun::New, Status::Requested));
+    assert_eq!(begun, Begun::New);
+    assert_eq!(first.status, Status::Requested);
     clock.advance(60);
     let (again, begun) = states.begin(new("r1", "network", author)).await.unwrap();
-    assert_eq!((begun, &again), (Begun::Repeated, &first));
+    assert_eq!(begun, Begun::Repeated);
+    assert_eq!(&again, &first);
 }
 
 #[tokio::test]

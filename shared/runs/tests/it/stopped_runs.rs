@@ -82,7 +82,8 @@ async fn a_run_that_begins_a_day_late_changes_nothing_and_says_how_to_go_on() {
         assert_eq!(code, "late");
         // Only the first step checks the run's age.
         let report = scene.report(&run, Outcome::Failed, Some(&code)).await;
-        assert_eq!((report.status, report.code.as_deref()), (Status::Failed, Some("late")));
+        assert_eq!(report.status, Status::Failed);
+        assert_eq!(report.code.as_deref(), Some("late"));
         let comment_text = comment(&report);
         assert!(
             comment_text.contains("plumb -estate=network submit")

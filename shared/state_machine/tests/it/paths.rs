@@ -367,7 +367,8 @@ async fn every_state_is_visited_and_every_end_is_reported() {
     let script = Script::new(&[("delivery", &[fine()])]);
     let reply = process(&store(), &script, fast_forward_clock());
     reply.executions.start("c1", &json!({"delivery": {"at": LATER}})).await.unwrap();
-    assert_eq!((reply.visited.ended("c1").await.as_str(), script.times("delivery")), ("Done", 1));
+    assert_eq!(reply.visited.ended("c1").await.as_str(), "Done");
+    assert_eq!(script.times("delivery"), 1);
     reply.executions.stop().await;
     visited.extend(reply.visited.all());
     let waiting = Behaviour::Answers(json!({"answer": "waiting", "until": LATER}));

@@ -358,7 +358,9 @@ fn the_board_knows_what_waits_for_what() {
     apply("went", Action::Delete, Some("no"));
     assert_eq!(waits(), [waiting_on("test_thing.c", &["test_thing.b"])]);
     let now = board.progressing().unwrap();
-    assert_eq!((now.done, now.failed, now.to_begin), (2, 1, 3));
+    assert_eq!(now.done, 2);
+    assert_eq!(now.failed, 1);
+    assert_eq!(now.to_begin, 3);
     board.end();
     assert_eq!(board.progressing(), None);
 }

@@ -34,7 +34,8 @@ override_data {
     let scene =
         Scene::new(&[("main.tf", "resource \"terraform_data\" \"a\" {}"), ("a.tftest.hcl", tests)]);
     let output = scene.run(&["test", "-no-color"]);
-    assert_eq!((output.code, output.stdout.as_str()), (1, ""));
+    assert_eq!(output.code, 1);
+    assert_eq!(output.stdout.as_str(), "");
     let printed = flat(&output.stderr);
     for expected in [
         "Blocks of type \"foo\" are not expected here.",

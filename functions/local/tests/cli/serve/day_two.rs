@@ -69,7 +69,8 @@ fn each_operation_is_approved_applied_and_journalled() {
     let found = search("terraform_data");
     let lines: Vec<Vec<&str>> = found.lines().map(|line| line.split("  ").collect()).collect();
     assert_eq!(lines[0][..2], ["app", "terraform_data.a"], "{found}");
-    assert_eq!((lines[1][1], lines[1][3]), ("terraform_data.b", "(removed)"), "{found}");
+    assert_eq!(lines[1][1], "terraform_data.b", "{found}");
+    assert_eq!(lines[1][3], "(removed)", "{found}");
     assert_eq!(search(lines[0][2]).lines().count(), 1);
     assert_eq!(search("a b&c=d"), "No resource matches.\n");
 

@@ -65,7 +65,8 @@ fn a_first_push_and_later_ones_are_applied_in_order() {
     team.push(&[("network", &network("new", "b")), ("service", &reader("three", "database"))]);
     team.apply("network");
     team.apply("service");
-    assert_eq!((team.runs("database").len(), team.runs("service").len()), (2, 3));
+    assert_eq!(team.runs("database").len(), 2);
+    assert_eq!(team.runs("service").len(), 3);
 }
 
 #[test]

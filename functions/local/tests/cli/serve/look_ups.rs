@@ -129,7 +129,8 @@ fn all_estates_are_submitted_in_their_order() {
     let team = Team::new(&estates);
     team.commit(&[("network", "invalid {"), ("app", TWO)]);
     let failed = plumb(&team, "grace", &["submit", "-all", "-apply", "-json"]);
-    assert_eq!((failed.code, &failed.json()["not_started"]), (1, &json!(["app"])));
+    assert_eq!(failed.code, 1);
+    assert_eq!(&failed.json()["not_started"], &json!(["app"]));
     assert_eq!(team.runs("app"), [Value::Null; 0]);
 
     // After the failed run, that deployment would start its own runs for the next commit.

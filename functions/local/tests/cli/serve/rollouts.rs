@@ -56,7 +56,8 @@ fn a_commit_is_approved_once_for_each_stage() {
         assert!(table.contains(row), "{row}: {table}");
     }
     let partial = plumb(&team, "rita", &["rollout", "-json"], "").json();
-    assert_eq!((&partial["hidden"], partial["estates"].as_array().unwrap().len()), (&json!(2), 1));
+    assert_eq!(&partial["hidden"], &json!(2));
+    assert_eq!(partial["estates"].as_array().unwrap().len(), 1);
     plumb(&team, "ada", &["rollout", "-approve"], "yes\n").assert_refused("Nothing to approve");
     plumb(&team, "grace", &["rollout", "-approve"], "no\n").assert_refused("No run was changed");
     plumb(&team, "grace", &["rollout", &"f".repeat(40)], "").assert_refused("ffffff");

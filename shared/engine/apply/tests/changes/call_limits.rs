@@ -41,7 +41,8 @@ fn refreshes_of_a_quick_cloud_grow_to_a_bound_and_changes_do_not() {
     let text = many(BUCKET, 200) + &many(ROLE, 200);
     let (applied, planned, _) = calls(with(RefreshConcurrency::Adaptive), &text, |_| ());
     assert_eq!(most_at_once(&applied), 10);
-    assert_eq!((planned.len(), most_at_once(&planned)), (400, 64));
+    assert_eq!(planned.len(), 400);
+    assert_eq!(most_at_once(&planned), 64);
     assert_eq!(most_at_once(calls_for_type(&planned, BUCKET)), 32);
 }
 

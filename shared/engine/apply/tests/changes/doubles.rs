@@ -154,7 +154,8 @@ async fn what_is_given_counts_in_every_nested_object() {
     let data = ((ResourceMode::Data, "test_thing"), given(data, false));
     let outputs = estate(mocked(&[thing, data])).apply(TEXT).await.outputs.unwrap();
     let a = &outputs["a"];
-    assert_eq!((text(a, &["id"]).as_str(), text(a, &["name"]).as_str()), ("fixed", "a"));
+    assert_eq!(text(a, &["id"]).as_str(), "fixed");
+    assert_eq!(text(a, &["name"]).as_str(), "a");
     assert_eq!(a.attribute("revision"), Some(Value::number(5_i64)));
     assert_eq!(text(a, &["tags", "a"]), "b");
     assert_eq!(text(a, &["nested", "k", "computed"]), "given");
@@ -181,7 +182,8 @@ async fn values_may_be_known_while_planning_and_stay_what_they_are() {
         .find(|change| change.address.resource.ty.as_ref() == "test_thing")
         .unwrap();
     let zone = text(&planned.after, &["zone"]);
-    assert_eq!((text(&planned.after, &["id"]).as_str(), zone.len()), ("fixed", 8));
+    assert_eq!(text(&planned.after, &["id"]).as_str(), "fixed");
+    assert_eq!(zone.len(), 8);
     let outputs = estate.apply(TEXT).await.outputs.unwrap();
     assert_eq!(text(&outputs["a"], &["zone"]), zone);
 }

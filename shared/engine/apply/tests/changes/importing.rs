@@ -20,7 +20,8 @@ async fn an_object_is_recorded_though_nothing_changes() {
     let imports: Vec<_> = plan.imports.iter().map(|(a, id)| (a.to_string(), id.clone())).collect();
     assert_eq!(imports, [("terraform_data.a".to_owned(), ImportKey::Id("known".into()))]);
     let applied = estate.apply(TEXT).await;
-    assert_eq!((applied.summary.import, applied.summary.add), (1, 0));
+    assert_eq!(applied.summary.import, 1);
+    assert_eq!(applied.summary.add, 0);
     let state = estate.state();
     let recorded = &state.instances[&"terraform_data.a".parse().unwrap()];
     assert!(recorded.current.as_ref().unwrap().attributes.contains("\"known\""));
@@ -34,7 +35,8 @@ async fn an_object_is_imported_and_changed_at_once() {
     let text = TEXT.replace("{}", "{ input = 1 }");
     assert_eq!(actions(&estate.plan(&text).await), ["terraform_data.a Update"]);
     let applied = estate.apply(&text).await;
-    assert_eq!((applied.summary.import, applied.summary.change), (1, 1));
+    assert_eq!(applied.summary.import, 1);
+    assert_eq!(applied.summary.change, 1);
     let text = estate.plan(&text).await;
     assert!(text.changes.is_empty());
 }

@@ -41,7 +41,8 @@ async fn create_update_nothing_delete() {
     let plan = estate.plan(text).await;
     assert_eq!(actions(&plan), ["terraform_data.a Create", "terraform_data.b Create"]);
     let applied = estate.apply(text).await;
-    assert_eq!((applied.summary.add, applied.summary.destroy), (2, 0));
+    assert_eq!(applied.summary.add, 2);
+    assert_eq!(applied.summary.destroy, 0);
     let outputs = applied.outputs.unwrap();
     assert_eq!(outputs.get("o"), Some(&Value::string("one")));
     let plan = estate.plan(text).await;
@@ -112,10 +113,9 @@ async fn replacement_in_both_orders() {
             ]
         );
         let applied = estate.apply(&changed).await;
-        assert_eq!(
-            (applied.summary.add, applied.summary.change, applied.summary.destroy),
-            (1, 1, 1)
-        );
+        assert_eq!(applied.summary.add, 1);
+        assert_eq!(applied.summary.change, 1);
+        assert_eq!(applied.summary.destroy, 1);
         let a = "terraform_data.a".parse().unwrap();
         let old = &before.instances[&a];
         let new = &estate.state().instances[&a];

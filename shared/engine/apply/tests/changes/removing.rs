@@ -33,7 +33,8 @@ async fn an_object_is_forgotten_and_named() {
     assert_eq!(warning.summary, "Some objects will no longer be managed by Plumbline");
     assert!(warning.detail.contains("\n - terraform_data.a\n"), "{}", warning.detail);
     let applied = estate.apply(&text).await;
-    assert_eq!((applied.summary.destroy, applied.summary.forget), (0, 1));
+    assert_eq!(applied.summary.destroy, 0);
+    assert_eq!(applied.summary.forget, 1);
     assert_eq!(estate.state().instances.len(), 1);
 }
 
@@ -42,7 +43,8 @@ async fn an_object_is_destroyed_where_the_block_says_so() {
     let estate = TestEstate::new();
     estate.apply(BEFORE).await;
     let applied = estate.apply(&removed(true)).await;
-    assert_eq!((applied.summary.destroy, applied.summary.forget), (1, 0));
+    assert_eq!(applied.summary.destroy, 1);
+    assert_eq!(applied.summary.forget, 0);
 }
 
 #[tokio::test]
@@ -63,7 +65,8 @@ async fn a_module_is_forgotten_with_all_that_it_holds() {
         }
     "#;
     let applied = estate.apply(after).await;
-    assert_eq!((applied.summary.destroy, applied.summary.forget), (0, 2));
+    assert_eq!(applied.summary.destroy, 0);
+    assert_eq!(applied.summary.forget, 2);
     assert!(estate.state().is_empty());
 }
 
@@ -119,7 +122,8 @@ async fn a_change_waits_for_the_deletion_behind_a_deleted_dependency() {
     estate.apply(&(first(1) + chain)).await;
     let text = first(0) + r#"resource "terraform_data" "c" {}"#;
     let (_, applied, _) = estate.apply_in(&[("main.tf", &text)], &[], PlanMode::Normal).await;
-    assert_eq!((applied.summary.change, applied.summary.destroy), (0, 1));
+    assert_eq!(applied.summary.change, 0);
+    assert_eq!(applied.summary.destroy, 1);
 }
 
 #[tokio::test]

@@ -133,7 +133,9 @@ async fn what_stays_as_it_is_after_all_is_not_changed() {
     assert!(actions(&plan).contains(&"terraform_data.b Update".to_owned()), "{plan:#?}");
     let applied = estate.apply_with(&[("main.tf", text)], &[], options).await;
     let summary = applied.summary;
-    assert_eq!((summary.add, summary.change, summary.destroy), (1, 0, 1));
+    assert_eq!(summary.add, 1);
+    assert_eq!(summary.change, 0);
+    assert_eq!(summary.destroy, 1);
     assert!(actions(&estate.plan(text).await).is_empty());
 }
 

@@ -57,7 +57,8 @@ async fn what_is_not_planned_stays_recorded() {
     let targets = ["terraform_data.other[0]".parse().unwrap()].to_vec();
     let options = PlanOptions { targets, ..PlanOptions::default() };
     let applied = estate.apply_with(&[("main.tf", text)], &[], options).await;
-    assert_eq!((applied.summary.change, applied.summary.destroy), (1, 0));
+    assert_eq!(applied.summary.change, 1);
+    assert_eq!(applied.summary.destroy, 0);
     let state = estate.state();
     assert_eq!(state.instances.len(), 5);
     assert_eq!(state.outputs["of_b"].value, Value::string("a"));
@@ -114,7 +115,8 @@ async fn the_old_object_of_a_replaced_dependency_stays_deposed() {
         let targets = vec![target("listener[0]"), target(also)];
         let options = PlanOptions { targets, ..PlanOptions::default() };
         let applied = estate.apply_with(&[("main.tf", &changed)], &[], options).await;
-        assert_eq!((applied.summary.add, applied.summary.destroy), (2, deleted), "{also}");
+        assert_eq!(applied.summary.add, 2, "{also}");
+        assert_eq!(applied.summary.destroy, deleted, "{also}");
         assert_eq!(estate.apply(&changed).await.summary.destroy, 2 - deleted, "{also}");
     }
 }

@@ -171,7 +171,8 @@ fn a_destroy_refreshes_its_targets_and_their_dependencies() {
         cloud.state().gone.insert(gone.into());
         let counts =
             cloud.run(applied(&estate, &[("main.tf", text)], destroying("aws_s3_thing.b")));
-        assert_eq!((counts[2], estate.state().instances.len()), (destroyed, remaining), "{gone}");
+        assert_eq!(counts[2], destroyed, "{gone}");
+        assert_eq!(estate.state().instances.len(), remaining, "{gone}");
     }
 }
 

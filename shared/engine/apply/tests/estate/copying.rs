@@ -44,7 +44,8 @@ async fn everything_is_copied_and_only_the_copy_is_open() {
     assert_eq!(from.copy_to(&to).await.unwrap(), Some(RECORDS.len()));
     assert_eq!(bodies(&old).await, bodies(&new).await);
     let after = to.read_header().await.unwrap().unwrap();
-    assert_eq!((after.lineage, after.serial), (before.lineage, before.serial));
+    assert_eq!(after.lineage, before.lineage);
+    assert_eq!(after.serial, before.serial);
     let refused = from.read_header().await;
     assert!(is_sealed(&refused), "{refused:?}");
     assert!(is_sealed(&from.create_if_absent().await));

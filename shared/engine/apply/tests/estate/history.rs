@@ -99,7 +99,8 @@ async fn runs_that_interleave_each_get_the_state_at_their_own_end() {
     let slow = log.state_at("slow").unwrap();
     assert_eq!(ids(&quick.state), ["slow", "quick"]);
     assert_eq!(ids(&slow.state), ["end", "quick"]);
-    assert_eq!((quick.concurrent.len(), slow.concurrent.len()), (1, 0));
+    assert_eq!(quick.concurrent.len(), 1);
+    assert_eq!(slow.concurrent.len(), 0);
     assert_eq!(slow.state.serial, header.serial);
     assert_eq!(ids_at(&estate, "before-slow").await.unwrap(), ["first"; 2]);
 }
@@ -120,7 +121,8 @@ async fn the_cost_follows_the_change_and_not_the_estate_or_the_history() {
     let reading = estate.read().await.unwrap();
     store.reset();
     assert!(estate.vanished(&reading).await.unwrap().is_empty());
-    assert_eq!((store.counts().of(Method::Get), store.counts().of(Method::List)), (0, 0));
+    assert_eq!(store.counts().of(Method::Get), 0);
+    assert_eq!(store.counts().of(Method::List), 0);
 
     let key = estate.keys().instance(&address("test_thing.r7")).unwrap();
     store.delete(&key, &store.get(&key).await.unwrap().unwrap().version).await.unwrap();

@@ -134,7 +134,8 @@ async fn provisioners_that_died_are_no_doubt_and_the_object_stays_tainted() {
     let after = fixture.reading().await;
     let was = &before.records[&address(A)];
     let is = &after.records[&address(A)];
-    assert_eq!((&is.doubt, &is.revision), (&None, &was.revision));
+    assert_eq!(&is.doubt, &None);
+    assert_eq!(&is.revision, &was.revision);
     assert_eq!(status(&after), Some(ObjectStatus::Tainted));
 
     // A late result from the invocation that was taken over leaves no object for the user to look
@@ -159,7 +160,8 @@ async fn a_transaction_that_ends_without_a_result_counts_them_as_failed() {
     let facts = &reading.records[&address(A)];
     assert_eq!(facts.doubt, None);
     let claim = facts.claim.as_ref().unwrap();
-    assert_eq!((claim.state, claim.failed), (ClaimState::Done, true));
+    assert_eq!(claim.state, ClaimState::Done);
+    assert!(claim.failed);
     assert_eq!(status(&reading), Some(ObjectStatus::Tainted));
 }
 

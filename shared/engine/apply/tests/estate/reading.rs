@@ -20,7 +20,8 @@ async fn an_estate_without_records_has_no_lineage_until_first_contact() {
     // A second client's first use finds the estate that the first one created.
     let other = estate_with(store, clock(), 9).create_if_absent().await.unwrap();
     assert_eq!(created.lineage, other.lineage);
-    assert_eq!((other.serial, other.under_way.len()), (0, 0));
+    assert_eq!(other.serial, 0);
+    assert_eq!(other.under_way.len(), 0);
     let reading = estate.read().await.unwrap();
     assert_eq!(reading.state.lineage, Some(created.lineage));
 }

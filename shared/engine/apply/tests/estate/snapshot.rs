@@ -106,7 +106,8 @@ async fn an_estate_that_arrives_without_an_apply_has_a_snapshot() {
     source.estate(5).copy_to(&copied.estate(6)).await.unwrap();
     for arrived in [migrated, pushed, copied] {
         let reading = arrived.estate(7).read().await.unwrap();
-        assert_eq!((reading.state.instances.len(), reading.fetched), (20, 0));
+        assert_eq!(reading.state.instances.len(), 20);
+        assert_eq!(reading.fetched, 0);
     }
 }
 
@@ -248,7 +249,9 @@ async fn looking_back_after_600_runs_takes_at_most_60_requests() {
     let mut selection = Selection::default();
     selection.add("test_thing.a[0]").unwrap();
     let points = outline.points(&Selection::default());
-    assert_eq!((points.len(), outline.points(&selection).len(), requests()), (608, 50, 14));
+    assert_eq!(points.len(), 608);
+    assert_eq!(outline.points(&selection).len(), 50);
+    assert_eq!(requests(), 14);
 
     estate.read().await.unwrap();
     let fixed = requests() + 8;
@@ -256,7 +259,8 @@ async fn looking_back_after_600_runs_takes_at_most_60_requests() {
         let past = estate.past_state(&points[run - 1].name).await.unwrap();
         let last = &past.state.instances[&address(&format!("test_thing.a[{}]", run % 12))];
         assert!(last.same_objects(&instance(&format!("p{run}-{}", run % 12))));
-        assert_eq!((past.state.instances.len(), requests()), (12, fixed + changed_since));
+        assert_eq!(past.state.instances.len(), 12);
+        assert_eq!(requests(), fixed + changed_since);
     }
 }
 

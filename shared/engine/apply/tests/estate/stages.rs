@@ -354,7 +354,8 @@ async fn the_snapshot_costs_one_request_where_nothing_moved() {
     let before = estate.read().await.unwrap();
     store.reset();
     let verdict = one(check_snapshot(&estate, &before).await);
-    assert_eq!((verdict.stage, verdict.outcome), (Stage::Snapshot, Outcome::Pass));
+    assert_eq!(verdict.stage, Stage::Snapshot);
+    assert_eq!(verdict.outcome, Outcome::Pass);
     assert_eq!(store.counts().total(), 1);
     let run = executing(&estate, "p9").await;
     let verdict = one(check_snapshot(&estate, &before).await);

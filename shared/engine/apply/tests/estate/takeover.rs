@@ -306,7 +306,8 @@ async fn what_is_left_and_nobody_can_go_on_with_is_taken_over_at_once() {
         let mut next = undecided(&ours, request("p2", "r2")).await;
         let verdicts = next.claim(members, Some(&logging)).await.unwrap();
         let codes: Vec<_> = verdicts.iter().map(|verdict| verdict.code).collect();
-        assert_eq!((codes, logging.0.into_inner().unwrap()), (refused, quiet), "{digest}");
+        assert_eq!(codes, refused, "{digest}");
+        assert_eq!(logging.0.into_inner().unwrap(), quiet, "{digest}");
         next.put_off().await.unwrap();
     }
 }

@@ -69,7 +69,8 @@ async fn the_estate_says_what_the_file_said() {
     assert_eq!(estate.take_over(&state(), "file", &principal()).await.unwrap(), Some(3));
     let reading = estate.read().await.unwrap();
     let header = reading.header.unwrap();
-    assert_eq!((&*header.lineage.0, header.serial), ("theirs", 7));
+    assert_eq!(&*header.lineage.0, "theirs");
+    assert_eq!(header.serial, 7);
     let text = |state: &State| String::from_utf8(state_file::write(state, "").unwrap()).unwrap();
     assert_eq!(text(&reading.state), text(&state()));
     assert_eq!(estate.take_over(&state(), "file", &principal()).await.unwrap(), None);

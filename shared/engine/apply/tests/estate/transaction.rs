@@ -32,13 +32,15 @@ async fn a_plan_is_used_once() {
     let again = Transaction::begin(&estate, request("p1", "r2")).await;
     assert!(matches!(again, Err(TransactionError::Busy { until, .. }) if until == NOW + 60));
     let header = run.commit().await.unwrap();
-    assert_eq!((header.serial, header.under_way.len()), (2, 0));
+    assert_eq!(header.serial, 2);
+    assert_eq!(header.under_way.len(), 0);
     let error = Transaction::begin(&estate, request("p1", "r2")).await.err().unwrap();
     let text = error.to_string();
     assert!(text.contains("run-p1 (ada); its status is done"), "{text}");
     assert!(text.contains("plumb plan"), "{text}");
     let stored = Transaction::find(&estate, &plan).await.unwrap().unwrap();
-    assert_eq!((stored.phase, stored.attempt), (Phase::Done, 1));
+    assert_eq!(stored.phase, Phase::Done);
+    assert_eq!(stored.attempt, 1);
 }
 
 #[tokio::test]
@@ -57,7 +59,8 @@ async fn a_live_lease_answers_busy_and_a_dead_one_is_taken_over() {
     assert!(matches!(late, Err(TransactionError::TakenOver { .. })));
     let next = next.execute(reading, None).await.unwrap();
     let stored = Transaction::find(&estate, &PlanId::from_stored("p1")).await.unwrap().unwrap();
-    assert_eq!((stored.attempt, stored.phase), (2, Phase::Executing));
+    assert_eq!(stored.attempt, 2);
+    assert_eq!(stored.phase, Phase::Executing);
     assert!(next.commit().await.unwrap().under_way.is_empty());
 }
 
@@ -228,7 +231,8 @@ async fn many_transactions_raise_the_serial_together() {
         task.await.unwrap();
     }
     let header = estate_with(store, clock(), 99).read_header().await.unwrap().unwrap();
-    assert_eq!((header.serial, header.under_way.len()), (16, 0));
+    assert_eq!(header.serial, 16);
+    assert_eq!(header.under_way.len(), 0);
 }
 
 /// A clock that advances only during sleeps, up to a limit that the test sets.

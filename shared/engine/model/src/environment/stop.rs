@@ -332,10 +332,13 @@ mod tests {
         let stop = Stop::new();
         let clock = TestClock::default();
         let changes = stop.for_changes();
-        assert_eq!((stop.request(), changes.level()), (StopLevel::Graceful, StopLevel::Draining));
-        assert_eq!((stop.request(), changes.level()), (StopLevel::Hard, StopLevel::Graceful));
+        assert_eq!(stop.request(), StopLevel::Graceful);
+        assert_eq!(changes.level(), StopLevel::Draining);
+        assert_eq!(stop.request(), StopLevel::Hard);
+        assert_eq!(changes.level(), StopLevel::Graceful);
         changes.abandon_when_cancelled(&clock).await;
-        assert_eq!((changes.level(), clock.elapsed()), (StopLevel::Hard, CANCELLING));
+        assert_eq!(changes.level(), StopLevel::Hard);
+        assert_eq!(clock.elapsed(), CANCELLING);
     }
 
     #[test]

@@ -164,7 +164,8 @@ fn where_constants_are_wanted_strings_are_texts() {
     let scope = Constants::new();
     let body = parse(&scope, r#"{"a": "${var.n}"}"#);
     let (value, errors) = constant(&body.attributes[0].expression);
-    assert_eq!((value, errors.has_errors()), (Value::string("${var.n}"), false));
+    assert_eq!(value, Value::string("${var.n}"));
+    assert!(!errors.has_errors());
 }
 
 /// The rules of a resource after an override.

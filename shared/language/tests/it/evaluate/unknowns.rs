@@ -26,7 +26,8 @@ fn conditionals_say_what_both_branches_have_in_common() {
     assert_eq!(number.number_min.map(|bound| bound.value.to_string()).as_deref(), Some("1"));
     assert_eq!(number.number_max.map(|bound| bound.value.to_string()).as_deref(), Some("5"));
     let list = refinement("local.bool ? tolist([\"a\"]) : tolist([\"a\", \"b\", \"c\"])");
-    assert_eq!((list.length_min, list.length_max), (Some(1), Some(3)));
+    assert_eq!(list.length_min, Some(1));
+    assert_eq!(list.length_max, Some(3));
     let scope = Constants::new();
     let (value, _, _) = scope.evaluate("local.bool ? var.none : null");
     assert_eq!(value, Value::null(Type::String));

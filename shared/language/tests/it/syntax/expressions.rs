@@ -146,7 +146,8 @@ fn spans_cover_operands_and_brackets() {
     ];
     for (text, start, end) in cases {
         let (tree, _) = expression(text);
-        assert_eq!((tree.span.start, tree.span.end), (start, end), "{text}");
+        assert_eq!(tree.span.start, start, "{text}");
+        assert_eq!(tree.span.end, end, "{text}");
     }
 }
 

@@ -24,8 +24,10 @@ fn blocks_and_attributes_with_their_places() {
     assert_eq!(&*block.type_name, "resource");
     let labels: Vec<_> = block.labels.iter().map(|label| (&*label.text, label.quoted)).collect();
     assert_eq!(labels, [("x", true), ("y", false)]);
-    assert_eq!((block.header_span().start, block.header_span().end), (6, 20));
-    assert_eq!((block.body.span.start, block.body.span.end), (21, 39));
+    assert_eq!(block.header_span().start, 6);
+    assert_eq!(block.header_span().end, 20);
+    assert_eq!(block.body.span.start, 21);
+    assert_eq!(block.body.span.end, 39);
     assert_eq!(block.body.end_span.start, 39);
     assert!(block.body.attribute("b").is_some());
     assert_eq!(&*block.body.blocks[0].type_name, "c");
@@ -58,7 +60,8 @@ fn the_first_of_two_attributes_counts() {
     assert_eq!(parsed.attributes.len(), 1);
     let many: String = (0..100).map(|at| format!("a{} = 1\n", at % 60)).collect();
     let (parsed, diagnostics) = body(many);
-    assert_eq!((parsed.attributes.len(), diagnostics.len()), (60, 40));
+    assert_eq!(parsed.attributes.len(), 60);
+    assert_eq!(diagnostics.len(), 40);
 }
 
 #[test]

@@ -100,7 +100,8 @@ async fn credentials_are_renewed_before_they_expire_and_need_the_token() {
         get(&endpoint, endpoint.token.expose()).await
     };
     let (status, refused) = get(&endpoint, "another").await;
-    assert_eq!((status, &refused["AccessKeyId"]), (403, &Value::Null));
+    assert_eq!(status, 403);
+    assert_eq!(&refused["AccessKeyId"], &Value::Null);
 
     fixture.issue("second");
     assert_eq!(at_minute(1).await.1["AccessKeyId"], "first");

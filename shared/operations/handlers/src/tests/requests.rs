@@ -210,11 +210,8 @@ async fn requests_are_as_few_as_is_promised() {
     let unchanged = plan(&estate(&server, "one").await).await;
     assert!(unchanged.plan().changes.is_empty());
     let cost = Costs::from_server(&server);
-    assert_eq!(
-        (cost.lists, &cost.reads[..]),
-        (PAGES, &UNCHANGED.map(String::from)[..]),
-        "{cost:?}"
-    );
+    assert_eq!(cost.lists, PAGES, "{cost:?}");
+    assert_eq!(&cost.reads[..], &UNCHANGED.map(String::from)[..], "{cost:?}");
     assert!(cost.writes.is_empty() && cost.contract.is_empty(), "{cost:?}");
 
     // An apply writes each changed record three times: to claim it, and before and after its

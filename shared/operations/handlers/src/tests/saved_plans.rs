@@ -202,7 +202,8 @@ async fn an_apply_costs_few_writes_for_each_change_and_no_reads_for_what_stays()
     assert!(counts.writes() <= 3 + 1 + 10, "{counts}");
     // Two bulk reads (to verify, and for the history) and one list (of old transactions to clean
     // up). Only the estate, the transaction and the changed instance are read individually.
-    assert_eq!((counts.of(Method::GetAll), counts.of(Method::List)), (2, 1), "{counts}");
+    assert_eq!(counts.of(Method::GetAll), 2, "{counts}");
+    assert_eq!(counts.of(Method::List), 1, "{counts}");
     assert!(counts.of(Method::Get) <= 11, "{counts}");
 }
 

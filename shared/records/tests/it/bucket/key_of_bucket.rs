@@ -87,7 +87,8 @@ async fn a_key_in_another_state_fails_and_is_never_waived() {
         ("Creating", "in state Creating", "aws kms describe-key "),
     ] {
         let finding = finding(metadata(state), rotation(true)).await;
-        assert_eq!((finding.outcome, finding.waivable), (Outcome::Failed, false), "{state}");
+        assert_eq!(finding.outcome, Outcome::Failed, "{state}");
+        assert!(!finding.waivable, "{state}");
         assert!(finding.found.contains(text), "{state}: {}", finding.found);
         let remedy = finding.remedy.unwrap();
         assert!(remedy.commands[0].starts_with(command), "{state}: {remedy:?}");
@@ -98,7 +99,8 @@ async fn a_key_in_another_state_fails_and_is_never_waived() {
 async fn a_key_that_is_not_found_fails_and_a_denied_one_is_unreadable() {
     let missing = Answer::kms("NotFoundException", "Key does not exist");
     let missing = finding(missing, rotation(true)).await;
-    assert_eq!((missing.outcome, missing.waivable), (Outcome::Failed, false));
+    assert_eq!(missing.outcome, Outcome::Failed);
+    assert!(!missing.waivable);
 
     let denied = Answer::kms(
         "AccessDeniedException",
@@ -109,7 +111,8 @@ async fn a_key_that_is_not_found_fails_and_a_denied_one_is_unreadable() {
         ),
     );
     let denied = finding(denied, rotation(true)).await;
-    assert_eq!((denied.outcome, denied.waivable), (Outcome::Unreadable, true));
+    assert_eq!(denied.outcome, Outcome::Unreadable);
+    assert!(denied.waivable);
     let command = &denied.remedy.unwrap().commands[0];
     assert!(command.starts_with("aws iam put-role-policy --role-name plumb-plan"), "{command}");
 }

@@ -43,7 +43,8 @@ fn assert_passes(rules: &[Rule], prefixes: &Prefixes) {
 #[track_caller]
 fn assert_fails(rules: &[Rule], prefixes: &Prefixes, waivable: bool) -> Finding {
     let finding = judge(rules, prefixes);
-    assert_eq!((finding.outcome, finding.waivable), (Outcome::Failed, waivable), "{finding:#?}");
+    assert_eq!(finding.outcome, Outcome::Failed, "{finding:#?}");
+    assert_eq!(finding.waivable, waivable, "{finding:#?}");
     finding
 }
 

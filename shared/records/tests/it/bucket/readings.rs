@@ -121,14 +121,16 @@ async fn a_bucket_without_any_configuration_fails_and_says_how_to_set_it() {
 async fn versioning_has_to_be_enabled() {
     let suspended = "<VersioningConfiguration><Status>Suspended</Status></VersioningConfiguration>";
     let finding = finding(Setting::Versioning, "versioning", Answer::ok(suspended)).await;
-    assert_eq!((finding.outcome, finding.waivable), (Outcome::Failed, true));
+    assert_eq!(finding.outcome, Outcome::Failed);
+    assert!(finding.waivable);
     assert!(finding.found.contains("suspended"));
 }
 
 #[tokio::test]
 async fn all_four_settings_have_to_be_on() {
     let finding = finding(Setting::PublicAccessBlock, "publicAccessBlock", block("false")).await;
-    assert_eq!((finding.outcome, finding.waivable), (Outcome::Failed, true));
+    assert_eq!(finding.outcome, Outcome::Failed);
+    assert!(finding.waivable);
     assert!(finding.found.ends_with("does not have RestrictPublicBuckets."), "{}", finding.found);
 }
 
@@ -177,11 +179,8 @@ async fn rules_are_read_in_every_form_in_which_s3_keeps_them() {
         ),
     ] {
         let finding = finding(Setting::Lifecycle, "lifecycle", lifecycle(&rule)).await;
-        assert_eq!(
-            (finding.outcome, finding.waivable),
-            (outcome, waivable),
-            "{rule}: {finding:#?}"
-        );
+        assert_eq!(finding.outcome, outcome, "{rule}: {finding:#?}");
+        assert_eq!(finding.waivable, waivable, "{rule}: {finding:#?}");
     }
 }
 
@@ -201,7 +200,8 @@ async fn what_may_not_be_read_is_unreadable_and_names_the_action() {
              policy allows the {action} action"
         );
         let finding = finding(setting, part, Answer::s3(403, "AccessDenied", &words)).await;
-        assert_eq!((finding.outcome, finding.waivable), (Outcome::Unreadable, true), "{action}");
+        assert_eq!(finding.outcome, Outcome::Unreadable, "{action}");
+        assert!(finding.waivable, "{action}");
         assert!(finding.found.contains(action), "{}", finding.found);
         let remedy = finding.remedy.unwrap();
         let command = format!(
@@ -223,7 +223,8 @@ async fn what_the_server_does_not_know_is_not_checked() {
 async fn a_missing_bucket_fails_everything_and_nothing_waives_it() {
     let findings = findings(|_| Answer::s3(404, "NoSuchBucket", "There is none")).await;
     for finding in findings {
-        assert_eq!((finding.outcome, finding.waivable), (Outcome::Failed, false));
+        assert_eq!(finding.outcome, Outcome::Failed);
+        assert!(!finding.waivable);
         assert!(finding.remedy.unwrap().commands[0].starts_with("aws s3api create-bucket"));
     }
 }

@@ -31,7 +31,8 @@ async fn a_create_whose_answer_was_lost_is_known_by_its_bytes() {
         server.world.fail([fault]);
         let version = store.put_if_absent(&key, Bytes::from_static(b"mine")).await.unwrap();
         let read = store.get(&key).await.unwrap().unwrap();
-        assert_eq!((read.body.as_ref(), &read.version), (b"mine".as_ref(), &version));
+        assert_eq!(read.body.as_ref(), b"mine".as_ref());
+        assert_eq!(&read.version, &version);
         server.world.fail([Fault::LoseAnswer]);
         let next = store.put_if_version(&key, Bytes::from_static(b"next"), &version).await.unwrap();
         server.world.fail([Fault::LoseAnswer]);
@@ -91,7 +92,8 @@ async fn a_writer_that_was_overtaken_conflicts_with_what_is_there() {
     assert_eq!(stored.body, "theirs");
     match lost.unwrap_err() {
         StoreError::Conflict { expected, actual, .. } => {
-            assert_eq!((expected, actual), (seen, stored.version.clone()));
+            assert_eq!(expected, seen);
+            assert_eq!(actual, stored.version.clone());
         }
         other => panic!("{other}"),
     }
@@ -209,7 +211,8 @@ async fn a_result_that_grew_too_large_is_kept_in_parts_that_nobody_sees() {
     assert!(read.body == large && read.version == version);
     let listed = store.list("").await.unwrap();
     assert_eq!(listed.len(), 1);
-    assert_eq!((listed[0].size, &listed[0].version), (large.len() as u64, &version));
+    assert_eq!(listed[0].size, large.len() as u64);
+    assert_eq!(&listed[0].version, &version);
     assert!(store.get_all("").await.unwrap() == [(record.clone(), read)]);
 
     // Only one of two writers succeeds, and the other's parts are removed.

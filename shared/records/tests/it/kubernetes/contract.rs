@@ -99,7 +99,8 @@ async fn a_plan_needs_to_read_and_an_apply_to_write() {
     assert_eq!(result.outcome, Outcome::Passed, "{}", result.found);
     assert!(result.found.contains("get allowed, list allowed, create denied and not required"));
     let result = finding(&server, Setting::NamespaceAccess, Access::Write).await;
-    assert_eq!((result.outcome, result.waivable), (Outcome::Failed, false));
+    assert_eq!(result.outcome, Outcome::Failed);
+    assert!(!result.waivable);
     assert!(result.found.contains("update denied and required"), "{}", result.found);
     let commands = result.remedy.unwrap().commands;
     let role = "create role plumbline-applier --verb=create,update,delete --resource=secrets";
@@ -127,7 +128,8 @@ async fn readers_are_isolated_from_other_estates_and_namespaces() {
     assert!(result.found.contains("(test)"), "{}", result.found);
     server.world.allow_group("system:authenticated");
     let result = finding(&server, Setting::ReadIsolation, Access::Read).await;
-    assert_eq!((result.outcome, result.waivable), (Outcome::Failed, true));
+    assert_eq!(result.outcome, Outcome::Failed);
+    assert!(result.waivable);
     assert!(result.found.contains("system:authenticated"), "{}", result.found);
 }
 
@@ -184,7 +186,8 @@ async fn the_shipped_policy_is_the_boundary() {
     assert_eq!(result.outcome, Outcome::Passed, "{}", result.found);
     server.world.deny("use", "estates");
     let result = finding(&server, Setting::EstateBoundary, Access::Write).await;
-    assert_eq!((result.outcome, result.waivable), (Outcome::Failed, false));
+    assert_eq!(result.outcome, Outcome::Failed);
+    assert!(!result.waivable);
     let result = finding(&server, Setting::EstateBoundary, Access::Read).await;
     assert_eq!(result.outcome, Outcome::Passed, "{}", result.found);
 }

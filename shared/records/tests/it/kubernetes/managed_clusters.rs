@@ -130,12 +130,14 @@ async fn a_cluster_that_is_another_or_none_is_a_mistake_in_the_configuration() {
     let other = other.replace("ENCRYPTION", EKS_KEY).replace("VERSION", "1.30");
     let provider = Documented { url: EKS_URL, status: 200, body: other };
     let result = finding(&server, "eks:us-west-2/devel", provider).await;
-    assert_eq!((result.outcome, result.waivable), (Outcome::Failed, false));
+    assert_eq!(result.outcome, Outcome::Failed);
+    assert!(!result.waivable);
     assert!(result.found.contains("is not the cluster eks:us-west-2/devel"), "{}", result.found);
     let body = r#"{"message":"No cluster found for name: devel."}"#.to_owned();
     let provider = Documented { url: EKS_URL, status: 404, body };
     let result = finding(&server, "eks:us-west-2/devel", provider).await;
-    assert_eq!((result.outcome, result.waivable), (Outcome::Failed, false));
+    assert_eq!(result.outcome, Outcome::Failed);
+    assert!(!result.waivable);
 }
 
 #[tokio::test]

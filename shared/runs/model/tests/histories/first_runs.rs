@@ -60,6 +60,7 @@ fn only_a_force_push_of_its_own_files_holds_an_estate() {
         let forced = Move { removed: Some(["b".to_owned()].into()), ..step("b", "c", files()) };
         let (hold, rollback) =
             first_plan(vec![step("a", "b", files()), forced, step("c", "d", [own_file.clone()])]);
-        assert_eq!((hold.is_some(), rollback.is_some()), (is_held, is_held), "{amended}");
+        assert_eq!(hold.is_some(), is_held, "{amended}");
+        assert_eq!(rollback.is_some(), is_held, "{amended}");
     }
 }

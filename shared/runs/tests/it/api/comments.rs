@@ -64,7 +64,8 @@ async fn who_may_plan_has_a_pull_request_planned_again() {
     assert_eq!(scene.take_requests(), [format!("start {run}")]);
     let state = scene.state(run, "network").await;
     let before = scene.state(&first, "network").await;
-    assert_eq!((state.mode, &state.source), (Mode::Plan, &before.source));
+    assert_eq!(state.mode, Mode::Plan);
+    assert_eq!(&state.source, &before.source);
     assert_eq!(state.author, Author::Login("ADA".into()));
 
     // A repeated webhook starts no second run, but another comment does.
@@ -193,7 +194,8 @@ async fn what_waits_for_an_approval_goes_on_waiting() {
     let run = runs(&commented(&scene, &comment(1, "ada", "plumb plan")).await).remove(0);
     assert_eq!(scene.take_requests(), [format!("start {run}")]);
     let state = scene.state(&waiting, "network").await;
-    assert_eq!((state.status, state.superseded_by), (Status::WaitingForApproval, None));
+    assert_eq!(state.status, Status::WaitingForApproval);
+    assert_eq!(state.superseded_by, None);
 }
 
 #[tokio::test]
@@ -233,7 +235,8 @@ async fn gitlab_likewise() {
     assert_ne!(*run, first);
     assert_eq!(scene.take_requests(), [format!("start {run}")]);
     let state = scene.state(run, "platform").await;
-    assert_eq!((state.mode, sha(&state)), (Mode::Plan, &*"c".repeat(40)));
+    assert_eq!(state.mode, Mode::Plan);
+    assert_eq!(sha(&state), &*"c".repeat(40));
     assert_eq!(runs(&answer(&note, SECRET).await), begun);
     scene.take_requests();
     for (path, value) in [

@@ -47,7 +47,8 @@ async fn a_stop_marks_an_apply_and_cancels_any_other_run() {
         assert_eq!(body(&scene.control(ADA, &run, "stop").await)["decision"], "stopping");
     }
     let shown = body(&scene.get(Some(READER), &format!("/runs/{run}"), Some("network")).await);
-    assert_eq!((&shown["status"], &shown["stopped_by"]), (&json!("applying"), &json!(ADA)));
+    assert_eq!(&shown["status"], &json!("applying"));
+    assert_eq!(&shown["stopped_by"], &json!(ADA));
     assert!(scene.buttons(ADA, &run).await.is_empty() && scene.take_requests().is_empty());
 
     let run = started(&scene).await;

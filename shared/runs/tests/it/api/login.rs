@@ -173,7 +173,8 @@ impl Site {
         let location = header(&response, "location").unwrap();
         let query = location.strip_prefix("https://id.example/authorize?").unwrap();
         let query = fields(query.as_bytes());
-        assert_eq!((&*query["scope"], &*query["code_challenge_method"]), ("openid", "S256"));
+        assert_eq!(&*query["scope"], "openid");
+        assert_eq!(&*query["code_challenge_method"], "S256");
         let claims = json!({
             "iss": ISSUER, "sub": "u1", "aud": "plumbline", "exp": 1_000_300, "nonce": query["nonce"],
         });
@@ -274,7 +275,8 @@ async fn a_login_never_returns_to_another_site() {
 async fn invalid_id_tokens_start_no_session() {
     let site = Site::new().await;
     let refused = |response: ApiResponse, case: &str| {
-        assert_eq!((response.status, header(&response, "set-cookie")), (403, None), "{case}");
+        assert_eq!(response.status, 403, "{case}");
+        assert_eq!(header(&response, "set-cookie"), None, "{case}");
     };
     for changes in [
         json!({"iss": "https://other.example"}),

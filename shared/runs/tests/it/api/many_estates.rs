@@ -188,7 +188,8 @@ async fn a_thousand_estates_take_a_handful_of_requests() {
     assert_eq!(fleet.get(GRACE, "/", HTML).await, (first, 5));
     assert_eq!(fleet.get(GRACE, "/drift", HTML).await.1, 4);
     let (report, requests) = fleet.get(GRACE, "/drift", JSON).await;
-    assert_eq!((body(&report)["estates"].as_array().unwrap().len(), requests), (1_000, 4));
+    assert_eq!(body(&report)["estates"].as_array().unwrap().len(), 1_000);
+    assert_eq!(requests, 4);
     assert_eq!(fleet.get(GRACE, "/estates/e0999/drift", JSON).await.1, 3);
 
     fleet.store.reset();
@@ -206,7 +207,8 @@ async fn a_thousand_estates_take_a_handful_of_requests() {
     let with_estate = fleet.get(GRACE, "/runs/new?estate=e0777", JSON).await;
     assert_eq!(fleet.get(GRACE, "/runs/new", JSON).await, (with_estate.0, with_estate.1 + 1));
     let (unknown, requests) = fleet.get(GRACE, "/runs/unknown", JSON).await;
-    assert_eq!((unknown.status, requests), (404, 202));
+    assert_eq!(unknown.status, 404);
+    assert_eq!(requests, 202);
 
     for estate in &fleet.estates {
         let waits = status(Status::WaitingForApproval);
@@ -214,7 +216,8 @@ async fn a_thousand_estates_take_a_handful_of_requests() {
     }
     fleet.get(GRACE, "/", HTML).await;
     let (page, requests) = fleet.get(GRACE, "/", HTML).await;
-    assert_eq!((waiting(&page).matches("class=\"review\"").count(), requests), (1, 15));
+    assert_eq!(waiting(&page).matches("class=\"review\"").count(), 1);
+    assert_eq!(requests, 15);
     assert!(waiting(&page).contains("and 994 more"), "the runs of one commit are one rollout");
 }
 
@@ -258,7 +261,8 @@ async fn the_history_of_an_object_is_kept_from_scan_to_scan() {
     }
     let estate = &report["estates"][3];
     let object = &estate["drifted"][0];
-    assert_eq!((&object["seen"], &object["looks"]), (&json!(3), &json!(4)));
+    assert_eq!(&object["seen"], &json!(3));
+    assert_eq!(&object["looks"], &json!(4));
     assert_eq!(object["since"], estate["looks"][2]["at"]);
     assert!(object["change"]["rows"].to_string().contains("\"xxxxxxx\""), "{object}");
     assert_eq!(estate["recovered"], json!(["a.y"]));
@@ -286,7 +290,8 @@ async fn runs_of_the_first_release_are_summarized_a_few_estates_at_a_time() {
     assert!(waiting(&page).contains("runs/old") && !page.body.contains("Still loading"));
     let (report, requests) = fleet.get(GRACE, "/drift", JSON).await;
     let checks = body(&report)["estates"][119]["looks"].as_array().unwrap().len();
-    assert_eq!((checks, requests), (14, 4));
+    assert_eq!(checks, 14);
+    assert_eq!(requests, 4);
 }
 
 #[tokio::test]
@@ -347,7 +352,8 @@ async fn a_list_of_runs_reads_only_the_runs_that_it_returns() {
     }
     let (list, requests) = fleet.get(GRACE, "/runs?estate=e0000", JSON).await;
     // One listing for the runs, one for the drift checks of events, and the ledger.
-    assert_eq!((&body(&list)["runs"][0]["run"], requests), (&json!("r999"), 50 + 3));
+    assert_eq!(&body(&list)["runs"][0]["run"], &json!("r999"));
+    assert_eq!(requests, 50 + 3);
 }
 
 #[tokio::test]
@@ -506,10 +512,12 @@ async fn a_search_reads_only_the_catalogs_that_may_match() {
     assert_eq!(search("nothing").await.1, 2);
     // Reading the catalog is one request, and the journal takes two.
     let (exact_matches, requests) = search("arn:aws:s3:::logs-e0700").await;
-    assert_eq!((&exact_matches["resources"][0]["estate"], requests), (&json!("e0700"), 5));
+    assert_eq!(&exact_matches["resources"][0]["estate"], &json!("e0700"));
+    assert_eq!(requests, 5);
 
     publish("e0900", "logs").await;
     let (results, requests) = search("arn:aws:s3:::logs").await;
     assert_eq!(results["resources"][0]["estate"], "e0900", "an exact match is never left out");
-    assert_eq!((&results["more_estates"], requests), (&json!(950), 3 + 50 * 3));
+    assert_eq!(&results["more_estates"], &json!(950));
+    assert_eq!(requests, 3 + 50 * 3);
 }

@@ -103,7 +103,8 @@ async fn pages_show_only_the_estates_that_the_user_may_read() {
     assert_eq!(body(&scene.get(Some(GRACE), &path, None).await)["estate"], "service");
     let hidden = scene.get(Some(READER), &path, None).await;
     let unknown = scene.get(Some(READER), "/runs/unknown", None).await;
-    assert_eq!((hidden.status, hidden.body.replace(&run, "unknown")), (404, unknown.body));
+    assert_eq!(hidden.status, 404);
+    assert_eq!(hidden.body.replace(&run, "unknown"), unknown.body);
     for path in ["/", "/estates/network", &path] {
         assert_eq!(scene.get(None, path, None).await.status, 401, "{path}");
     }

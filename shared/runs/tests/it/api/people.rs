@@ -180,7 +180,8 @@ async fn a_plan_is_applied_later_by_somebody_else_than_its_author() {
     let applying = body(&response)["run"].as_str().unwrap().to_owned();
     assert_eq!(scene.take_requests(), [format!("start {applying}")]);
     let state = scene.state(&applying, "network").await;
-    assert_eq!((state.mode, state.plan.is_some()), (Mode::Apply, true));
+    assert_eq!(state.mode, Mode::Apply);
+    assert!(state.plan.is_some());
     let states = scene.environment.run_states().await.unwrap();
     let recorded = approval::find(&states, &state.estate, &state.run).await.unwrap().unwrap();
     assert_eq!(recorded.principal, Principal::from_stored(GRACE));
@@ -260,7 +261,8 @@ async fn a_browser_gets_a_page_that_says_how_to_approve() {
     let run = started(&scene).await;
     scene.wait(&run, "network").await;
     let page = scene.page(READER, &format!("/runs/{run}"), Some("network")).await;
-    assert_eq!((page.status, page.content_type), (200, "text/html; charset=utf-8"));
+    assert_eq!(page.status, 200);
+    assert_eq!(page.content_type, "text/html; charset=utf-8");
     let approve =
         format!("plumb -estate=network approve -remote=https://api.example -digest={DIGEST} {run}");
     assert!(page.body.contains(&approve), "{}", page.body);

@@ -93,6 +93,7 @@ async fn the_pauses_of_all_writes_share_one_limit() {
             }
         };
         let changed = states.change_document(&key, lose_twenty_races).await.unwrap();
-        assert_eq!((changed.unwrap().0, pauses.elapsed()), (21, limit));
+        assert_eq!(changed.unwrap().0, 21);
+        assert_eq!(pauses.elapsed(), limit);
     }
 }

@@ -421,5 +421,6 @@ async fn a_process_that_is_started_again_finishes_all_that_is_left_at_once() {
     let api = Api::open(&scene.environment, &scene.executions, &super::Vault).await.unwrap();
     api.finish_all().await.unwrap();
     let written = written(&scene).await;
-    assert_eq!((started(&scene.take_requests()), written.len()), (written, 2));
+    assert_eq!(started(&scene.take_requests()), written);
+    assert_eq!(written.len(), 2);
 }

@@ -76,7 +76,8 @@ async fn a_push_starts_a_run_of_each_estate_that_it_touches() {
     let response =
         github(&scene, "push", &push(&"a".repeat(40), &["network/main.tf", "README.md"])).await;
     let started = runs(&response);
-    assert_eq!((response.status, started.len()), (202, 1));
+    assert_eq!(response.status, 202);
+    assert_eq!(started.len(), 1);
     assert_eq!(scene.take_requests(), [format!("start {}", started[0])]);
     let state = scene.state(&started[0], "network").await;
     assert_eq!((state.mode, &state.author), (Mode::Deploy, &Author::Login("ada".into())));
@@ -282,7 +283,8 @@ async fn a_merge_group_is_planned_and_never_applied() {
     let started = runs(&github(&scene, "merge_group", &event).await);
     assert_eq!(started.len(), 2);
     let state = scene.state(&started[0], "network").await;
-    assert_eq!((state.mode, &state.commit().unwrap().sha), (Mode::Plan, &"c".repeat(40)));
+    assert_eq!(state.mode, Mode::Plan);
+    assert_eq!(&state.commit().unwrap().sha, &"c".repeat(40));
     event["action"] = json!("destroyed");
     assert!(runs(&github(&scene, "merge_group", &event).await).is_empty());
 }

@@ -58,7 +58,9 @@ async fn a_finding_names_the_call_that_acted_on_its_attribute() {
     };
     assert_eq!(attributions[0], Some(expected));
     let tag = attributions[1].as_ref().unwrap();
-    assert_eq!((&*tag.principal, &*tag.call, tag.other_calls), (BOB, "ec2:CreateTags", 0));
+    assert_eq!(&*tag.principal, BOB);
+    assert_eq!(&*tag.call, "ec2:CreateTags");
+    assert_eq!(tag.other_calls, 0);
 }
 
 #[tokio::test]
@@ -87,10 +89,8 @@ async fn a_later_call_on_another_part_of_the_same_object_is_not_named_first() {
         let events = [cause, fixture.event(later.0, later.1)];
         let finding = Finding::new(FindingKind::Changed, address, Some(attribute), 0);
         let attribution = fixture.attributed(&events, &[finding]).await.remove(0).unwrap();
-        assert_eq!(
-            (&*attribution.principal, attribution.other_principals),
-            (BOB, vec![ALICE.to_owned()])
-        );
+        assert_eq!(&*attribution.principal, BOB);
+        assert_eq!(attribution.other_principals, vec![ALICE.to_owned()]);
     }
 }
 
@@ -102,10 +102,8 @@ async fn many_calls_by_one_principal_do_not_hide_another() {
     events.extend((0..50).map(|_| fixture.opened_port(1)));
     let attribution =
         fixture.attributed(&events, &[changed("ingress", "1")]).await.remove(0).unwrap();
-    assert_eq!(
-        (&*attribution.principal, attribution.other_principals),
-        (ALICE, vec![BOB.to_owned()])
-    );
+    assert_eq!(&*attribution.principal, ALICE);
+    assert_eq!(attribution.other_principals, vec![BOB.to_owned()]);
 }
 
 #[tokio::test]
@@ -122,7 +120,8 @@ async fn a_call_is_not_blamed_for_a_change_after_a_check_or_before_the_call() {
     let attributions =
         fixture.attributed(&[fixture.opened_port(1)], &[changed("ingress", "2")]).await;
     let attribution = attributions[0].as_ref().unwrap();
-    assert_eq!((&*attribution.principal, attribution.other_calls), (ALICE, 0));
+    assert_eq!(&*attribution.principal, ALICE);
+    assert_eq!(attribution.other_calls, 0);
 }
 
 #[tokio::test]

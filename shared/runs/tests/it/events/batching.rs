@@ -62,7 +62,8 @@ async fn a_check_starts_after_ten_seconds_and_a_repeated_event_starts_no_other()
     fixture.send(&events[1..]).await;
     fixture.send(&events).await;
     let check = fixture.next_check().await.unwrap();
-    assert_eq!((check.mode, check.requested - sent), (Mode::Drift, 10));
+    assert_eq!(check.mode, Mode::Drift);
+    assert_eq!(check.requested - sent, 10);
     assert_eq!(targets(&check), ["g1", "g2"]);
     fixture.finds(&check, &[]).await;
     fixture.send(&[events[0]["detail"].clone(), events[1].clone()]).await;

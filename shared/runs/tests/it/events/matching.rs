@@ -289,7 +289,9 @@ async fn calls_that_change_nothing_and_malformed_events_are_only_counted() {
     ];
     fixture.store.reset();
     let receipt = fixture.send(&events).await;
-    assert_eq!((receipt.ignored, receipt.malformed, fixture.store.counts().total()), (4, 4, 0));
+    assert_eq!(receipt.ignored, 4);
+    assert_eq!(receipt.malformed, 4);
+    assert_eq!(fixture.store.counts().total(), 0);
     events.push(event_with("errorCode", Value::Null)["detail"].clone());
     assert_eq!(fixture.send(&events).await.matched, 1);
 }

@@ -246,7 +246,8 @@ async fn a_session_name_that_reaches_a_change_becomes_the_name_of_the_apply() {
     let session = "arn:aws:sts::111122223333:assumed-role/Writer/plumbline-fixed-session";
     let case = Case::with_estate_roles(ARN, WRITER);
     let deployed = case.deploy().await;
-    assert_eq!((&*deployed.value, deployed.session), (session, FIXED_SESSION));
+    assert_eq!(&*deployed.value, session);
+    assert_eq!(deployed.session, FIXED_SESSION);
     // An object whose policy admits only this role session must stay accessible to later applies.
     let case = case.and("resource \"terraform_data\" \"unrelated\" {}");
     assert_eq!(case.deploy().await.session, FIXED_SESSION);
@@ -307,7 +308,8 @@ async fn the_account_and_unused_identities_are_not_refused() {
         ["data.aws_caller_identity.me.account_id", "one(data.aws_caller_identity.me[*].account_id)"]
     {
         let deployed = Case::with_function_roles(account).deploy().await;
-        assert_eq!((&*deployed.value, &*deployed.warnings), ("111122223333", ""));
+        assert_eq!(&*deployed.value, "111122223333");
+        assert_eq!(&*deployed.warnings, "");
         let deployed = Case::with_function_roles(account).and(&output).deploy().await;
         assert!(deployed.warnings.contains("output.caller"), "{}", deployed.warnings);
         let deployed = Case::with_estate_roles(account, OTHER_ACCOUNT).deploy().await;
@@ -353,7 +355,8 @@ async fn a_provider_that_assumes_a_role_keeps_it_unless_applying_chooses_it() {
     let (saved, diagnostics) = case(ISSUER_ARN, &fixed).plan("first").await;
     let input =
         saved.plan.changes.resources.iter().find_map(|change| change.after.attribute("input"));
-    assert_eq!((input.unwrap().as_str(), diagnostics.len()), (Some(READER), 0));
+    assert_eq!(input.unwrap().as_str(), Some(READER));
+    assert_eq!(diagnostics.len(), 0);
     assert_eq!(case(ISSUER_ARN, "assume_role { role_arn = null }").deploy().await.value, WRITER);
 
     let chosen = "assume_role { role_arn = local.role }";

@@ -159,7 +159,8 @@ async fn estates_that_fetch_at_the_same_time_download_the_archive_once() {
     };
     success(tokio::join!(rig.fetch(&network), second).0.unwrap());
     success(rig.fetch(&service).await.unwrap());
-    assert_eq!((rig.host.count("archive.tar.gz"), rig.host.count("repository/tree")), (1, 1));
+    assert_eq!(rig.host.count("archive.tar.gz"), 1);
+    assert_eq!(rig.host.count("repository/tree"), 1);
 }
 
 #[tokio::test]

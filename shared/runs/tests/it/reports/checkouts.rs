@@ -259,11 +259,8 @@ async fn a_url_only_chooses_among_the_allowed_repositories() {
         }
         let own_requests = rig.host.count("https://api.github.com/repos/acme/infra/");
         let allowed = rig.host.count("https://api.github.com/repos/acme/modules/");
-        assert_eq!(
-            (rig.host.count(""), allowed > 0),
-            (own_requests + allowed, is_fetched),
-            "{url}"
-        );
+        assert_eq!(rig.host.count(""), own_requests + allowed, "{url}");
+        assert_eq!(allowed > 0, is_fetched, "{url}");
     }
 }
 

@@ -84,7 +84,8 @@ async fn a_brief_failure_is_retried_at_once() {
         rig.host.once(request, refusal);
         let (failure, delivery) = rig.notify(&rig.pull_request().await, Status::Told).await;
         assert!(failure.is_none() && delivery.is_none(), "{request}: {failure:?}");
-        assert_eq!((rig.states(), rig.host.comments().len()), (vec!["success".to_owned()], 1));
+        assert_eq!(rig.states(), vec!["success".to_owned()]);
+        assert_eq!(rig.host.comments().len(), 1);
     }
 }
 
@@ -104,7 +105,8 @@ async fn a_long_limit_is_left_to_the_state_machine_until_the_time_that_the_host_
         assert_eq!(rig.host.count("api.github.com"), 1, "nothing is sent before that time");
         rig.clock.advance(pause);
         assert_eq!(rig.deliver(&delivery).await.unwrap(), None);
-        assert_eq!((rig.states(), rig.host.comments().len()), (vec!["success".to_owned()], 1));
+        assert_eq!(rig.states(), vec!["success".to_owned()]);
+        assert_eq!(rig.host.comments().len(), 1);
     }
 }
 
@@ -114,7 +116,8 @@ async fn a_run_that_waits_for_approval_sits_out_a_secondary_limit() {
     let run = rig.pull_request().await;
     rig.host.once("/statuses/", secondary_limit(&[]));
     assert!(rig.notify(&run, Status::WaitingForApproval).await.0.is_none());
-    assert_eq!((rig.states(), rig.clock.seconds()), (vec!["pending".to_owned()], 1_000_061));
+    assert_eq!(rig.states(), vec!["pending".to_owned()]);
+    assert_eq!(rig.clock.seconds(), 1_000_061);
 }
 
 #[tokio::test]

@@ -72,7 +72,8 @@ async fn the_merge_is_planned_once_for_all_estates_and_reported_for_the_head() {
         assert_says(&report, "terraform_data.merged");
         assert_eq!(report.commit, Some(rig.commit('c', Some(7))));
         assert_says(&rig.preview("service").await, MERGED);
-        assert_eq!((rig.downloads('c'), rig.downloads('d')), (0, 1));
+        assert_eq!(rig.downloads('c'), 0);
+        assert_eq!(rig.downloads('d'), 1);
         assert_eq!(rig.host.count("7/merge"), 1);
     }
 }
@@ -85,7 +86,8 @@ async fn a_merge_of_other_commits_is_not_planned_and_a_later_run_asks_again() {
         rig.diverge();
         rig.offer_merge(parents);
         assert_says(&rig.preview("network").await, BEHIND);
-        assert_eq!((rig.downloads('c'), rig.downloads('d')), (1, 0));
+        assert_eq!(rig.downloads('c'), 1);
+        assert_eq!(rig.downloads('d'), 0);
         rig.offer_merge(['b', 'c']);
         rig.clock.advance(60);
         assert_says(&rig.preview("network").await, MERGED);

@@ -29,7 +29,8 @@ async fn a_range_has_both_names_of_a_renamed_file_and_the_paths_of_both_sides() 
             ('b', 'c', CommitOrder::Diverged, "b.tf c.tf"),
         ] {
             let range = range(&rig, base, head).await.unwrap();
-            assert_eq!((range.order, &*range.paths.unwrap().join(" ")), (order, paths));
+            assert_eq!(range.order, order);
+            assert_eq!(&*range.paths.unwrap().join(" "), paths);
         }
     }
 }
@@ -60,7 +61,8 @@ async fn a_commit_names_its_author_and_co_authors_but_not_its_committer() {
         let [commit] = &range.added.unwrap()[..] else { panic!() };
         assert_eq!(Vec::from_iter(&commit.authors), ["ada@example.com", "bob@example.com"]);
         assert!(commit.is_merge);
-        assert_eq!((range.paths, rig.host.count("compare")), (None, requests));
+        assert_eq!(range.paths, None);
+        assert_eq!(rig.host.count("compare"), requests);
     }
 }
 

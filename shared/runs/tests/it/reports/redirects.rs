@@ -25,12 +25,11 @@ async fn a_write_is_repeated_only_at_the_same_origin_and_not_forever() {
         assert_eq!(error.is_none(), arrives);
         assert!(error.is_none_or(|error| error.problem.contains("update its name")));
         let visits = site.take_visits();
-        assert_eq!((visits.len(), other.take_visits().len()), (requests, 0));
+        assert_eq!(visits.len(), requests);
+        assert_eq!(other.take_visits().len(), 0);
         for visit in visits {
-            assert_eq!(
-                (&*visit.method, visit.authorization.as_deref()),
-                ("PATCH", Some("Bearer t"))
-            );
+            assert_eq!(&*visit.method, "PATCH");
+            assert_eq!(visit.authorization.as_deref(), Some("Bearer t"));
             assert_eq!(visit.body, r#"{"body":"text"}"#);
         }
     }

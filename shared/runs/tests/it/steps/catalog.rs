@@ -225,7 +225,8 @@ async fn a_resource_shows_who_changed_what_and_stays_after_its_removal() {
     let [changed, added] = &resource["history"].as_array().unwrap()[..] else {
         panic!("{resource}")
     };
-    assert_eq!((&added["kind"], &added["commit"]), (&json!("added"), &json!("c1")));
+    assert_eq!(&added["kind"], &json!("added"));
+    assert_eq!(&added["commit"], &json!("c1"));
     let expected = json!({
         "time": 1_000_002, "kind": "changed", "attributes": ["input", "output"], "run": second.run,
         "principal": "git:ada", "commit": "c2", "repository": "github.com/acme/infra",
@@ -244,9 +245,11 @@ async fn a_resource_shows_who_changed_what_and_stays_after_its_removal() {
 
     estates.deploy("network", "c4", other).await;
     let removed = estates.resource("terraform_data.a").await;
-    assert_eq!((&removed["removed"], &removed["attributes"]), (&json!(true), &Value::Null));
+    assert_eq!(&removed["removed"], &json!(true));
+    assert_eq!(&removed["attributes"], &Value::Null);
     let last = &removed["history"][0];
-    assert_eq!((&last["kind"], &last["commit"]), (&json!("removed"), &json!("c4")));
+    assert_eq!(&last["kind"], &json!("removed"));
+    assert_eq!(&last["commit"], &json!("c4"));
     let id = resource["id"].as_str().unwrap();
     assert_eq!(estates.search("grace", id).await, ["network terraform_data.a"]);
 }

@@ -83,7 +83,8 @@ async fn keys_during_an_apply(settings: &str) -> Vec<Value> {
     let seen: Value = serde_json::from_slice(&std::fs::read(seen).unwrap()).unwrap();
     let url = seen[0]["credential_source"]["url"].as_str().unwrap();
     assert_eq!(seen[0]["credential_source"], json!({"environment_id": "aws1", "url": url}));
-    assert_eq!((&seen[1]["source_credentials"], &seen[2]), (&seen[0], &unrelated));
+    assert_eq!(&seen[1]["source_credentials"], &seen[0]);
+    assert_eq!(&seen[2], &unrelated);
     let role = get(url).await;
     assert!(get(&format!("{url}0/{role}")).await.contains("AccessDenied"));
     aws.put("/", session("SECOND"));

@@ -234,7 +234,8 @@ async fn without_git_a_repository_of_github_comes_as_an_archive() {
         success(fetch_module(&scene, &site, source, Reach::Networks).await);
         // The second request looks for files that the archive omits.
         let [visit, check] = &*site.take_visits() else { panic!("{source}: not two requests") };
-        assert_eq!((&*visit.path, &check.authorization), (path, &visit.authorization));
+        assert_eq!(&*visit.path, path);
+        assert_eq!(&check.authorization, &visit.authorization);
         assert_eq!(visit.authorization.as_ref(), (entries == login).then_some(&basic));
     }
     for source in [

@@ -25,7 +25,8 @@ async fn a_push_is_fetched_planned_approved_validated_applied_and_told() {
     assert_eq!(scene.state(&run).await.task_token.as_deref(), Some("token"));
     let details = waiting.details.as_deref().unwrap();
     let plan = details.plan.as_ref().unwrap();
-    assert_eq!((plan.counts.create, plan.changes.len()), (2, 2));
+    assert_eq!(plan.counts.create, 2);
+    assert_eq!(plan.changes.len(), 2);
     let comment_text = comment(&waiting);
     let approve = format!("-digest={} r1", waiting.plan_digest.as_deref().unwrap());
     assert!(comment_text.contains(&approve) && comment_text.contains("2 to add"), "{comment_text}");
@@ -244,7 +245,8 @@ async fn a_plan_that_went_stale_while_it_waited_is_rejected() {
     assert_eq!(code, "stale");
     let Answer::Rejected { code, run } = scene.apply(&first).await else { panic!() };
     let report = scene.report(&run, Outcome::Rejected, Some(&code)).await;
-    assert_eq!((report.status, report.code.as_deref()), (Status::Rejected, Some("stale")));
+    assert_eq!(report.status, Status::Rejected);
+    assert_eq!(report.code.as_deref(), Some("stale"));
 }
 
 #[tokio::test]

@@ -147,7 +147,8 @@ async fn lines_and_failures_appear_during_an_apply_masked_and_stay_in_the_log() 
         let log = scene.log_with(&run, "terraform_data.broken: Creation errored after 0s").await;
         let state = scene.state(&run).await;
         scene.release();
-        assert_eq!((state.status, state.progress[0].failures.len()), (Status::Applying, 1));
+        assert_eq!(state.status, Status::Applying);
+        assert_eq!(state.progress[0].failures.len(), 1);
         assert!(!format!("{state:?}").contains("canary"), "{state:?}");
         log
     });
@@ -281,13 +282,15 @@ async fn a_stop_records_the_call_in_flight_and_starts_no_other() {
     let states = scene.environment.run_states().await.unwrap();
     let state = states.read_run(&run.estate, &run.run).await.unwrap();
     let ledger = states.ledger(&state).await.unwrap();
-    assert_eq!((ledger.applied(), ledger.behind()), (None, 1));
+    assert_eq!(ledger.applied(), None);
+    assert_eq!(ledger.behind(), 1);
     assert_eq!(ledger.hold(), Some(&HoldReason::Stopped { run: run.run.clone() }));
 
     // No claim is left, and the next plan has only the rest.
     let next = scene.ready_to_apply("r2", &configuration).await;
     let changes = scene.state(&next).await.changes.unwrap();
-    assert_eq!((changes.add, changes.destroy), (1, 0));
+    assert_eq!(changes.add, 1);
+    assert_eq!(changes.destroy, 0);
     success(scene.apply(&next).await);
     let log = scene.log(&next).await;
     let order = ["a: Refreshing state... [id=", "1 to add", "b: Creating...", "Apply complete!"];
@@ -353,7 +356,8 @@ async fn a_stop_between_two_invocations_ends_the_paused_transaction() {
     scene.report(&run, Outcome::Failed, Some("stopped")).await;
     let next = scene.ready_to_apply("r2", &configuration).await;
     let changes = scene.state(&next).await.changes.unwrap();
-    assert_eq!((changes.add + created as u64, changes.destroy), (12, 0));
+    assert_eq!(changes.add + created as u64, 12);
+    assert_eq!(changes.destroy, 0);
     success(scene.apply(&next).await);
 }
 

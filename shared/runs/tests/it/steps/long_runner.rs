@@ -101,7 +101,8 @@ async fn a_plan_that_no_runner_has_time_for_is_rejected_and_not_kept() {
         let runner = long_runner.into_iter().fold(lambda(&scene), Runner::with_long_runner);
         let answer = plan_on(&scene.environment, invocation(&fetched(&scene).await), &runner).await;
         let Answer::Rejected { run, code } = stays(answer.unwrap()) else { panic!("not rejected") };
-        assert_eq!((&*code, &run.plan), ("too_long", &None));
+        assert_eq!(&*code, "too_long");
+        assert_eq!(&run.plan, &None);
         let text = scene.report(&run, Outcome::Rejected, Some(&code)).await.text;
         assert!(text.contains("  - terraform_data.b") && text.contains(remedy), "{text}");
     }

@@ -121,7 +121,8 @@ async fn fetch_records_the_commit_its_place_and_the_archive() {
             .await;
         let run = success(scene.fetch_from(&hosted, &run).await.unwrap());
         let origin = states.origin(&run.estate, &run.run).await.unwrap().unwrap();
-        assert_eq!((origin.commit.unwrap().sha.as_str(), origin.on_branch), (sha, on_branch));
+        assert_eq!(origin.commit.unwrap().sha.as_str(), sha);
+        assert_eq!(origin.on_branch, on_branch);
         assert_eq!(origin.archive, run.bundle);
         if !on_branch {
             assert_fails(&scene.plan(&run).await, "unauthentic");

@@ -83,7 +83,8 @@ async fn a_preview_writes_only_its_result_and_is_reported_like_a_plan() {
     assert_eq!(answer, Answer::NothingToDo { run: run.clone() });
     assert_eq!(scene.render_response(&run, response).await, answer);
     let report = scene.report(&run, Outcome::Planned, None).await;
-    assert_eq!((report.status, report.changes.unwrap().add), (Status::Told, 2));
+    assert_eq!(report.status, Status::Told);
+    assert_eq!(report.changes.unwrap().add, 2);
     assert_eq!(report.plan_digest, None, "there is nothing to approve");
     assert_eq!(report.text.matches("2 to add").count(), 1, "{}", report.text);
     assert!(comment(&report).contains("terraform_data.a"), "{}", comment(&report));
@@ -120,7 +121,8 @@ async fn the_errors_of_a_preview_reach_the_report() {
         let run = scene.fetched_pull_request(name, &files).await;
         assert_fails(&scene.preview_and_render(&run).await, code);
         let report = scene.report(&run, Outcome::Failed, Some(code)).await;
-        assert_eq!((report.status, report.changes), (Status::Failed, None));
+        assert_eq!(report.status, Status::Failed);
+        assert_eq!(report.changes, None);
         assert!(report.text.contains(says) && comment(&report).contains(says), "{report:?}");
     }
 }
@@ -130,7 +132,8 @@ async fn a_push_is_not_previewed() {
     let scene = scene(DEPLOYMENT);
     let run = success(scene.fetch(&scene.begin("r1", Mode::Deploy).await, FILES).await);
     let response = scene.preview(&run).await;
-    assert_eq!((&response["answer"], &response["code"]), (&json!("failed"), &json!("unauthentic")));
+    assert_eq!(&response["answer"], &json!("failed"));
+    assert_eq!(&response["code"], &json!("unauthentic"));
 }
 
 #[tokio::test]

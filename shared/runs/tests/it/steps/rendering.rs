@@ -55,7 +55,8 @@ async fn a_run_has_no_plan_to_approve_until_it_is_rendered() {
     scene.change(&run, |state| state.status = Status::WaitingForApproval).await;
     let states = scene.environment.run_states().await.unwrap();
     let state = states.read_verified(&run.estate, &run.run).await.unwrap();
-    assert_eq!((state.status, state.plan), (Status::Planned, None));
+    assert_eq!(state.status, Status::Planned);
+    assert_eq!(state.plan, None);
 }
 
 #[tokio::test]

@@ -46,7 +46,8 @@ fn only_fetch_and_report_join_the_network_of_the_repositories() {
         let may_join =
             json!(stack.inline_policies(name)).to_string().contains("ec2:CreateNetworkInterface");
         let expected = ["Fetch", "Report"].contains(&name);
-        assert_eq!((joins, may_join), (expected, expected), "{name}");
+        assert_eq!(joins, expected, "{name}");
+        assert_eq!(may_join, expected, "{name}");
     }
 }
 

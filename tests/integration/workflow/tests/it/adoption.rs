@@ -82,7 +82,8 @@ fn adoption_finishes_the_create() {
     taken_over.run_with(&["apply", "other.bin"], &[IDENTITY]).assert_failed(&["exists now"]);
     for estate in [resumed, taken_over] {
         assert_eq!(estate.thing("new")["tags"], json!({"team": "search"}));
-        assert_eq!((estate.started("create"), estate.started("update")), (1, 1));
+        assert_eq!(estate.started("create"), 1);
+        assert_eq!(estate.started("update"), 1);
         let record = read_json(&record_file(&estate));
         assert_eq!(record["object"]["status"], "ready");
         assert!(record["doubt"].is_null() && record["doubt_details"].is_null(), "{record}");

@@ -95,7 +95,8 @@ resource "test_unruly" "a" {
         assert_eq!(round(&estate, protocol, &[]), [absent]);
         assert_eq!(estate.recorded().len(), 2);
         let stuck = estate.run(&["plan", "-allow-deferral", "-detailed-exitcode", "-json"]);
-        assert_eq!((stuck.status.code(), stuck.messages("deferred_change").len()), (Some(2), 1));
+        assert_eq!(stuck.status.code(), Some(2));
+        assert_eq!(stuck.messages("deferred_change").len(), 1);
         estate.write("ready", "");
         assert!(round(&estate, protocol, &[]).is_empty());
         std::fs::remove_file(estate.path().join("ready")).unwrap();

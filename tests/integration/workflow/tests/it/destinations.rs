@@ -59,7 +59,8 @@ fn an_apply_that_would_look_elsewhere_puts_a_create_in_doubt() {
         estate.configure(&with_provider(arguments, THING));
         let reason = format!("another value for \"{differing}\"");
         estate.run_with(TAKE_OVER, &CLOUD).assert_failed(&[&reason, "plumb dismiss"]);
-        assert_eq!((estate.in_doubt().len(), estate.started("create")), (1, 1));
+        assert_eq!(estate.in_doubt().len(), 1);
+        assert_eq!(estate.started("create"), 1);
         assert!(!estate.path().join("elsewhere/test_thing").exists());
     }
 }
@@ -106,7 +107,8 @@ fn only_its_own_plan_repeats_a_create_that_a_release_has_claimed() {
         let resumed = killed.copy();
         remove_object(&taken_over, "new");
         taken_over.run_with(TAKE_OVER, &CLOUD).assert_failed(&["does not say where the call went"]);
-        assert_eq!((taken_over.in_doubt().len(), taken_over.started("create")), (1, 1));
+        assert_eq!(taken_over.in_doubt().len(), 1);
+        assert_eq!(taken_over.started("create"), 1);
         remove_object(&resumed, "new");
         let output = resumed.run_with(RESUME, &CLOUD);
         assert!(output.status.success(), "{}", output.printed());
@@ -114,7 +116,8 @@ fn only_its_own_plan_repeats_a_create_that_a_release_has_claimed() {
     }
     // An object that is found, and fits the call, is still adopted.
     assert!(killed.run_with(TAKE_OVER, &CLOUD).status.success());
-    assert_eq!((killed.recorded().len(), killed.started("create")), (1, 1));
+    assert_eq!(killed.recorded().len(), 1);
+    assert_eq!(killed.started("create"), 1);
 }
 
 #[test]

@@ -89,7 +89,8 @@ fn of_what_is_changed_all_is_compared_and_of_what_is_read_what_was_looked_at() {
     assert_holds(&validate(&estate, &[]));
     estate.drift("network", "tags", json!({"team": "other", "env": "b"}));
     let verdict = assert_drifted(&validate(&estate, &[]), "test_thing.network", ".tags[\"team\"]");
-    assert_eq!((&verdict["planned"], &verdict["actual"]), (&json!("\"a\""), &json!("\"other\"")));
+    assert_eq!(&verdict["planned"], &json!("\"a\""));
+    assert_eq!(&verdict["actual"], &json!("\"other\""));
     estate.drift("network", "tags", json!({"team": "a", "env": "b"}));
     estate.drift("server", "token", json!("added"));
     assert_drifted(&validate(&estate, &[]), "test_thing.server", ".token");
@@ -126,7 +127,8 @@ fn a_computed_attribute_that_is_filled_in_is_reported() {
     let output = validate(&estate, &[]);
     assert_holds(&output);
     let verdicts = resources(&output);
-    assert_eq!((&verdicts[0]["outcome"], &verdicts[0]["path"]), (&json!("warn"), &json!(".zone")));
+    assert_eq!(&verdicts[0]["outcome"], &json!("warn"));
+    assert_eq!(&verdicts[0]["path"], &json!(".zone"));
 }
 
 #[test]

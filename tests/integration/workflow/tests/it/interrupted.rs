@@ -103,7 +103,8 @@ fn a_cancelled_create_with_a_key_is_settled_by_the_next_apply() {
     RunOutput::from_child(child).assert_failed(&["Some changes may still take effect"]);
     let output = estate.run_with(&["apply", "-auto-approve"], &identity);
     assert!(output.status.success(), "{}", output.printed());
-    assert_eq!((estate.recorded(), estate.started("create")), (addresses(["a"]), 1));
+    assert_eq!(estate.recorded(), addresses(["a"]));
+    assert_eq!(estate.started("create"), 1);
 }
 
 #[test]

@@ -176,7 +176,8 @@ fn check_changes(death: Death, estate: &Estate) {
     assert_eq!(things.len(), 2 * changed_pairs(), "{death:?}");
     for thing in things {
         // Each object was updated exactly once.
-        assert_eq!((&thing["size"], &thing["revision"]), (&json!(2), &json!(2)), "{death:?}");
+        assert_eq!(&thing["size"], &json!(2), "{death:?}");
+        assert_eq!(&thing["revision"], &json!(2), "{death:?}");
         assert!(stays(thing["name"].as_str().unwrap()), "{death:?}");
     }
     assert_eq!(estate.recorded().len(), 2 * changed_pairs(), "{death:?}");

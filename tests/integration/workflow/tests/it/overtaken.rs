@@ -57,7 +57,8 @@ fn an_unrelated_plan_neither_rewrites_nor_reveals_a_newer_output() {
     estate.succeed(APPLY);
     assert!(!estate.succeed(&["apply", "plan"]).printed().contains("canary"));
     let output = &estate.succeed(&["output", "-json"]).json()["o"];
-    assert_eq!((&output["value"], &output["sensitive"]), (&json!("new canary"), &json!(true)));
+    assert_eq!(&output["value"], &json!("new canary"));
+    assert_eq!(&output["sensitive"], &json!(true));
 }
 
 #[test]

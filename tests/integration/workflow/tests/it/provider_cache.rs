@@ -36,7 +36,8 @@ fn a_schema_is_requested_once_and_is_the_same_from_the_cache() {
         let environment = [("TEST_PROVIDER_PROTOCOL", protocol)];
         let fresh = estate.trace(&["providers", "schema", "-json"], &environment);
         let cached = estate.trace(&["providers", "schema", "-json"], &environment);
-        assert_eq!((fresh.calls("GetProviderSchema"), cached.calls("")), (1, 0));
+        assert_eq!(fresh.calls("GetProviderSchema"), 1);
+        assert_eq!(cached.calls(""), 0);
         assert_eq!(fresh.stdout, cached.stdout);
         let applied = estate.trace(&["apply", "-auto-approve"], &environment);
         assert_eq!(applied.calls("Get"), 0);

@@ -82,7 +82,8 @@ fn a_failed_replacement_that_creates_first_keeps_the_old_object() {
     assert_eq!(estate.thing("one")["id"], old);
     let shown = estate.shown();
     let one = shown.iter().find(|resource| resource["name"] == "one").unwrap();
-    assert_eq!((&one["values"]["id"], one.get("deposed_key")), (&old, None), "{one}");
+    assert_eq!(&one["values"]["id"], &old, "{one}");
+    assert_eq!(one.get("deposed_key"), None, "{one}");
     assert_eq!(estate.thing("user")["tags"]["uses"], old);
     // Reverting the configuration leaves nothing to do.
     estate.configure(&thing("old", true, ""));

@@ -244,7 +244,9 @@ resource "test_thing" "fourth" {{
             "found 7",
         ]);
         let size = |name: &str| estate.thing(name)["size"].clone();
-        assert_eq!((size("first"), size("second"), size("third")), (json!(2), json!(2), json!(7)));
+        assert_eq!(size("first"), json!(2));
+        assert_eq!(size("second"), json!(2));
+        assert_eq!(size("third"), json!(7));
         assert_eq!(estate.thing("fourth")["tags"], json!({ "after": "1" }));
     });
 }

@@ -54,7 +54,8 @@ fn a_change_is_reported_once_until_it_is_accepted() {
     estate.drift("server", "zone", json!("zone-z"));
     let [finding] = findings(&estate, &[]).try_into().unwrap();
     // The finding's kind is `changed`, which earlier versions can read and count as drift.
-    assert_eq!((&finding["kind"], &finding["attribute"]), (&json!("changed"), &json!("zone")));
+    assert_eq!(&finding["kind"], &json!("changed"));
+    assert_eq!(&finding["attribute"], &json!("zone"));
     let text = estate.succeed(&["drift"]).stdout;
     for part in ["not in the configuration", "-> \"zone-z\"", "No apply would revert this change"] {
         assert!(text.contains(part), "{text}");

@@ -45,7 +45,8 @@ fn each_matching_file_makes_an_estate() {
     let backends = memory(&FILES.map(|(path, text)| (path.trim_start_matches("app/"), text)));
     let backend = |name: &str| estate_backend(&project.estates[name], Some("s3"), &backends);
     let dev = backend("app-dev").unwrap();
-    assert_eq!((dev.string("bucket"), dev.string("key")), (Some("dev"), Some("dev/app")));
+    assert_eq!(dev.string("bucket"), Some("dev"));
+    assert_eq!(dev.string("key"), Some("dev/app"));
     assert!(backend("app-prod").unwrap_err().to_string().contains("backends/prod.hcl"));
     let invalid = backend("app-qa").unwrap_err().to_string();
     assert!(invalid.contains("qa.hcl") && !invalid.contains("canary"), "{invalid}");
@@ -85,7 +86,8 @@ fn a_table_without_a_directory_changes_one_environment() {
         parse(&format!("{APP}[estates.app-prod]\nprepare = \"build\"\nterragrunt = true\n"))
             .unwrap();
     let prod = &project.estates["app-prod"];
-    assert_eq!((prod.prepare.as_deref(), prod.terragrunt), (Some("build"), true));
+    assert_eq!(prod.prepare.as_deref(), Some("build"));
+    assert!(prod.terragrunt);
     assert_eq!(prod.backend_config["key"], "prod/app");
     assert_eq!(project.estates["app-dev"].prepare, None);
 }

@@ -136,7 +136,8 @@ fn the_environment_overrides_what_is_written() {
     )
     .unwrap();
     let settings = s3(&project);
-    assert_eq!((settings.bucket.as_str(), settings.prefix.as_str()), ("other", "team"));
+    assert_eq!(settings.bucket.as_str(), "other");
+    assert_eq!(settings.prefix.as_str(), "team");
     assert_eq!(settings.bucket_owner.as_deref(), Some("012345678901"));
     assert!(settings.path_style);
     assert_eq!(settings.parallelism, NonZeroUsize::new(4));
@@ -172,8 +173,11 @@ fn the_times_of_transactions_are_settings() {
     let text = "[transactions]\nlease = \"6s\"\nmargin = \"0s\"\nskew = \"2s\"\n[plans]\nexpiry = \"1h\"\n";
     let overriding = [("PLUMB__TRANSACTIONS__ATTEMPTS_WITHOUT_PROGRESS", "3")];
     let terms = Project::parse(text, overriding, None).unwrap().terms();
-    assert_eq!((terms.lease, terms.margin, terms.skew), (6, 0, 2));
-    assert_eq!((terms.plan_expiry, terms.attempts_without_progress), (plan_expiry, 3));
+    assert_eq!(terms.lease, 6);
+    assert_eq!(terms.margin, 0);
+    assert_eq!(terms.skew, 2);
+    assert_eq!(terms.plan_expiry, plan_expiry);
+    assert_eq!(terms.attempts_without_progress, 3);
     for (refused, says) in [
         ("lease = \"10s\"", "more than twice"),
         ("lease = \"0s\"", "not a valid duration"),

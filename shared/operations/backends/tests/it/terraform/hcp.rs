@@ -213,14 +213,17 @@ async fn tfe_outputs_are_never_silently_stale() {
     for current in [STATE.to_owned(), pointing("true")] {
         scene.respond(DOWNLOAD, 200, current);
         let read = outputs(&scene).await;
-        assert_eq!((&read.value, read.diagnostics.len()), (&from_hcp, 0));
+        assert_eq!(&read.value, &from_hcp);
+        assert_eq!(read.diagnostics.len(), 0);
     }
     scene.respond(DOWNLOAD, 200, pointing("false"));
     let read = outputs(&scene).await;
     assert!(read.has_errors() && read.diagnostics[0].detail.contains("handed over"), "{read:?}");
     scene.respond(DOWNLOAD, 403, "");
     let read = outputs(&scene).await;
-    assert_eq!((&read.value, read.diagnostics.len(), read.has_errors()), (&from_hcp, 1, false));
+    assert_eq!(&read.value, &from_hcp);
+    assert_eq!(read.diagnostics.len(), 1);
+    assert!(!read.has_errors());
 }
 
 /// A project whose estate has replaced `acme/net` on a host, with the organization from the

@@ -120,7 +120,8 @@ async fn a_nested_finding_stays_the_same_through_rollouts_until_it_is_accepted()
     assert_eq!(kinds, [FindingKind::Changed, FindingKind::Pending]);
     deployment.apply(PlanOptions::default()).await;
     let later = deployment.findings().await.remove(0);
-    assert_eq!((later.id, later.fingerprint), (first.id, first.fingerprint));
+    assert_eq!(later.id, first.id);
+    assert_eq!(later.fingerprint, first.fingerprint);
 
     let targets = vec![format!("{KNOWN}.a").parse().unwrap()];
     deployment.apply(PlanOptions { targets, ..in_mode(PlanMode::RefreshOnly) }).await;

@@ -148,7 +148,8 @@ async fn nothing_is_written_for_a_plan_that_does_not_fit() {
         let before = fixture.store.list("").await.unwrap();
         let outcome = fixture.invoke(&plan, 1).await;
         assert!(outcome.long_calls[0].to_string().contains(named), "{}", outcome.long_calls[0]);
-        assert_eq!((fixture.store.list("").await.unwrap(), 0), (before, fixture.world().calls));
+        assert_eq!(fixture.store.list("").await.unwrap(), before);
+        assert_eq!(0, fixture.world().calls);
     }
 }
 

@@ -85,7 +85,8 @@ async fn a_certificate_that_is_not_verified_fails() {
         .await;
     let results = findings(&unverified, "default", Access::Read).await;
     let finding = finding_for(&results, Setting::TlsVerification);
-    assert_eq!((finding.outcome, finding.waivable), (Outcome::Failed, true), "{finding:#?}");
+    assert_eq!(finding.outcome, Outcome::Failed, "{finding:#?}");
+    assert!(finding.waivable, "{finding:#?}");
     assert_eq!(
         finding_for(
             &findings(&real.cluster, "default", Access::Read).await,
@@ -112,7 +113,8 @@ async fn a_boundary_that_is_missing_or_only_looks_like_one_is_found() {
     let other = ClusterContract::new(Arc::new(store_of(&applier, "bounded", "other")));
     let results = other.check(Access::Write).await;
     let finding = finding_for(&results, Setting::EstateBoundary);
-    assert_eq!((finding.outcome, finding.waivable), (Outcome::Failed, false), "{finding:#?}");
+    assert_eq!(finding.outcome, Outcome::Failed, "{finding:#?}");
+    assert!(!finding.waivable, "{finding:#?}");
     let results = other.check(Access::Read).await;
     assert_eq!(finding_for(&results, Setting::EstateBoundary).outcome, Outcome::Passed);
 

@@ -199,7 +199,8 @@ async fn approve_approves_the_waiting_runs_that_the_comments_show() {
     let reply = team.reply("grace", "plumb approve", "closed").await;
     assert!(reply.contains("- `service`: already approved"), "{reply}");
     let approval = team.approval(network, "network").await.unwrap();
-    assert_eq!((approval.principal.as_str(), &*approval.plan_digest), (GRACE, DIGEST));
+    assert_eq!(approval.principal.as_str(), GRACE);
+    assert_eq!(&*approval.plan_digest, DIGEST);
     assert_eq!(
         *team.woken.lock().unwrap(),
         [service, network].map(|run| format!("token-of-{run}"))
@@ -294,10 +295,8 @@ async fn approve_never_stands_for_a_plan_that_was_shown_after_it_was_written() {
     team.present(&second, "network").await;
     let reply = team.send(&delayed).await.1;
     assert!(reply.contains("did not show the current plan yet"), "{reply}");
-    assert_eq!(
-        (team.approval(&first, "network").await, team.approval(&second, "network").await),
-        (None, None)
-    );
+    assert_eq!(team.approval(&first, "network").await, None);
+    assert_eq!(team.approval(&second, "network").await, None);
 }
 
 #[tokio::test]

@@ -142,7 +142,8 @@ async fn a_quiet_estate_keeps_its_position_when_the_log_is_shortened() {
         let text = round.to_string();
         service.advance(&Vec::from_iter(names.iter().map(|name| (&**name, &*text))));
         let work = service.check().await;
-        assert_eq!((work.started.len(), work.requests.len()), (0, 2), "{work:?}");
+        assert_eq!(work.started.len(), 0, "{work:?}");
+        assert_eq!(work.requests.len(), 2, "{work:?}");
     }
     assert_ne!(service.ledger("db").await.position(), Some(&*first));
     let work = service.push(&[("db/main.tf", CHANGED)]).await;

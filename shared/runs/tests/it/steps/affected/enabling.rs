@@ -224,7 +224,8 @@ async fn a_request_fails_without_the_estate_and_records_are_never_skipped() {
     let mut story = Box::pin(Story::new(Variant { has_paths: true, ..Variant::default() })).await;
     story.deploy(&["dev", "live"]).await;
     let run = story.submit("dev").await;
-    assert_eq!((&run["status"], &run["code"]), (&json!("failed"), &json!("not_enabled")));
+    assert_eq!(&run["status"], &json!("failed"));
+    assert_eq!(&run["code"], &json!("not_enabled"));
     assert!(story.service.ledger("dev").await.is_not_enabled());
 
     story.merge(&["dev", "live"], OBJECT).await;

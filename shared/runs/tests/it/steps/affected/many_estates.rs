@@ -184,7 +184,8 @@ async fn a_check_compares_a_new_head_once_for_all_estates() {
         }
         for requests in [2, 1] {
             let work = service.check().await;
-            assert_eq!((work.executions, work.requests.len()), (1, requests), "{work:?}");
+            assert_eq!(work.executions, 1, "{work:?}");
+            assert_eq!(work.requests.len(), requests, "{work:?}");
         }
     }
 }

@@ -38,8 +38,10 @@ async fn a_change_names_the_earlier_commits_that_its_run_has_applied() {
     estates.apply(estates.plan_by("bob", "network", "c3", &main).await).await;
 
     let last = &estates.resource(A).await["history"][0];
-    assert_eq!((&last["principal"], &last["commit"]), (&json!("git:bob"), &json!("c3")));
-    assert_eq!((&last["authors"], &last["earlier_commits"]), (&json!(["ada"]), &json!(["c2"])));
+    assert_eq!(&last["principal"], &json!("git:bob"));
+    assert_eq!(&last["commit"], &json!("c3"));
+    assert_eq!(&last["authors"], &json!(["ada"]));
+    assert_eq!(&last["earlier_commits"], &json!(["c2"]));
     let page = estates.page(&url_of(A)).await;
     assert!(page.contains("with commits by ada") && page.contains("/commit/c2"), "{page}");
 }

@@ -39,10 +39,8 @@ impl Estate {
     /// The targets of the check that follows a run: null for the whole estate.
     async fn confirmed(&self, run: &RunReference) -> Option<Value> {
         let check = self.shown(&self.follow_up(run).await?).await;
-        assert_eq!(
-            (&check["mode"], &check["cause"]["reason"]),
-            (&json!("drift"), &json!("repaired"))
-        );
+        assert_eq!(&check["mode"], &json!("drift"));
+        assert_eq!(&check["cause"]["reason"], &json!("repaired"));
         Some(check["options"]["targets"].clone())
     }
 
@@ -59,7 +57,8 @@ async fn the_buttons_start_targeted_runs_and_a_check_confirms_what_they_touched(
     let revert = estate.press("Revert").await;
     let accept = estate.press("Accept").await;
     let options = json!({"refresh_only": true, "targets": ["terraform_data.written"]});
-    assert_eq!((accept.mode, &estate.shown(&accept).await["options"]), (Mode::Deploy, &options));
+    assert_eq!(accept.mode, Mode::Deploy);
+    assert_eq!(&estate.shown(&accept).await["options"], &options);
     estate.finds(&[changed("other"), changed("read"), changed("written")]).await;
 
     estate.finds_nothing_to_do(&accept).await;

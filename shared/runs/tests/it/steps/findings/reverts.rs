@@ -78,7 +78,8 @@ async fn a_plan_that_only_restores_recorded_values_is_applied_without_a_person()
 
     assert_eq!(estate.follow_up(&revert).await.unwrap().mode, Mode::Drift);
     let push = estate.scene.state(&push).await;
-    assert_eq!((push.status, push.superseded_by), (Status::WaitingForApproval, None));
+    assert_eq!(push.status, Status::WaitingForApproval);
+    assert_eq!(push.superseded_by, None);
 }
 
 #[tokio::test]

@@ -121,7 +121,8 @@ fn no_check_repeats_a_push_that_was_cancelled_before_it_was_fetched() {
         let before = team.get("/runs", OPEN);
         team.schedule();
         team.work();
-        assert_eq!((team.get("/runs", OPEN), team.inputs(OPEN)), (before, [2, 2]));
+        assert_eq!(team.get("/runs", OPEN), before);
+        assert_eq!(team.inputs(OPEN), [2, 2]);
 
         // No plan has shown which files the cancelled commit uses, so the next push is planned.
         team.push_own("bob", team.tree());

@@ -134,7 +134,8 @@ fn a_cancellation_holds_later_pushes_until_a_plan_is_empty() {
         team.cancel(&run, PLANNER);
         team.work();
         team.push_own("bob", team.with(OPEN, 1, 4));
-        assert_eq!((team.waiting().len(), team.inputs(OPEN)), (1, [2, 2]));
+        assert_eq!(team.waiting().len(), 1);
+        assert_eq!(team.inputs(OPEN), [2, 2]);
         team.push_own("ada", original);
         team.change("ada", &[OPEN], 5);
         assert_eq!((team.waiting(), team.inputs(OPEN)), (vec![], [5, 2]));

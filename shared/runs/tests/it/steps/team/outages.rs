@@ -81,7 +81,8 @@ fn a_targeted_upstream_run_does_not_make_the_interrupted_one_block() {
         team.work();
         let run = push(team, &[OPEN], 3, "guarded");
         use_up_retries(team, &run);
-        assert_eq!((team.waiting().len(), team.inputs(OPEN)), (1, [3, 2]));
+        assert_eq!(team.waiting().len(), 1);
+        assert_eq!(team.inputs(OPEN), [3, 2]);
     });
 }
 
@@ -95,7 +96,8 @@ fn an_output_that_has_changed_during_the_outage_is_still_applied() {
         let before = applies(team);
         let run = push(team, &[GUARDED], 3, "open");
         team.settle();
-        assert_eq!((team.inputs(GUARDED), applies(team)), ([3, 2], before));
+        assert_eq!(team.inputs(GUARDED), [3, 2]);
+        assert_eq!(applies(team), before);
         use_up_retries(team, &run);
         assert_eq!(applies(team), before + 1);
     });

@@ -287,7 +287,8 @@ fn an_early_approval_ends_after_a_day_and_does_not_pass_to_a_later_commit() {
         team.push_own("bob", team.with(REVIEWED, 1, 7));
         assert!(team.approve(&team.waiting_of(GUARDED), APPROVER));
         team.work();
-        assert_eq!((team.waiting().len(), team.first_inputs()), (1, [4, 3, 2]));
+        assert_eq!(team.waiting().len(), 1);
+        assert_eq!(team.first_inputs(), [4, 3, 2]);
     });
 }
 
@@ -318,10 +319,8 @@ fn an_early_plan_that_fails_does_not_end_its_run() {
         let commit = team.change("ada", &[GUARDED, REVIEWED], 3);
         let downstream = team.member(commit, REVIEWED);
         assert!(downstream["early_plan"]["problem"].is_string(), "{downstream}");
-        assert_eq!(
-            (&downstream["run"]["status"], &downstream["run"]["code"]),
-            (&json!("fetched"), &Value::Null)
-        );
+        assert_eq!(&downstream["run"]["status"], &json!("fetched"));
+        assert_eq!(&downstream["run"]["code"], &Value::Null);
         team.settle();
         assert_eq!(team.inputs(REVIEWED), [3, 1]);
     });
@@ -339,10 +338,8 @@ fn a_stage_with_its_own_approval_is_approved_once_and_only_after_the_earlier_one
         team.work();
         let commit = team.head();
         let held = team.member(team.head(), GUARDED);
-        assert_eq!(
-            (&held["waits_for"], &held["early_plan"]["changes"]["change"]),
-            (&json!("stage s0"), &json!(1))
-        );
+        assert_eq!(&held["waits_for"], &json!("stage s0"));
+        assert_eq!(&held["early_plan"]["changes"]["change"], &json!(1));
         assert!(held["approval_refusal"].as_str().unwrap().contains("its own approval"), "{held}");
         team.slow = None;
         team.work();

@@ -115,7 +115,8 @@ fn an_upgrade_starts_no_apply_by_itself() {
             team.restart();
             team.work();
         }
-        assert_eq!((team.get("/runs", OPEN), team.inputs(OPEN)), (before, [2, 2]));
+        assert_eq!(team.get("/runs", OPEN), before);
+        assert_eq!(team.inputs(OPEN), [2, 2]);
         team.push_own("bob", team.with(OPEN, 1, 4));
         assert_eq!(team.inputs(OPEN), [3, 4]);
     });
@@ -130,7 +131,8 @@ fn a_branch_that_returns_to_an_earlier_commit_is_followed_there_and_back() {
         let reset = team.move_branch("bob", earlier);
         team.handle(reset);
         let shown = team.get(&format!("/runs/{}", team.only_waiting().run), OPEN);
-        assert_eq!((&shown["rollback_of"], team.inputs(OPEN)), (&json!(sha(later)), [3, 2]));
+        assert_eq!(&shown["rollback_of"], &json!(sha(later)));
+        assert_eq!(team.inputs(OPEN), [3, 2]);
         team.settle();
         assert_eq!(team.inputs(OPEN), [2, 2]);
         // This event equals the first push of that commit.
@@ -177,7 +179,8 @@ fn a_repeated_push_delivery_changes_nothing() {
         // The webhook of an older push makes the deployment read the branch, which needs no run.
         let before = team.get("/runs", GUARDED);
         team.handle(applied);
-        assert_eq!((team.get("/runs", GUARDED), team.inputs(GUARDED)), (before, [3, 2]));
+        assert_eq!(team.get("/runs", GUARDED), before);
+        assert_eq!(team.inputs(GUARDED), [3, 2]);
     });
 }
 
@@ -299,7 +302,8 @@ fn a_comment_approves_the_merge_of_its_own_pull_request_only() {
         team.work();
         let comment = team.comment(number, MERGER, "plumb approve");
         team.handle(comment);
-        assert_eq!((team.waiting().len(), team.inputs(GUARDED)), (1, [4, 2]));
+        assert_eq!(team.waiting().len(), 1);
+        assert_eq!(team.inputs(GUARDED), [4, 2]);
     });
 }
 
@@ -414,10 +418,8 @@ fn a_submitted_commit_has_the_authors_of_the_unapplied_commits_before_it() {
         team.submit(PLANNER, GUARDED, json!({"commit": sha(unrelated)}));
         team.work();
         team.approve_despite(&["ada"], "carol");
-        assert_eq!(
-            (team.inputs(GUARDED), &team.get("/runs", GUARDED)["behind"]),
-            ([3, 2], &json!(1))
-        );
+        assert_eq!(team.inputs(GUARDED), [3, 2]);
+        assert_eq!(&team.get("/runs", GUARDED)["behind"], &json!(1));
     });
 }
 

@@ -113,7 +113,8 @@ fn after_a_stop_neither_a_queued_request_nor_a_retry_of_a_reverted_commit_contin
         team.stop(&run, PLANNER);
         team.slow = None;
         team.work();
-        assert_eq!((team.waiting().len(), team.inputs(OPEN)), (1, [2, 2]));
+        assert_eq!(team.waiting().len(), 1);
+        assert_eq!(team.inputs(OPEN), [2, 2]);
 
         team.change("ada", &[OPEN], 4);
         let retry =
@@ -138,7 +139,8 @@ fn a_stop_that_comes_too_late_for_its_run_still_holds_the_rest_of_the_rollout() 
             assert_eq!(team.member(commit, estate)["run"]["code"], "blocked");
         }
         team.push_own("bob", team.with(OPEN, 1, 4));
-        assert_eq!((team.waiting().len(), team.inputs(OPEN)), (1, [2, 2]));
+        assert_eq!(team.waiting().len(), 1);
+        assert_eq!(team.inputs(OPEN), [2, 2]);
     });
 }
 

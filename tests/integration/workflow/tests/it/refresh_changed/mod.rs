@@ -60,7 +60,8 @@ resource "test_thing" "many" {{
     assert!(output.stdout.contains("0 to add, 1 to change, 0 to destroy"), "{}", output.stdout);
     let skipped = format!("{} unchanged instances were skipped; the oldest read was", count - 1);
     assert!(output.flat().contains(&skipped), "{}", output.printed());
-    assert_eq!((output.calls("ReadResource"), output.calls("PlanResourceChange")), (1, 1));
+    assert_eq!(output.calls("ReadResource"), 1);
+    assert_eq!(output.calls("PlanResourceChange"), 1);
     assert!(output.calls("") <= 20, "{}", output.calls(""));
 }
 
@@ -69,7 +70,8 @@ fn what_a_change_reads_is_read_too_and_validated() {
     let estate = settled(THINGS);
     assert_eq!(reads(&estate, &[]), 0);
     let output = plan(&estate, &["-var=size=2", "-out=plan.bin"]);
-    assert_eq!((output.calls("ReadResource"), output.calls("PlanResourceChange")), (2, 1));
+    assert_eq!(output.calls("ReadResource"), 2);
+    assert_eq!(output.calls("PlanResourceChange"), 1);
     let validated = estate.succeed(&["validate", "-plan=plan.bin"]);
     assert!(
         validated.flat().contains("1 unchanged instance was skipped"),

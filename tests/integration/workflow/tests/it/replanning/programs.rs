@@ -61,7 +61,8 @@ fn a_program_runs_once_and_edited_sources_are_not_applied() {
     estate.write("source", "edited");
     succeed(&estate, &["validate", "-plan=plan.bin"]);
     succeed(&estate, APPLY);
-    assert_eq!((runs(&estate), &*content(&estate, "app.zip")), (1, "reviewed"));
+    assert_eq!(runs(&estate), 1);
+    assert_eq!(&*content(&estate, "app.zip"), "reviewed");
 }
 
 #[test]
@@ -184,7 +185,8 @@ fn a_named_file_is_checked_and_built_again_however_the_result_names_it() {
         delete(&estate, "dist");
         estate.write("source", "reviewed");
         succeed(&estate, APPLY);
-        assert_eq!((runs(&estate), &*content(&estate, "dist/app.zip")), (3, "reviewed"), "{print}");
+        assert_eq!(runs(&estate), 3, "{print}");
+        assert_eq!(&*content(&estate, "dist/app.zip"), "reviewed", "{print}");
     }
 }
 
@@ -261,7 +263,8 @@ data "archive_file" "code" {
             delete(&estate, path);
         }
         succeed(&estate, APPLY);
-        assert_eq!((runs(&estate), &*content(&estate, "code.zip")), (expected, "reviewed"));
+        assert_eq!(runs(&estate), expected);
+        assert_eq!(&*content(&estate, "code.zip"), "reviewed");
     }
 }
 
@@ -289,7 +292,8 @@ fn before_the_function() -> Estate {
 fn a_resumed_apply_builds_the_files_that_are_still_needed() {
     let estate = before_the_function();
     succeed(&estate, APPLY);
-    assert_eq!((runs(&estate), &*content(&estate, "app.zip")), (2, "reviewed"));
+    assert_eq!(runs(&estate), 2);
+    assert_eq!(&*content(&estate, "app.zip"), "reviewed");
 }
 
 #[test]

@@ -75,7 +75,8 @@ fn an_ephemeral_resource_is_opened_with_fresh_values() {
     save_plan(&estate, &[]);
     expire(&estate);
     estate.succeed(&["apply", "plan.bin"]);
-    assert_eq!((objects(&estate, "first"), objects(&estate, "second")), (0, 1));
+    assert_eq!(objects(&estate, "first"), 0);
+    assert_eq!(objects(&estate, "second"), 1);
     let count = |name: &str| estate.calls().iter().filter(|call| call.call == name).count();
     assert_eq!(count("open"), count("close"));
 }
@@ -133,7 +134,8 @@ fn an_account_from_a_file_refuses_the_plan() {
     let estate = in_account("file(\"account.txt\")");
     estate.write("account.txt", "second");
     estate.run(&["apply", "plan.bin"]).assert_failed(&["world of provider", "because of a file"]);
-    assert_eq!((objects(&estate, "first"), objects(&estate, "second")), (0, 0));
+    assert_eq!(objects(&estate, "first"), 0);
+    assert_eq!(objects(&estate, "second"), 0);
 }
 
 #[test]
@@ -203,5 +205,6 @@ resource "test_thing" "topic" {
     save_plan(&estate, &[]);
     let applied = estate.succeed(&["apply", "plan.bin"]).flat();
     assert!(applied.contains("Using the planned provider configuration"), "{applied}");
-    assert_eq!((objects(&estate, "first"), objects(&estate, "second")), (1, 0));
+    assert_eq!(objects(&estate, "first"), 1);
+    assert_eq!(objects(&estate, "second"), 0);
 }

@@ -39,7 +39,8 @@ lifecycle { ignore_changes = [secret, tags["owner"], tags["added"]] }"#;
         assert!(!applied.printed().contains("planted"), "{}", applied.printed());
         let record = recorded(&estate, "server");
         for object in [&estate.thing("server"), &record["values"]] {
-            assert_eq!((&object["size"], &object["zone"]), (&json!(2), &json!("zone-z")));
+            assert_eq!(&object["size"], &json!(2));
+            assert_eq!(&object["zone"], &json!("zone-z"));
             assert_eq!(object["secret"], "planted-3");
             assert_eq!(object["tags"], json!({"team": "2", "added": "planted-4"}));
         }
@@ -79,7 +80,8 @@ fn accepted_drift_is_reverted_but_unset_values_stay() {
     estate.drift("server", "zone", json!("zone-z"));
     estate.succeed(&["apply", "-accept-drift=test_thing.server", "plan.bin"]);
     let server = estate.thing("server");
-    assert_eq!((&server["token"], &server["zone"]), (&json!(null), &json!("zone-z")));
+    assert_eq!(&server["token"], &json!(null));
+    assert_eq!(&server["zone"], &json!("zone-z"));
 }
 
 #[test]

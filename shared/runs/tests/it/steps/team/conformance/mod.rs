@@ -128,7 +128,8 @@ async fn reports_pushes(server: &impl Server) {
     for (before, after) in [(ROOT, LARGE), (LARGE, PROPOSED[0]), (PROPOSED[0], FORK)] {
         let push = trigger(&server.push(after).await);
         assert_eq!(push.commit, server.commit(&server.sha(after), None));
-        assert_eq!((push.mode, &*push.login), (Mode::Deploy, "ada"));
+        assert_eq!(push.mode, Mode::Deploy);
+        assert_eq!(&*push.login, "ada");
         assert_eq!(push.before, Some(server.sha(before)));
         let changed = BTreeSet::from_iter(differing_paths(before, after));
         assert!(push.files.is_none_or(|files| changed.is_subset(&files.into_iter().collect())));
@@ -162,7 +163,8 @@ async fn serves_files(server: &impl Server) {
     }
     assert_eq!(read_file(&*host, &sha, "absent").await.unwrap(), None);
     let described = host.describe(&sha).await.unwrap();
-    assert_eq!((described.message.trim(), described.author), ("Edit", address("ada")));
+    assert_eq!(described.message.trim(), "Edit");
+    assert_eq!(described.author, address("ada"));
 }
 
 async fn reports_a_pull_request(server: &impl Server) -> u64 {
@@ -173,7 +175,8 @@ async fn reports_a_pull_request(server: &impl Server) -> u64 {
         let sha = server.sha(commit);
         number = proposal.commit.pull_request.unwrap();
         assert_eq!(proposal.commit, server.commit(&sha, Some(number)));
-        assert_eq!((proposal.mode, &*proposal.login), (Mode::Plan, "ada"));
+        assert_eq!(proposal.mode, Mode::Plan);
+        assert_eq!(&*proposal.login, "ada");
         assert_eq!(host.pull_request_head(number).await.unwrap(), Some(sha.clone()));
         assert_eq!(host.pull_request_of(&proposal.commit).await.unwrap(), None);
         // Test merges are optional.
@@ -213,7 +216,8 @@ async fn compares_commits(server: &impl Server) {
     ] {
         let [from, to] = [base, head].map(|commit| server.sha(commit));
         let range = CommitRange::exact(&*host, &from, &to).await.unwrap();
-        assert_eq!((range.order, range.paths), (order, Some(differing_paths(base, head))));
+        assert_eq!(range.order, order);
+        assert_eq!(range.paths, Some(differing_paths(base, head)));
         assert_lists(range.added, git.added(base, head));
         assert_lists(range.removed, git.added(head, base));
         match host.compare(&from, &to).await.unwrap() {
@@ -256,7 +260,8 @@ async fn keeps_one_comment(server: &impl Server, number: u64) {
     let Event::Command(comment) = event(&server.comment("bob", "plumb plan a").await) else {
         panic!("the comment is no command")
     };
-    assert_eq!((comment.pull_request, &*comment.login), (number, "bob"));
+    assert_eq!(comment.pull_request, number);
+    assert_eq!(&*comment.login, "bob");
     assert_eq!(comment.command, Command::Plan(vec!["a".to_owned()]));
     assert!(comment.is_open && comment.written.is_some());
     host.put_comment(number, None, "Another comment").await.unwrap();
@@ -296,7 +301,8 @@ async fn reports_a_merge(server: &impl Server, number: u64) {
         assert_eq!(host.merged_pull_request(commit, PLANS).await.unwrap(), None);
     }
     let merged = host.merged_pull_request(last, PLANS).await.unwrap().unwrap();
-    assert_eq!((merged.number, &merged.head), (number, &server.sha(PROPOSED[1])));
+    assert_eq!(merged.number, number);
+    assert_eq!(&merged.head, &server.sha(PROPOSED[1]));
     assert_eq!(merged.commits, PROPOSED.map(|commit| server.sha(commit)).into());
     let authors = merged.authors.iter().filter_map(|author| author.split('@').next());
     assert_eq!(BTreeSet::from_iter(authors), ["ada", "bob", "carol"].into());
