@@ -40,11 +40,11 @@ async fn handle(function: Arc<Function>, event: LambdaEvent<Value>) -> Result<Va
     match Trigger::from_payload(payload) {
         Trigger::CloudTrail(events) => {
             let environment = &function.environment;
-            let states = environment.run_states().await;
-            let states = states.map_err(|error| unavailable(&error.into()))?;
-            let receipt =
-                run_api::intake::receive(environment, &states, &executions, &events).await;
-            let receipt = receipt.map_err(|error| unavailable(&error))?;
+            let states =
+                environment.run_states().await.map_err(|error| unavailable(&error.into()))?;
+            let receipt = run_api::intake::receive(environment, &states, &executions, &events)
+                .await
+                .map_err(|error| unavailable(&error))?;
             tracing::info!(?receipt, "CloudTrail events handled");
             Ok(Value::Null)
         }

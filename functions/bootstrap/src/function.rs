@@ -73,8 +73,9 @@ impl Function {
     /// Empties `HOME` and `TMPDIR`, so that no run finds the files of an earlier one in a warm
     /// sandbox.
     pub(crate) fn begin_invocation(&self) -> Result<(), String> {
-        let emptied = StepFolder::in_scratch(&self.environment.scratch).reset();
-        emptied.map_err(|error| format!("cannot empty the step's temporary directory: {error}"))
+        StepFolder::in_scratch(&self.environment.scratch)
+            .reset()
+            .map_err(|error| format!("cannot empty the step's temporary directory: {error}"))
     }
 
     /// The AWS configuration, with the function's region and credentials.

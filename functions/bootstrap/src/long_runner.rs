@@ -86,8 +86,9 @@ pub(crate) async fn run_step<A: Borrow<StepAnswer> + serde::Serialize>(
     let origin = Origin { function: variable(FUNCTION_VARIABLE)?, request_id: build, trace_id: "" };
     let run = invocation.run.clone();
     let step = Box::pin(step(environment, invocation, &runner));
-    let answer = observed_step(origin, &run, step).await;
-    let answer = answer.map_err(|_| "the step has to be retried".to_owned())?;
+    let answer = observed_step(origin, &run, step)
+        .await
+        .map_err(|_| "the step has to be retried".to_owned())?;
     let answer = serde_json::to_vec(&answer).map_err(|error| error.to_string())?;
     std::fs::write(answer_file, answer)
         .map_err(|error| format!("cannot write {}: {error}", answer_file.display()))

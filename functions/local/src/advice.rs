@@ -137,8 +137,12 @@ impl PlanAdvice {
     /// invocation.
     fn apply(&self, findings: &[String]) -> String {
         let mut seen = HashSet::new();
-        let accepted = self.accepted.iter().chain(findings).filter(|finding| seen.insert(*finding));
-        let accepted = accepted.map(|finding| format!("-accept-drift={}", shell_word(finding)));
+        let accepted = self
+            .accepted
+            .iter()
+            .chain(findings)
+            .filter(|finding| seen.insert(*finding))
+            .map(|finding| format!("-accept-drift={}", shell_word(finding)));
         let flags: String =
             self.repeated.iter().cloned().chain(accepted).map(|flag| flag + " ").collect();
         format!("{} apply {flags}{}", self.program, self.file)

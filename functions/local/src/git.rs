@@ -24,8 +24,13 @@ impl std::error::Error for GitError {}
 /// If git cannot be started or fails.
 pub(crate) fn run(directory: &Path, arguments: &[&str]) -> Result<String, GitError> {
     let mut git = Command::new("git");
-    let output = git.arg("-C").arg(directory).args(arguments).stdin(Stdio::null()).output();
-    let output = output.map_err(|error| GitError(format!("cannot run git: {error}")))?;
+    let output = git
+        .arg("-C")
+        .arg(directory)
+        .args(arguments)
+        .stdin(Stdio::null())
+        .output()
+        .map_err(|error| GitError(format!("cannot run git: {error}")))?;
     let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).trim_end_matches('\n').to_owned();
     if output.status.success() {
         Ok(text(&output.stdout))

@@ -100,7 +100,8 @@ impl LocalServer {
         if url.trim_end_matches('/') != self.url {
             return Ok(None);
         }
-        let token = self.deployment.token(&principal(session));
-        token.map_err(|error| Failure::from_error("Failed to read your token", &error))
+        self.deployment
+            .token(&principal(session))
+            .map_err(|error| Failure::from_error("Failed to read your token", &error))
     }
 }

@@ -35,8 +35,8 @@ impl LocatedProject {
         let (root, text) = read(directory, environment.home().as_deref())?;
         let file = root.join(project_settings::FILE);
         let invalid = |error: ProjectError| invalid(&file, &error);
-        let parsed = Project::parse(&text, environment.variables(), Some(&Disk::new(&root)));
-        let project = parsed.map_err(invalid)?;
+        let project = Project::parse(&text, environment.variables(), Some(&Disk::new(&root)))
+            .map_err(invalid)?;
         let relative = directory.strip_prefix(&root).unwrap_or(Path::new(""));
         // The estate's `directory` may be a symbolic link to the working directory.
         let estate_directory =
@@ -67,8 +67,7 @@ impl LocatedProject {
     /// # Errors
     /// If the workspace cannot form a valid estate name.
     pub(crate) fn in_workspace(self, workspace: &WorkspaceName) -> Result<LocatedProject, Failure> {
-        let name = workspace.estate(&self.estate.name, &self.project);
-        let name = name.map_err(invalid_workspace)?;
+        let name = workspace.estate(&self.estate.name, &self.project).map_err(invalid_workspace)?;
         let estate = SelectedEstate { name, ..self.estate };
         Ok(LocatedProject { estate, ..self })
     }
@@ -85,8 +84,8 @@ impl LocatedProject {
     /// If a backend file is unreadable or invalid, or there are settings and no block.
     pub(crate) fn backend(&self, kind: Option<&str>) -> Result<BackendSettings, Failure> {
         let table = self.table();
-        let settings = estate_backend(&table, kind, &Disk::new(self.root.join(&table.directory)));
-        settings.map_err(|error| invalid(&self.root.join(project_settings::FILE), &error))
+        estate_backend(&table, kind, &Disk::new(self.root.join(&table.directory)))
+            .map_err(|error| invalid(&self.root.join(project_settings::FILE), &error))
     }
 
     /// The estate's `var_files`, relative to its directory.
@@ -104,8 +103,8 @@ pub(crate) fn locate(
     environment: &ProcessEnvironment,
 ) -> Result<(PathBuf, Project), Failure> {
     let (root, text) = read(directory, environment.home().as_deref())?;
-    let project = Project::parse(&text, environment.variables(), Some(&Disk::new(&root)));
-    let project = project.map_err(|error| invalid(&root.join(project_settings::FILE), &error))?;
+    let project = Project::parse(&text, environment.variables(), Some(&Disk::new(&root)))
+        .map_err(|error| invalid(&root.join(project_settings::FILE), &error))?;
     Ok((root, project))
 }
 

@@ -105,8 +105,10 @@ impl Session {
             &environment,
             clock.clone(),
         ));
-        let estate = invocation.estate.clone();
-        let estate = estate.or_else(|| environment.get("PLUMB_ESTATE").map(str::to_owned));
+        let estate = invocation
+            .estate
+            .clone()
+            .or_else(|| environment.get("PLUMB_ESTATE").map(str::to_owned));
         let overriding = environment.get("TF_WORKSPACE").map(str::to_owned);
         let workspace_is_overridden = overriding.is_some();
         let begin = || {

@@ -127,10 +127,10 @@ impl StoredToken {
     pub(crate) async fn store(&self, token: &Token) -> Result<(), Failure> {
         match &self.location {
             TokenLocation::File(path) => self.write(path, Some(token)),
-            TokenLocation::Helper(helper) => {
-                let stored = helper.store(&self.host, token).await;
-                stored.map_err(|error| Failure::from_error("Failed to save API token", &error))
-            }
+            TokenLocation::Helper(helper) => helper
+                .store(&self.host, token)
+                .await
+                .map_err(|error| Failure::from_error("Failed to save API token", &error)),
         }
     }
 
@@ -141,10 +141,10 @@ impl StoredToken {
     pub(crate) async fn forget(&self) -> Result<(), Failure> {
         match &self.location {
             TokenLocation::File(path) => self.write(path, None),
-            TokenLocation::Helper(helper) => {
-                let forgotten = helper.forget(&self.host).await;
-                forgotten.map_err(|error| Failure::from_error("Failed to remove API token", &error))
-            }
+            TokenLocation::Helper(helper) => helper
+                .forget(&self.host)
+                .await
+                .map_err(|error| Failure::from_error("Failed to remove API token", &error)),
         }
     }
 

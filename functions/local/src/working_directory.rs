@@ -193,9 +193,8 @@ impl WorkingDirectory {
     /// # Errors
     /// If it cannot be read.
     pub(crate) fn is_empty(&self) -> Result<bool, Failure> {
-        let entries = std::fs::read_dir(&self.path);
-        let mut entries =
-            entries.map_err(|error| unreadable("the working directory", &self.path, &error))?;
+        let mut entries = std::fs::read_dir(&self.path)
+            .map_err(|error| unreadable("the working directory", &self.path, &error))?;
         Ok(entries.all(|entry| entry.is_ok_and(|entry| entry.path() == self.data)))
     }
 

@@ -158,8 +158,7 @@ impl PackageSources<'_> {
             let mut url = address.url.clone();
             let is_archive =
                 address.way != DownloadMethod::Git && archive_format(&mut url)?.is_some();
-            let fetched = self.follow(package, to).await;
-            fetched.map_err(|source| {
+            self.follow(package, to).await.map_err(|source| {
                 if is_archive {
                     source
                 } else {

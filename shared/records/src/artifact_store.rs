@@ -51,8 +51,9 @@ pub trait ArtifactStore: Send + Sync {
     ///
     /// As [`ArtifactStore::put`], and [`StoreError::Io`] if the file cannot be read.
     async fn put_file(&self, key: &Key, file: &Path, mode: PutMode) -> Result<(), StoreError> {
-        let content = tokio::fs::read(file).await;
-        let content = content.map_err(|error| StoreError::io(FileOperation::Read, file, error))?;
+        let content = tokio::fs::read(file)
+            .await
+            .map_err(|error| StoreError::io(FileOperation::Read, file, error))?;
         self.put(key, content.into(), mode).await
     }
 

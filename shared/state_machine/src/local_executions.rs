@@ -491,8 +491,10 @@ impl Inner {
 #[async_trait]
 impl Executions for LocalExecutions {
     async fn start(&self, name: &str, input: &Value) -> Result<(), ExecutionError> {
-        let begun = self.0.begin(name, None, input).await;
-        begun.map_err(|error| failed("starting an execution", &error))?;
+        self.0
+            .begin(name, None, input)
+            .await
+            .map_err(|error| failed("starting an execution", &error))?;
         // Spawn even if the record existed. An earlier request may have written it and lost the
         // response, leaving it without a driver.
         self.0.spawn(name.to_owned());

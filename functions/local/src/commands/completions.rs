@@ -142,9 +142,10 @@ pub(super) fn install(environment: &ProcessEnvironment) -> u8 {
         }));
     }
     if let Some(path) = fish_file(environment) {
-        let written = path.parent().map_or(Ok(()), std::fs::create_dir_all);
-        let written =
-            written.and_then(|()| whole_file::write(&path, FISH.as_bytes(), Readers::Everybody));
+        let written = path
+            .parent()
+            .map_or(Ok(()), std::fs::create_dir_all)
+            .and_then(|()| whole_file::write(&path, FISH.as_bytes(), Readers::Everybody));
         done.push(written.map(|()| path));
     }
     report_changes(done, "now loads plumb completions in new shells")

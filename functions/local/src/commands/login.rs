@@ -76,8 +76,8 @@ async fn login(session: &Session, flags: &Flags) -> Result<u8, Failure> {
         title,
         "Your input is hidden.".to_owned(),
     )
-    .await;
-    let token = token.map_err(|error| unanswered(&error))?;
+    .await
+    .map_err(|error| unanswered(&error))?;
     if token.is_empty() || !token.bytes().all(|byte| byte.is_ascii_graphic()) {
         let detail = "A token must consist of printable ASCII characters, without spaces. Nothing was stored.";
         return Err(Failure::error("Invalid token", detail));
@@ -152,8 +152,10 @@ async fn owner(
     let mut credentials = Credentials::default();
     credentials.insert(host.clone(), token.clone());
     let services = Services::new(Arc::new(session.https(REQUEST_TIMEOUT)), credentials);
-    let answer = services.get(&url, Some(host), MAX_RESPONSE_BYTES).await;
-    let answer = answer.map_err(|error| failed(error.to_string()))?;
+    let answer = services
+        .get(&url, Some(host), MAX_RESPONSE_BYTES)
+        .await
+        .map_err(|error| failed(error.to_string()))?;
     if !answer.status.is_success() {
         return Err(failed(format!("it responded with {}", answer.status)));
     }

@@ -264,8 +264,10 @@ async fn hand_over(
                 require_chosen_store(session, settings).await?;
             }
             if !is_file && let Some(Ok(backend)) = locked {
-                let verified = backend.verify(&file).await;
-                verified.map_err(|error| handover::failure(FAILED, error.into()))?;
+                backend
+                    .verify(&file)
+                    .await
+                    .map_err(|error| handover::failure(FAILED, error.into()))?;
             }
             record(session, &name, &file).await?
         }

@@ -60,12 +60,15 @@ pub(super) fn report_verdicts(session: &Session, plan: &str, verdicts: &[Verdict
             }
         }
     }
-    let warnings = verdicts.iter().filter(|verdict| verdict.outcome == Outcome::Warn);
-    let warnings = warnings.map(|verdict| {
-        let prefix =
-            verdict.address.as_deref().map(|address| format!("{address}: ")).unwrap_or_default();
-        Diagnostic::warning("Policy check failed", format!("{prefix}{}.", verdict.message))
-    });
+    let warnings =
+        verdicts.iter().filter(|verdict| verdict.outcome == Outcome::Warn).map(|verdict| {
+            let prefix = verdict
+                .address
+                .as_deref()
+                .map(|address| format!("{address}: "))
+                .unwrap_or_default();
+            Diagnostic::warning("Policy check failed", format!("{prefix}{}.", verdict.message))
+        });
     session.reporter.report(warnings);
     session.reporter.diagnostics(&rejections(verdicts), &Sources::new());
 }

@@ -172,9 +172,9 @@ impl Responder {
             return Err(ApiError::Nobody);
         }
         let body = Limited::new(body, MAX_BODY_BYTES).collect();
-        let body = tokio::time::timeout(BODY, body).await;
-        let body =
-            body.map_err(|_| ApiError::Body("timed out reading the request body".to_owned()))?;
+        let body = tokio::time::timeout(BODY, body)
+            .await
+            .map_err(|_| ApiError::Body("timed out reading the request body".to_owned()))?;
         let body = body.map_err(|error| ApiError::Body(error.to_string()))?;
         request.body = body.to_bytes();
         api.handle(request).await

@@ -23,12 +23,11 @@ fn assert_failures(scene: &Scene, environment: &[(&str, &str)], expected: &[&str
     let output = scene.run_with(&["doctor", "-json"], &[&ada()[..], environment].concat(), "");
     assert!(!output.stdout.contains("canary"), "{}", output.stdout);
     let report = output.json();
-    let failed = report["findings"]
+    let failed: Vec<String> = report["findings"]
         .as_array()
         .unwrap()
         .iter()
-        .filter(|finding| finding["outcome"] == "failed");
-    let failed: Vec<String> = failed
+        .filter(|finding| finding["outcome"] == "failed")
         .map(|finding| {
             format!("{} {}", finding["message"].as_str().unwrap(), finding["fix"].as_str().unwrap())
         })

@@ -104,10 +104,10 @@ impl Evaluator<'_> {
         let Some(text) = value.as_str() else {
             return Err(Failure::argument(0, "invalid template value: a string is required"));
         };
-        let parsed = parse(scope, "<templatestring argument>", text.as_bytes());
-        let parsed = parsed.map_err(|failure| {
-            failure.reworded(|message| format!("invalid template: {message}")).at(0)
-        })?;
+        let parsed =
+            parse(scope, "<templatestring argument>", text.as_bytes()).map_err(|failure| {
+                failure.reworded(|message| format!("invalid template: {message}")).at(0)
+            })?;
         let rendered = self.render(&parsed, &vars.unmark_deep())?;
         let result = convert(&rendered, &Type::String).map_err(|error| {
             Failure::from(error).reworded(|message| format!("invalid template result: {message}"))

@@ -317,8 +317,10 @@ fn write_verb(verb: &Verb<'_>, values: &[Value], out: &mut String) -> Result<(),
             out.push_str(if shown.as_bool() == Some(true) { "true" } else { "false" });
         }
         'b' | 'd' | 'o' | 'x' | 'X' => {
-            let integer = verb.number(value)?.to_integer();
-            let integer = integer.ok_or_else(|| verb.unsupported("an integer is required"))?;
+            let integer = verb
+                .number(value)?
+                .to_integer()
+                .ok_or_else(|| verb.unsupported("an integer is required"))?;
             write_integer(verb, &integer, out);
         }
         'e' | 'E' | 'f' | 'g' | 'G' => write_float(verb, &verb.number(value)?, out),

@@ -333,8 +333,9 @@ impl Loader<'_> {
     ) -> Option<PathBuf> {
         let source = call.source.as_ref()?;
         if let InstalledModules::Listed(manifest) = self.options.installed {
-            let directory = installed_directory(manifest, path, call);
-            return directory.map_err(|error| self.diagnostics.push(*error)).ok();
+            return installed_directory(manifest, path, call)
+                .map_err(|error| self.diagnostics.push(*error))
+                .ok();
         }
         match source {
             ModuleSource::Local(relative) => Some(join(&caller.directory, relative)),

@@ -233,14 +233,15 @@ impl BundleFiles {
             let executable = entry.unix_mode().is_some_and(|mode| mode & 0o100 != 0);
             let is_link = entry.is_symlink();
             let mut content = Vec::new();
-            let read = Bounded { inner: entry, left: bytes_left }.read_to_end(&mut content);
-            read.map_err(|error| {
-                if is_exceeded(&error) {
-                    BundleError::TooLarge { limit: bounds.bytes, unit: "bytes" }
-                } else {
-                    BundleError::DamagedZip(error)
-                }
-            })?;
+            Bounded { inner: entry, left: bytes_left }.read_to_end(&mut content).map_err(
+                |error| {
+                    if is_exceeded(&error) {
+                        BundleError::TooLarge { limit: bounds.bytes, unit: "bytes" }
+                    } else {
+                        BundleError::DamagedZip(error)
+                    }
+                },
+            )?;
             bytes_left = bytes_left.saturating_sub(content.len() as u64);
             if is_link {
                 let target = String::from_utf8(content);

@@ -140,8 +140,8 @@ fn checked_out(mut files: BundleFiles) -> tempfile::TempDir {
     files.finish_checkout(&BTreeSet::new());
     let archive = files.to_archive().unwrap();
     let folder = tempfile::tempdir().unwrap();
-    let stored = BundleFiles::from_archive(&*archive, ArchiveLayout::Stored, Bounds::default());
-    let stored = stored.unwrap();
+    let stored =
+        BundleFiles::from_archive(&*archive, ArchiveLayout::Stored, Bounds::default()).unwrap();
     stored.write_to(folder.path()).unwrap();
     assert_eq!(stored.changed_in(folder.path()).unwrap(), BundleFiles::default());
     folder

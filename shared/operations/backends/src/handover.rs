@@ -104,8 +104,9 @@ pub async fn leave_pointer(
     let header = estate.begin_handover(header, Some(serial)).await?;
     // A higher serial makes Terraform's saved plans stale, and some servers store one version for
     // each serial.
-    let file = pointer(&header).insert(&held.content, &header.lineage.0, serial.saturating_add(1));
-    let file = file.ok_or(HandoverError::Foreign(place))?;
+    let file = pointer(&header)
+        .insert(&held.content, &header.lineage.0, serial.saturating_add(1))
+        .ok_or(HandoverError::Foreign(place))?;
     replace(backend, Some(held), file.into(), estate, header).await?;
     estate.confirm_handover().await?;
     Ok(Some(Written { backup }))
@@ -128,8 +129,9 @@ pub(crate) async fn create_pointer(
     let header = estate.begin_handover(header, to_exceed).await?;
     let pointer = pointer_to(estate, &header, store);
     let serial = former.map_or(0, |serial| serial.saturating_add(1));
-    let file = pointer.insert(emptied(&[]).as_bytes(), &header.lineage.0, serial);
-    let file = file.ok_or_else(|| HandoverError::Foreign(backend.place()))?;
+    let file = pointer
+        .insert(emptied(&[]).as_bytes(), &header.lineage.0, serial)
+        .ok_or_else(|| HandoverError::Foreign(backend.place()))?;
     let Err(error) = replace(backend, held, file.into(), estate, header).await else {
         return Ok(());
     };

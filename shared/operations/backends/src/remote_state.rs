@@ -195,8 +195,8 @@ impl StateFiles {
             },
             error => failed(&error),
         };
-        let settings = BackendSettings::of_value(&backend, &request.config);
-        let settings = settings.map_err(|error| failed(&error))?;
+        let settings =
+            BackendSettings::of_value(&backend, &request.config).map_err(|error| failed(&error))?;
         let state = match self.find(&settings, &request.workspace, read).await? {
             OutputsSource::Records(outputs) => return Ok(outputs),
             OutputsSource::State(state) => state.map_err(unreadable)?,

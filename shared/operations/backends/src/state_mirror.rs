@@ -138,8 +138,10 @@ pub async fn keep(
             .chain([&content[..]])
             .filter_map(fingerprint)
             .collect();
-        let noted = estate.note_states(header, KnownState::Mirrored, &fingerprints).await;
-        noted.map_err(RunError::from)?;
+        estate
+            .note_states(header, KnownState::Mirrored, &fingerprints)
+            .await
+            .map_err(RunError::from)?;
         place.write(content.into(), held).await?;
         // Read again: another run may have changed the estate, or written an older state,
         // meanwhile.

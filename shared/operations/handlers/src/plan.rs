@@ -96,13 +96,14 @@ pub async fn plan_with_upstream(
 /// Starts the providers of all resources concurrently. The graph walk would start them one at a
 /// time.
 async fn start_providers(context: &OperationContext, configuration: &Configuration) {
-    let used = configuration.modules().flat_map(|node| {
-        node.module
-            .resources
-            .values()
-            .map(|block| node.module.provider_for_local_name(&block.provider_config().local_name))
-    });
-    let used: BTreeSet<_> = used.collect();
+    let used: BTreeSet<_> = configuration
+        .modules()
+        .flat_map(|node| {
+            node.module.resources.values().map(|block| {
+                node.module.provider_for_local_name(&block.provider_config().local_name)
+            })
+        })
+        .collect();
     let providers = &context.environment.providers;
     tokio::select! {
         biased;

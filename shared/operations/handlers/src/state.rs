@@ -32,8 +32,10 @@ pub async fn shown_state(providers: &dyn Providers, state: &State) -> (ShownStat
         let decoder = match decoders.get(&provider.provider) {
             Some(decoder) => decoder,
             None => {
-                let decoder = Decoder::start(providers, &provider.provider).await;
-                let decoder = decoder.map_err(|error| diagnostics.push(error)).ok();
+                let decoder = Decoder::start(providers, &provider.provider)
+                    .await
+                    .map_err(|error| diagnostics.push(error))
+                    .ok();
                 decoders.entry(provider.provider.clone()).or_insert(decoder)
             }
         };
@@ -180,9 +182,11 @@ impl Decoder {
                     version: stored.schema_version,
                     json: Arc::from(stored.attributes.as_bytes()),
                 };
-                let response = self.provider.upgrade_resource_state(request).await;
-                let response =
-                    response.map_err(|error| undecodable(address, &error.to_string()))?;
+                let response = self
+                    .provider
+                    .upgrade_resource_state(request)
+                    .await
+                    .map_err(|error| undecodable(address, &error.to_string()))?;
                 match response.into_result() {
                     Ok((value, _)) => value,
                     Err(diagnostics) => {

@@ -125,8 +125,10 @@ impl HttpsClient {
 
     fn client(&self) -> Result<&Client, HttpsError> {
         let make_client = || self.make().map_err(|error| error.to_string());
-        let client = self.client.get_or_init(make_client).as_ref();
-        client.map_err(|error| HttpsError::NoRoots(error.clone()))
+        self.client
+            .get_or_init(make_client)
+            .as_ref()
+            .map_err(|error| HttpsError::NoRoots(error.clone()))
     }
 
     fn make(&self) -> io::Result<Client> {
@@ -164,8 +166,10 @@ impl HttpsClient {
         if !self.admits(&request) {
             return Err(HttpsError::Insecure(host));
         }
-        let proxy = self.proxies.for_url(request.uri());
-        let proxy = proxy.map_err(|reason| HttpsError::Proxy(reason.to_owned()))?;
+        let proxy = self
+            .proxies
+            .for_url(request.uri())
+            .map_err(|reason| HttpsError::Proxy(reason.to_owned()))?;
         let unreachable = |error: reqwest::Error| {
             let through = proxy.map(|proxy| format!(" through proxy {}", proxy.address));
             let target = format!("{host}{}", through.unwrap_or_default());
@@ -219,8 +223,12 @@ impl HttpsClient {
     ) -> Result<u64, HttpsError> {
         let mut length = 0;
         loop {
-            let part = tokio::time::timeout(self.patience, body.frame()).await;
-            let Some(part) = part.map_err(|_| self.timed_out(host))? else { break };
+            let Some(part) = tokio::time::timeout(self.patience, body.frame())
+                .await
+                .map_err(|_| self.timed_out(host))?
+            else {
+                break;
+            };
             let part =
                 part.map_err(|e| HttpsError::BrokenOff(host.to_owned(), e.without_url().into()))?;
             let Ok(data) = part.into_data() else { continue };

@@ -166,9 +166,8 @@ impl Installer {
         }
         let mut install_methods = Vec::new();
         for root in &self.implied_mirrors {
-            let versions = source::filesystem::versions(root, provider);
-            let versions =
-                versions.map_err(|source| SourceError::Directory { path: root.clone(), source });
+            let versions = source::filesystem::versions(root, provider)
+                .map_err(|source| SourceError::Directory { path: root.clone(), source });
             if !versions.map_err(|reason| source_error(provider, None, reason))?.is_empty() {
                 install_methods.push(InstallationKind::FilesystemMirror(root.clone()));
             }
@@ -187,8 +186,9 @@ impl Installer {
         let install_methods = self.install_methods(provider)?;
         let mut available = Available::default();
         for install_method in &install_methods {
-            let offered = source::versions(install_method, self.network.as_ref(), provider).await;
-            let offered = offered.map_err(|reason| source_error(provider, None, reason))?;
+            let offered = source::versions(install_method, self.network.as_ref(), provider)
+                .await
+                .map_err(|reason| source_error(provider, None, reason))?;
             let offered = offered.unwrap_or_default();
             available.versions.extend(offered.versions);
             available.warnings.extend(offered.warnings);
@@ -217,9 +217,9 @@ impl Installer {
         for install_method in &install_methods {
             let network = self.network.as_ref();
             let located =
-                source::package(install_method, network, provider, version, &self.platform).await;
-            let located =
-                located.map_err(|reason| source_error(provider, Some(version), reason))?;
+                source::package(install_method, network, provider, version, &self.platform)
+                    .await
+                    .map_err(|reason| source_error(provider, Some(version), reason))?;
             if let Some(location) = located {
                 return Ok(location);
             }

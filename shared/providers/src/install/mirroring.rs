@@ -53,13 +53,15 @@ impl Installer {
         let directory = layout::provider_directory(mirror, provider);
         let location = self.locate(provider, version).await?;
         let parent = directory.clone();
-        let staging = blocking(move || Staging::new_in(&parent)).await;
-        let staging = staging.map_err(|error| files(&directory, error))?;
+        let staging = blocking(move || Staging::new_in(&parent))
+            .await
+            .map_err(|error| files(&directory, error))?;
         let archive = staging.path().join("archive.zip");
         let expected = match location {
             PackageLocation::Remote { url, expected } => {
-                let fetched = fetch(self.network.as_ref(), &url, &archive, self.limits).await;
-                fetched.map_err(|failure| download_error(provider, version, &archive, failure))?;
+                fetch(self.network.as_ref(), &url, &archive, self.limits)
+                    .await
+                    .map_err(|failure| download_error(provider, version, &archive, failure))?;
                 expected
             }
             PackageLocation::Packed(packed) => {
@@ -68,8 +70,7 @@ impl Installer {
                 // Do not copy its permissions, because a web server must be able to read it.
                 let copied =
                     blocking(move || io::copy(&mut File::open(from)?, &mut File::create(to)?));
-                let copied = copied.await;
-                copied.map_err(|error| files(&packed, error))?;
+                copied.await.map_err(|error| files(&packed, error))?;
                 Expected::Anything
             }
             PackageLocation::Unpacked(package) => {

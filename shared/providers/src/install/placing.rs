@@ -89,8 +89,7 @@ impl Placing<'_> {
             PackageLocation::Remote { url, expected } => {
                 let staging = self.staging().await?;
                 let archive = staging.path().join("archive.zip");
-                let fetched = fetch(self.network, url, &archive, self.limits).await;
-                fetched.map_err(|failure| {
+                fetch(self.network, url, &archive, self.limits).await.map_err(|failure| {
                     download_error(self.provider, self.version, &archive, failure)
                 })?;
                 self.unpacked(&staging, &archive, expected, allowed).await
@@ -108,8 +107,9 @@ impl Placing<'_> {
         // Check the archive against the registry's checksum before unpacking it.
         if let Expected::Listed { archive: signed, .. } = expected {
             let file = archive.to_owned();
-            let archive_hash = blocking(move || PackageHash::of_archive_bytes(&file)).await;
-            let archive_hash = archive_hash.map_err(|error| self.files(archive, error))?;
+            let archive_hash = blocking(move || PackageHash::of_archive_bytes(&file))
+                .await
+                .map_err(|error| self.files(archive, error))?;
             if archive_hash != *signed {
                 return Err(self.wrong_package_error(archive_hash, vec![signed.clone()]));
             }
@@ -145,8 +145,9 @@ impl Placing<'_> {
         expected: &Expected,
         allowed: &BTreeSet<PackageHash>,
     ) -> Result<StagedPackage, InstallError> {
-        let unpacked = unpack(archive, staging.path().join("package")).await;
-        let (files, checksums) = unpacked.map_err(|error| self.unpack_error(error))?;
+        let (files, checksums) = unpack(archive, staging.path().join("package"))
+            .await
+            .map_err(|error| self.unpack_error(error))?;
         let actual_hashes = checksums.all();
         if let Expected::AnyOf(announced) = expected
             && !is_among(&actual_hashes, announced)
@@ -166,8 +167,9 @@ impl Placing<'_> {
     ) -> Result<StagedPackage, InstallError> {
         let directory = files.directory.clone();
         self.check_program(&directory)?;
-        let executable = blocking(move || files.make_executable()).await;
-        executable.map_err(|error| self.files(&directory, error))?;
+        blocking(move || files.make_executable())
+            .await
+            .map_err(|error| self.files(&directory, error))?;
         Ok(StagedPackage { directory, hash })
     }
 
@@ -178,8 +180,9 @@ impl Placing<'_> {
         let target = self.target();
         let from = package.directory.clone();
         let hash = package.hash.clone();
-        let replaced = blocking(move || replace(&target, &from, &hash)).await;
-        replaced.map_err(|error| self.files(&self.target(), error))
+        blocking(move || replace(&target, &from, &hash))
+            .await
+            .map_err(|error| self.files(&self.target(), error))
     }
 
     /// Installs a symbolic link to `package`, replacing whatever is there.
@@ -205,21 +208,24 @@ impl Placing<'_> {
     /// Removes the installed package, or the link to it.
     pub(super) async fn remove_package(&self) -> Result<(), InstallError> {
         let target = self.target();
-        let removed = blocking(move || remove_package(&target)).await;
-        removed.map_err(|error| self.files(&self.target(), error))
+        blocking(move || remove_package(&target))
+            .await
+            .map_err(|error| self.files(&self.target(), error))
     }
 
     pub(super) async fn staging(&self) -> Result<Staging, InstallError> {
         let directory = layout::provider_directory(self.root, self.provider);
         let parent = directory.clone();
-        let staging = blocking(move || Staging::new_in(&parent)).await;
-        staging.map_err(|error| self.files(&directory, error))
+        blocking(move || Staging::new_in(&parent))
+            .await
+            .map_err(|error| self.files(&directory, error))
     }
 
     async fn hash_of(&self, directory: PathBuf) -> Result<PackageHash, InstallError> {
         let path = directory.clone();
-        let hash = blocking(move || PackageHash::of_directory(&directory)).await;
-        hash.map_err(|error| self.files(&path, error))
+        blocking(move || PackageHash::of_directory(&directory))
+            .await
+            .map_err(|error| self.files(&path, error))
     }
 
     fn check_locked(

@@ -106,8 +106,9 @@ impl StreamingInstaller {
         let hash = list.files_hash().ok_or_else(|| placing.lock_mismatch_error())?;
         placing.remove_package().await?;
         let staging = placing.staging().await?;
-        let files = parts::join(list, source, staging.path().join("package")).await;
-        let files = files.map_err(|error| placing.unpack_error(error))?;
+        let files = parts::join(list, source, staging.path().join("package"))
+            .await
+            .map_err(|error| placing.unpack_error(error))?;
         self.finish(&placing, placing.accept(files, hash).await?).await
     }
 

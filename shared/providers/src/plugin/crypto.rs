@@ -52,8 +52,8 @@ struct X25519Exchange {
 impl SupportedKxGroup for X25519 {
     fn start(&self) -> Result<Box<dyn ActiveKeyExchange>, Error> {
         let failed = || Error::General("cannot create an X25519 key".to_owned());
-        let private = PrivateKey::from_private_key(&agreement::X25519, &random_secret()?);
-        let private = private.map_err(|_| failed())?;
+        let private = PrivateKey::from_private_key(&agreement::X25519, &random_secret()?)
+            .map_err(|_| failed())?;
         let public = private.compute_public_key().map_err(|_| failed())?;
         Ok(Box::new(X25519Exchange { private, public }))
     }

@@ -179,10 +179,11 @@ impl PluginHost {
     ) -> Result<PluginProvider, ProviderError> {
         let RunningPlugin { version, address: listens_at } = running.clone();
         let limit = self.timeouts.start;
-        let connected = tokio::time::timeout(limit, connection::connect(&listens_at, None)).await;
-        let connected = connected.unwrap_or_else(|_| {
-            Err(StartFailure::TimedOut { seconds: limit.as_secs(), stderr: String::new() })
-        });
+        let connected = tokio::time::timeout(limit, connection::connect(&listens_at, None))
+            .await
+            .unwrap_or_else(|_| {
+                Err(StartFailure::TimedOut { seconds: limit.as_secs(), stderr: String::new() })
+            });
         let channel = connected.map_err(|reason| ProviderError::Start {
             provider: address.clone(),
             reason: Box::new(reason),

@@ -182,9 +182,10 @@ impl Services {
         }
         let unusable = |detail: String| DiscoveryError::Unusable { host: host.clone(), detail };
         let url = document(host).ok_or_else(|| unusable("it has no address".into()))?;
-        let answer = self.get(&url, Some(host), DOCUMENT_LIMIT).await;
-        let answer =
-            answer.map_err(|source| DiscoveryError::Unreachable { host: host.clone(), source })?;
+        let answer = self
+            .get(&url, Some(host), DOCUMENT_LIMIT)
+            .await
+            .map_err(|source| DiscoveryError::Unreachable { host: host.clone(), source })?;
         let services = match answer.status {
             // A host without the document offers nothing.
             StatusCode::NOT_FOUND => BTreeMap::new(),

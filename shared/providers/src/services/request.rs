@@ -68,12 +68,13 @@ impl Services {
 
     /// The `Authorization` header for a host's token, if it has one.
     async fn bearer(&self, host: &HostName) -> Result<Option<HeaderValue>, RequestError> {
-        let token = self.token(host).await;
-        let token =
-            token.map_err(|source| RequestError::Credentials { host: host.clone(), source })?;
+        let token = self
+            .token(host)
+            .await
+            .map_err(|source| RequestError::Credentials { host: host.clone(), source })?;
         let Some(token) = token else { return Ok(None) };
-        let value = HeaderValue::from_str(&format!("Bearer {}", token.reveal()));
-        let mut value = value.map_err(|_| RequestError::Unsendable { host: host.clone() })?;
+        let mut value = HeaderValue::from_str(&format!("Bearer {}", token.reveal()))
+            .map_err(|_| RequestError::Unsendable { host: host.clone() })?;
         value.set_sensitive(true);
         Ok(Some(value))
     }

@@ -90,8 +90,8 @@ async fn the_newest_version_that_will_do_is_locked_and_found_again() {
     fixture.packed("b", "3.0.0", "packed");
     let locks = fixture
         .install(&[("a", "~> 1.0"), ("b", ""), ("terraform", "")], &Locks::default(), false)
-        .await;
-    let locks = locks.unwrap();
+        .await
+        .unwrap();
     let a = ProviderAddress::implied("a");
     assert_eq!(locks.0.len(), 2, "what is built in is not locked");
     assert_eq!(locks.0[&a].version.to_string(), "1.5.0");

@@ -271,14 +271,18 @@ impl Cluster {
         let verifies_tls = encrypted && !config.accept_invalid_certs;
         let exec = exec_plugin(&config.auth_info);
         let default_namespace = config.default_namespace.clone();
-        let client = super::client::build(&config, Duration::from_secs(10));
-        let client = client.map_err(|error| match error {
-            kube::Error::Auth(error) => ClusterError::Credentials {
-                server: server.clone(),
-                problem: without_output(&error),
-            },
-            error => ClusterError::Client { server: server.clone(), source: Box::new(error) },
-        })?;
+        let client =
+            super::client::build(&config, Duration::from_secs(10)).map_err(
+                |error| match error {
+                    kube::Error::Auth(error) => ClusterError::Credentials {
+                        server: server.clone(),
+                        problem: without_output(&error),
+                    },
+                    error => {
+                        ClusterError::Client { server: server.clone(), source: Box::new(error) }
+                    }
+                },
+            )?;
         Ok(Self { client, server, context, verifies_tls, exec, default_namespace })
     }
 

@@ -24,14 +24,14 @@ pub(super) fn client_config(
         .contexts
         .into_iter()
         .find(|entry| entry.name == name)
-        .and_then(|entry| entry.context);
-    let context = context.ok_or_else(|| KubeconfigError::LoadContext(name.to_owned()))?;
+        .and_then(|entry| entry.context)
+        .ok_or_else(|| KubeconfigError::LoadContext(name.to_owned()))?;
     let cluster = kubeconfig
         .clusters
         .into_iter()
         .find(|entry| entry.name == context.cluster)
-        .and_then(|entry| entry.cluster);
-    let cluster = cluster.ok_or(KubeconfigError::LoadClusterOfContext(context.cluster))?;
+        .and_then(|entry| entry.cluster)
+        .ok_or(KubeconfigError::LoadClusterOfContext(context.cluster))?;
     let mut users = kubeconfig.auth_infos.into_iter();
     // As in kubectl, a context without a user is anonymous.
     let user = users.find(|entry| Some(&entry.name) == context.user.as_ref());

@@ -94,9 +94,10 @@ impl ArtifactStore for S3Artifacts {
 
     /// Sends the file in one request, which limits it to 5 GB.
     async fn put_file(&self, key: &Key, file: &Path, mode: PutMode) -> Result<(), StoreError> {
-        let metadata = tokio::fs::metadata(file).await;
-        let size =
-            metadata.map_err(|error| StoreError::io(FileOperation::Read, file, error))?.len();
+        let size = tokio::fs::metadata(file)
+            .await
+            .map_err(|error| StoreError::io(FileOperation::Read, file, error))?
+            .len();
         self.write(key, Payload::File { path: file, size }, mode).await
     }
 

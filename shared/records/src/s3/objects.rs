@@ -170,9 +170,13 @@ impl Objects {
             Some(Condition::Absent) => request = request.if_none_match("*"),
             Some(Condition::Is(version)) => request = request.if_match(quoted(version)),
         }
-        let sent =
-            request.customize().config_override(self.upload_timeout(body.size())).send().await;
-        let result = sent.map_err(Failure::from).and_then(|output| version_of(output.e_tag()));
+        let result = request
+            .customize()
+            .config_override(self.upload_timeout(body.size()))
+            .send()
+            .await
+            .map_err(Failure::from)
+            .and_then(|output| version_of(output.e_tag()));
         self.record_response(turn, &result);
         result
     }
@@ -218,8 +222,10 @@ impl Objects {
         let mut pages = listing::Pages::new(&self.connection);
         let mut token = None;
         loop {
-            let page = self.retried(|| self.page(prefix, token.clone(), max_keys)).await;
-            let page = page.map_err(|failure| self.error("ListObjectsV2", None, false, failure))?;
+            let page = self
+                .retried(|| self.page(prefix, token.clone(), max_keys))
+                .await
+                .map_err(|failure| self.error("ListObjectsV2", None, false, failure))?;
             token = pages.add(&page)?;
             if token.is_none() || pages.count() >= limit {
                 let mut listed = pages.finish();

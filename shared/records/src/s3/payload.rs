@@ -36,10 +36,12 @@ impl Payload<'_> {
     pub(super) async fn stream(self) -> Result<ByteStream, Failure> {
         match self {
             Self::Memory(bytes) => Ok(ByteStream::from(bytes.clone())),
-            Self::File { path, .. } => {
-                let stream = ByteStream::read_from().path(path).buffer_size(BUFFER).build().await;
-                stream.map_err(|error| unreadable_file(io::Error::other(error)))
-            }
+            Self::File { path, .. } => ByteStream::read_from()
+                .path(path)
+                .buffer_size(BUFFER)
+                .build()
+                .await
+                .map_err(|error| unreadable_file(io::Error::other(error))),
         }
     }
 

@@ -71,8 +71,10 @@ impl Probe<'_> {
             Some(_) => return Err(self.unsuitable_error("a rejected write took effect")),
             None => return Err(self.unsuitable_error("a rejected DELETE took effect")),
         }
-        let deleted = self.objects.delete_once(&self.name, Some(&second)).await;
-        deleted.map_err(|failure| self.failed("DeleteObject", failure))?;
+        self.objects
+            .delete_once(&self.name, Some(&second))
+            .await
+            .map_err(|failure| self.failed("DeleteObject", failure))?;
         if self.objects.get(&self.key).await?.is_some() {
             return Err(self.unsuitable_error(
                 "a DELETE with If-Match succeeded but did not delete the object",

@@ -259,8 +259,8 @@ async fn first_contact_leaves_the_sentinel_where_the_contract_is_kept() {
     let store = MemoryStore::new();
     let contract = FixedFindings(passing());
     let body = Bytes::from_static(b"{}");
-    let contact = first_contact(&store, &contract, &Waivers::none(), &key(SENTINEL), body).await;
-    let contact = contact.unwrap();
+    let contact =
+        first_contact(&store, &contract, &Waivers::none(), &key(SENTINEL), body).await.unwrap();
     let kept = store.get(&key(SENTINEL)).await.unwrap().unwrap();
     assert_eq!(kept.version, contact.version);
 }

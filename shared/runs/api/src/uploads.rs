@@ -17,9 +17,9 @@ impl Api<'_> {
         estate: &EstateReference,
         encoded: &str,
     ) -> Result<ArtifactReference, ApiError> {
-        let archive = STANDARD.decode(encoded);
-        let archive =
-            archive.map_err(|_| ApiError::Body("`bundle` is not valid base64".to_owned()))?;
+        let archive = STANDARD
+            .decode(encoded)
+            .map_err(|_| ApiError::Body("`bundle` is not valid base64".to_owned()))?;
         if archive.len() > LARGEST_UPLOAD {
             return Err(ApiError::UploadTooLarge { bytes: archive.len() });
         }

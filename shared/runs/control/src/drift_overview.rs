@@ -246,8 +246,11 @@ impl DriftReader<'_> {
     /// The objects that a check found, or none if its output has expired. A store failure is an
     /// error, so that it is not cached.
     async fn read_objects(&self, state: &StoredRun) -> Result<Vec<ChangeReport>, DriftError> {
-        let stores = self.environment.stores_for_notes(&state.estate.0).await;
-        let stores = stores.map_err(|error| DriftError::Environment(Box::new(error)))?;
+        let stores = self
+            .environment
+            .stores_for_notes(&state.estate.0)
+            .await
+            .map_err(|error| DriftError::Environment(Box::new(error)))?;
         for part in state.progress.parts.iter().rev() {
             self.budget.spend(1);
             let part = match artifact::get(&*stores.artifacts, part).await {

@@ -74,8 +74,8 @@ pub async fn render(
     step(environment, Invocation { run }, async |step| match step.origin()?.mode {
         Mode::Plan => render_preview(step, &response).await,
         Mode::Deploy => {
-            let plan = PlanReference::deserialize(&response["run"]["plan"]);
-            let plan = plan.map_err(|_| StepError::MissingReference { what: "plan" })?;
+            let plan = PlanReference::deserialize(&response["run"]["plan"])
+                .map_err(|_| StepError::MissingReference { what: "plan" })?;
             render_signed(step, plan, hosts).await
         }
         Mode::Apply => {

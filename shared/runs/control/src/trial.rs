@@ -22,8 +22,9 @@ pub async fn report(
     let reported = report::report(environment, invocation, None, async |_| Vec::new()).await?;
     if outcome != Outcome::Waiting {
         let artifacts = environment.stores(&run.estate.0).await?.artifacts;
-        let marked = run_store::trial::mark_finished(&*artifacts, &run.run).await;
-        marked.map_err(ArtifactError::from)?;
+        run_store::trial::mark_finished(&*artifacts, &run.run)
+            .await
+            .map_err(ArtifactError::from)?;
     }
     Ok(reported.answer)
 }

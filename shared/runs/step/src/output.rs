@@ -119,8 +119,8 @@ impl StepOutput {
     ) -> Result<StepOutput, StepError> {
         let options = DiagnosticOptions { colour: Colour::Plain, width: views::DEFAULT_WIDTH };
         let concealed = redactor.conceal_diagnostics(diagnostics);
-        let written = write_text(&concealed, sources, options, &mut self.text);
-        written.map_err(failed("the diagnostics"))?;
+        write_text(&concealed, sources, options, &mut self.text)
+            .map_err(failed("the diagnostics"))?;
         for diagnostic in concealed.sorted(sources).iter() {
             let text = render(diagnostic, sources, 0, Layout::Plain);
             self.part().messages.push(Message { error: diagnostic.is_error(), text });

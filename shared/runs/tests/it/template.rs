@@ -87,8 +87,7 @@ impl Role {
             .as_object()
             .unwrap()
             .values()
-            .filter(|resource| resource["Type"] == "AWS::IAM::Policy");
-        let others = others
+            .filter(|resource| resource["Type"] == "AWS::IAM::Policy")
             .map(|policy| &policy["Properties"])
             .filter(|policy| texts(&policy["Roles"]).contains(&format!("{name}Role")));
         let mut allowed = Vec::new();

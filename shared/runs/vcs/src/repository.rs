@@ -238,8 +238,8 @@ pub async fn read_file(
     };
     let damaged = |error: BundleError| unreadable(&error.to_string());
     let archive = repository.archive(sha, MAX_ARCHIVE_BYTES).await?;
-    let outline = CommitFiles::outline(&archive, sha, |path| path.ends_with(".gitattributes"));
-    let outline = outline.map_err(damaged)?;
+    let outline = CommitFiles::outline(&archive, sha, |path| path.ends_with(".gitattributes"))
+        .map_err(damaged)?;
     let may_exist = outline.contains(path) || outline.export_rules().is_some();
     let mut files = outline.finish().map_err(damaged)?.only(&[path].into());
     files.fill(sha, &archive).map_err(damaged)?;

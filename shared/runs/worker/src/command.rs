@@ -183,8 +183,10 @@ pub(crate) async fn run_deployed(
     }
     let fixed = [("AWS_EC2_METADATA_DISABLED", "true"), ("NO_COLOR", "1")];
     variables.extend(fixed.map(|(name, value)| (name.into(), value.into())));
-    let read_result = InputReader::new(function).all(table.environment.iter().collect()).await;
-    let configured = read_result.map_err(FunctionEnvironmentError::from)?;
+    let configured = InputReader::new(function)
+        .all(table.environment.iter().collect())
+        .await
+        .map_err(FunctionEnvironmentError::from)?;
     for (name, text) in &configured {
         if let InputText::Secret(secret) = text {
             step.redactor.of_secret(secret);

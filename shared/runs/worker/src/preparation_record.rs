@@ -36,8 +36,8 @@ struct Versioned<P> {
 impl Preparation {
     pub(crate) fn to_json(&self, links: WrittenLinks) -> Result<Vec<u8>, StepError> {
         let format = if links.is_empty() { FORMAT } else { FORMAT_WITH_LINKS };
-        let json = serde_json::to_vec(&Versioned { format, preparation: self, links });
-        json.map_err(|error| StepError::Machine { what: "the preparation", source: error.into() })
+        serde_json::to_vec(&Versioned { format, preparation: self, links })
+            .map_err(|error| StepError::Machine { what: "the preparation", source: error.into() })
     }
 
     pub(crate) fn parse(json: &[u8]) -> Result<(Preparation, WrittenLinks), StepError> {

@@ -96,8 +96,8 @@ async fn open(step: &Step<'_>, name: EstateName) -> Result<Estate, StepError> {
     let stores = environment.stores(&name).await?;
     let clock = environment.clock.clone();
     let random = environment.random.clone();
-    let opened = Estate::open(stores.records, "", name, clock, random);
-    let opened = opened.map_err(|error| RunError::from(EstateError::from(error)))?;
+    let opened = Estate::open(stores.records, "", name, clock, random)
+        .map_err(|error| RunError::from(EstateError::from(error)))?;
     Ok(opened.with_artifacts(stores.artifacts))
 }
 

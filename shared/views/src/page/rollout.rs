@@ -211,10 +211,13 @@ impl Site {
     }
 
     fn rollout_decision(&self, page: &RolloutPage, bodies: &Bodies) -> Markup {
-        let offers = page.estates.iter().zip(bodies).filter(|(_, body)| body.is_some()).filter_map(
-            |(estate, _)| Some((estate, estate.offer.as_ref()?, estate.plan.as_ref()?)),
-        );
-        let offers: Vec<_> = offers.collect();
+        let offers: Vec<_> = page
+            .estates
+            .iter()
+            .zip(bodies)
+            .filter(|(_, body)| body.is_some())
+            .filter_map(|(estate, _)| Some((estate, estate.offer.as_ref()?, estate.plan.as_ref()?)))
+            .collect();
         let (overrides, plain): (Vec<_>, Vec<_>) =
             offers.iter().copied().partition(|(_, offer, _)| offer.needs_override);
         let mut refusals = BTreeMap::<&str, Vec<&str>>::new();

@@ -33,8 +33,11 @@ pub fn saved_plan(input: &[u8]) -> bool {
 }
 
 fn save_and_read(plan: &SavedPlan) -> UnverifiedPlan {
-    let encoded = plan.encode(&HmacKey::new([7; 32])).now_or_never().expect("HMAC does not wait");
-    let encoded = encoded.expect("a plan that was read can be saved");
+    let encoded = plan
+        .encode(&HmacKey::new([7; 32]))
+        .now_or_never()
+        .expect("HMAC does not wait")
+        .expect("a plan that was read can be saved");
     let parsed = UnverifiedPlan::parse(&encoded.bytes).expect("a saved plan can be read");
     assert_eq!(*parsed.digest(), encoded.digest);
     parsed

@@ -302,8 +302,8 @@ fn histories(scenario: &Scenario) -> BTreeMap<Key, RecordHistory> {
                 .object
                 .as_ref()
                 .map(|object| object.values.get())
-                .and_then(|json| serde_json::from_str(json).ok());
-            let attributes = attributes.unwrap_or_default();
+                .and_then(|json| serde_json::from_str(json).ok())
+                .unwrap_or_default();
             record_history.epochs.push(Epoch { writer, begun: position, absent, attributes });
         }
         let epoch = record_history.epochs.len() - 1;

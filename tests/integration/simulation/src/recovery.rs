@@ -81,8 +81,8 @@ impl Scenario {
                 None,
                 &scenario.process_config,
                 Memory::default(),
-            );
-            let context = context.ok()?;
+            )
+            .ok()?;
             let reading = context.estate.read().await.ok()?;
             let others = Others::of(&context.estate, &reading, &context.terms).await.ok()?;
             let claimed = reading

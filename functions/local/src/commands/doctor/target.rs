@@ -160,8 +160,8 @@ fn for_server(root: &Path, project: &Project) -> Result<Resources, Box<dyn Error
     };
     let local = LocalDeployment { project: Project::default(), folder: local_server::folder(root) };
     let path = local.settings();
-    let settings = std::fs::read(&path);
-    let settings = settings.map_err(|error| format!("cannot read {}: {error}", path.display()))?;
+    let settings =
+        std::fs::read(&path).map_err(|error| format!("cannot read {}: {error}", path.display()))?;
     Ok(Resources {
         settings,
         protected: Some(ProtectedEstates::default()),

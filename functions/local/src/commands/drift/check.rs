@@ -128,8 +128,9 @@ async fn plan(session: &Session) -> Result<(PlanOutcome, Vec<Suspect>), Failure>
     }
     signals::listen(session.stop.clone(), session.reporter.clone(), signals::CHANGES);
     let (source, mut diagnostics) = session.configuration()?;
-    let values = variables::values(session, &source, Vec::new(), false).await;
-    let (variables, variable_diagnostics) = values.map_err(without_variable_flags)?;
+    let (variables, variable_diagnostics) = variables::values(session, &source, Vec::new(), false)
+        .await
+        .map_err(without_variable_flags)?;
     diagnostics.extend(variable_diagnostics);
     let sources = source.configuration.sources.clone();
     let estate =

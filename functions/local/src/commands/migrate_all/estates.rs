@@ -195,8 +195,7 @@ impl Estates<'_> {
 
 /// Runs a command, and returns all that it prints.
 async fn output_of(mut command: Command) -> Result<String, Failed> {
-    let output = command.stdin(Stdio::null()).output().await;
-    let output = output.map_err(|error| {
+    let output = command.stdin(Stdio::null()).output().await.map_err(|error| {
         let program = command.as_std().get_program().display();
         Failed(format!(
             "Cannot start {program}: {error}. Check that it is installed and on your PATH."

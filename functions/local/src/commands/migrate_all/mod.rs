@@ -123,8 +123,9 @@ async fn require_usable_store(
     // The commands of each estate report a store that cannot be opened.
     let stores = Stores::open(project, &name, directories, Opening::Existing, &*environment).await;
     if let Ok(Stores { contract: Some(terms), .. }) = stores {
-        let checked = contract::assert(&*terms.contract, Access::Write, &terms.waivers).await;
-        checked.map_err(RunError::from)?;
+        contract::assert(&*terms.contract, Access::Write, &terms.waivers)
+            .await
+            .map_err(RunError::from)?;
     }
     Ok(())
 }

@@ -143,8 +143,10 @@ async fn locked_for(
         }
         _ => {}
     };
-    let locked = installer.install(request, &mut on_event).await;
-    locked.map_err(|errors| not_retrieved(platform, &errors))
+    installer
+        .install(request, &mut on_event)
+        .await
+        .map_err(|errors| not_retrieved(platform, &errors))
 }
 
 fn not_retrieved(platform: &Platform, errors: &[InstallError]) -> Failure {

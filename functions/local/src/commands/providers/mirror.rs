@@ -125,13 +125,13 @@ async fn mirror_one(
     session.reporter.print(&format!("  - Selected v{version} {reason}\n"));
     for (platform, installer) in installers {
         session.reporter.print(&format!("  - Downloading package for {platform}...\n"));
-        let mirrored = installer.mirror_package(directory, provider, &version).await;
-        let authentication: Authentication = mirrored.map_err(|error| {
-            Diagnostic::error(
-                "Provider release not available",
-                format!("Failed to download {provider} v{version} for {platform}: {error}"),
-            )
-        })?;
+        let authentication: Authentication =
+            installer.mirror_package(directory, provider, &version).await.map_err(|error| {
+                Diagnostic::error(
+                    "Provider release not available",
+                    format!("Failed to download {provider} v{version} for {platform}: {error}"),
+                )
+            })?;
         session.reporter.print(&format!("  - Package authenticated: {authentication}\n"));
         if let Some(bucket) = bucket {
             bucket.upload(&package_key(provider, &version.to_string(), platform)).await?;

@@ -63,8 +63,8 @@ pub(super) fn shown(path: &Path) -> String {
 
 /// The files that git knows or would add, except hidden ones.
 pub(super) fn listed_files(root: &Path) -> Result<Vec<String>, Failure> {
-    let listed = git::run(root, &["ls-files", "-z", "--cached", "--others", "--exclude-standard"]);
-    let listed = listed.map_err(|error| Failure::from_error("Failed to list the files", &error))?;
+    let listed = git::run(root, &["ls-files", "-z", "--cached", "--others", "--exclude-standard"])
+        .map_err(|error| Failure::from_error("Failed to list the files", &error))?;
     let is_hidden = |file: &str| file.split('/').any(|part| part.starts_with('.'));
     let files = listed.split('\0').filter(|file| !is_hidden(file) && root.join(file).is_file());
     Ok(files.map(str::to_owned).collect())

@@ -278,9 +278,9 @@ fn commit(session: &Session, root: &Path, message: &str) -> Result<(), Failure> 
     }
     // With a path, git leaves whatever else is staged out of the commit.
     let commit = ["commit", "--message", message, "--", project_settings::FILE];
-    let committed = git::run(root, &["add", "--", project_settings::FILE])
-        .and_then(|_| git::run(root, &commit));
-    committed.map_err(|error| Failure::from_error("Failed to commit plumb.toml", &error))?;
+    git::run(root, &["add", "--", project_settings::FILE])
+        .and_then(|_| git::run(root, &commit))
+        .map_err(|error| Failure::from_error("Failed to commit plumb.toml", &error))?;
     session.reporter.print("Committed plumb.toml.\n");
     Ok(())
 }

@@ -97,8 +97,9 @@ fn an_apply_ends_what_it_has_in_flight_and_the_next_process_does_the_rest() {
     std::fs::write(folder.path().join("go"), "").unwrap();
     let mut serving = serving;
     assert_eq!(serving.child.wait().unwrap().code(), Some(0));
-    let records = std::fs::read_dir(laptop.scene.path().join(".plumb/records/network/r/i"));
-    let mut records = records.unwrap().map(|entry| std::fs::read_to_string(entry.unwrap().path()));
+    let mut records = std::fs::read_dir(laptop.scene.path().join(".plumb/records/network/r/i"))
+        .unwrap()
+        .map(|entry| std::fs::read_to_string(entry.unwrap().path()));
     assert!(
         records.any(|record| record.unwrap().contains("\"kind\":\"shell\"")),
         "nothing new begins"
@@ -127,8 +128,9 @@ fn sigterm_cancels_what_is_still_in_flight_after_a_few_seconds() {
         std::thread::sleep(Duration::from_millis(20));
     }
     assert_eq!(serving.stop(), Some(0));
-    let records = std::fs::read_dir(laptop.scene.path().join(".plumb/records/network/r/i"));
-    let mut records = records.unwrap().map(|entry| std::fs::read_to_string(entry.unwrap().path()));
+    let mut records = std::fs::read_dir(laptop.scene.path().join(".plumb/records/network/r/i"))
+        .unwrap()
+        .map(|entry| std::fs::read_to_string(entry.unwrap().path()));
     assert!(records.any(|record| record.unwrap().contains("\"status\":\"tainted\"")));
 }
 

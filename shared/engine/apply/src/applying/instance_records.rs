@@ -25,8 +25,8 @@ impl InstanceRecords {
         let touched = resumed
             .into_iter()
             .flat_map(|progress| &progress.members)
-            .filter(|(_, member)| member.is_begun());
-        let touched = touched.map(|(address, member)| (address.clone(), (*member.state).clone()));
+            .filter(|(_, member)| member.is_begun())
+            .map(|(address, member)| (address.clone(), (*member.state).clone()));
         InstanceRecords { plan, begun: Mutex::default(), touched: Mutex::new(touched.collect()) }
     }
 

@@ -74,8 +74,12 @@ async fn update_from_results(
     }
     let again = evaluate(walk, Moved::default()).await;
     for name in walk.plan.changes.outputs.keys() {
-        let value = again.named(&ModuleInstance::root(), Named::Output(name.clone()));
-        let Some(value) = value.filter(Value::is_wholly_known) else { continue };
+        let Some(value) = again
+            .named(&ModuleInstance::root(), Named::Output(name.clone()))
+            .filter(Value::is_wholly_known)
+        else {
+            continue;
+        };
         if value.is_null() {
             outputs.remove(name);
         } else {

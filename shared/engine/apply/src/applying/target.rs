@@ -203,8 +203,9 @@ impl Target {
         // reported the warnings.
         let ty = &self.address.resource.ty;
         let unmarked = config.unmark_deep();
-        let valid = accepted(self.provider.validate_resource_config(ty, &unmarked, true).await);
-        valid.map_err(|failure| self.report_failure(failure)).ok()?;
+        accepted(self.provider.validate_resource_config(ty, &unmarked, true).await)
+            .map_err(|failure| self.report_failure(failure))
+            .ok()?;
         let ignore = &self.block()?.lifecycle.ignore_changes;
         let ignored =
             seen.map(|seen| ignored_paths(ignore, schema, &seen.value)).unwrap_or_default();

@@ -97,8 +97,11 @@ impl Target {
                 None => self.value_before_update().await,
             }
         };
-        let noted = parents.before_update(&self.walk, &self.address, reading).await;
-        noted.map_err(|error| self.fail(&error.summary, error.detail)).is_ok()
+        parents
+            .before_update(&self.walk, &self.address, reading)
+            .await
+            .map_err(|error| self.fail(&error.summary, error.detail))
+            .is_ok()
     }
 
     /// The object of an update that no validation has read. The plan's read is current until the

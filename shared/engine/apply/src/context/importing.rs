@@ -177,19 +177,25 @@ impl Context {
                 ),
             ));
         };
-        let provider = self.environment.providers.start(&read.provider.provider).await;
-        let provider = provider.map_err(|error| failed(format!("{error}.")))?;
+        let provider = self
+            .environment
+            .providers
+            .start(&read.provider.provider)
+            .await
+            .map_err(|error| failed(format!("{error}.")))?;
         let answer = provider.schema().await;
         provider.close().await;
-        let answer = answer.map_err(|error| failed(format!("{error}.")))?.into_result();
-        let (schemas, _) = answer.map_err(|diagnostics| {
-            failed(
-                diagnostics
-                    .first()
-                    .map(|diagnostic| diagnostic.summary.clone())
-                    .unwrap_or_default(),
-            )
-        })?;
+        let (schemas, _) = answer
+            .map_err(|error| failed(format!("{error}.")))?
+            .into_result()
+            .map_err(|diagnostics| {
+                failed(
+                    diagnostics
+                        .first()
+                        .map(|diagnostic| diagnostic.summary.clone())
+                        .unwrap_or_default(),
+                )
+            })?;
         let schema = resource_schema(&schemas, address.resource.mode, &address.resource.ty)
             .ok_or_else(|| failed("Its provider has no such resource type.".into()))?;
         encode(&read.provider, schema, current).map_err(|error| failed(format!("{error}.")))

@@ -90,10 +90,10 @@ pub fn read(text: &[u8]) -> Result<State, StateFileError> {
     };
     for (name, output) in form.outputs {
         let damaged = |problem| damaged(format!("the output {name}"), problem);
-        let ty = type_from_json(output.ty.0.to_string().as_bytes());
-        let ty = ty.map_err(|_| damaged("its type cannot be read"))?;
-        let value = from_json(output.value.0.to_string().as_bytes(), &ty);
-        let value = value.map_err(|_| damaged("its value does not match its type"))?;
+        let ty = type_from_json(output.ty.0.to_string().as_bytes())
+            .map_err(|_| damaged("its type cannot be read"))?;
+        let value = from_json(output.value.0.to_string().as_bytes(), &ty)
+            .map_err(|_| damaged("its value does not match its type"))?;
         let value = if output.sensitive { value.sensitive() } else { value };
         state.outputs.insert(name.into(), OutputState { value, version: None });
     }

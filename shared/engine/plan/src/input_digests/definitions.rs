@@ -156,8 +156,8 @@ impl Definitions<'_> {
                     self.context.configuration.resource(&resource.in_module(&module.path()))?;
                 self.reduce(module, None, block.repetition.for_each()?)
             }
-        });
-        let residual = residual.unwrap_or_else(|| unknown("unresolved", []));
+        })
+        .unwrap_or_else(|| unknown("unresolved", []));
         self.known.borrow_mut().insert(key, residual.clone());
         residual
     }

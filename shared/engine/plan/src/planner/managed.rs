@@ -418,8 +418,9 @@ impl Request<'_> {
         let provider = &*self.declared.provider_of(&self.walk.context, self.address);
         let request =
             PlanRequest { provider, schema, ty, prior, config, ignored, private, identity };
-        let answer = request.ask(self.walk.context.deferrals.permission).await;
-        let answer = answer
+        let answer = request
+            .ask(self.walk.context.deferrals.permission)
+            .await
             .map_err(|failure| refresh::report_failure(self.walk, self.address, failure))
             .ok()?;
         refresh::report(self.walk, self.address, answer.warnings.clone());

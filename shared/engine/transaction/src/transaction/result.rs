@@ -20,11 +20,11 @@ const MAX_NAMED_FAILURES: usize = 20;
 impl Executing {
     /// Sets the result that the commit stores.
     pub fn record_result(&mut self, applied: &Applied, diagnostics: &Diagnostics) {
-        let failed = diagnostics
+        let failed: std::collections::BTreeSet<String> = diagnostics
             .iter()
             .filter(|diagnostic| diagnostic.is_error())
-            .filter_map(|error| Some(error.address.as_ref()?.to_string()));
-        let failed: std::collections::BTreeSet<String> = failed.collect();
+            .filter_map(|error| Some(error.address.as_ref()?.to_string()))
+            .collect();
         self.result = Some(StoredResult {
             succeeded: applied.ending == Ending::Done && !diagnostics.has_errors(),
             failed: failed.into_iter().take(MAX_NAMED_FAILURES).collect(),

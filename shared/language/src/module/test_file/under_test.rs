@@ -142,8 +142,8 @@ fn outputs_only_stub(module: &Module, module_override: &Override) -> Module {
     let output = |(name, output): (&Arc<str>, &Output)| {
         let value = module_override.values.value.attribute(name).unwrap_or_else(|| null.clone());
         // The values of a test file are always known, so this does not fail.
-        let expression = written(&value, output.expression.span);
-        let expression = expression.unwrap_or_else(|| output.expression.clone());
+        let expression =
+            written(&value, output.expression.span).unwrap_or_else(|| output.expression.clone());
         let replaced = Output {
             expression,
             depends_on: Vec::new(),
@@ -172,15 +172,18 @@ fn evaluated(body: &Body, evaluate: &mut dyn FnMut(&Expression) -> Option<values
     if body.syntax == Syntax::Json {
         return body.clone();
     }
-    let attributes = body.attributes.iter().map(|attribute| {
-        let span: Span = attribute.expression.span;
-        let value = evaluate(&attribute.expression);
-        let expression = value
-            .and_then(|value| written(&value, span))
-            .unwrap_or_else(|| attribute.expression.clone());
-        Attribute { expression, ..attribute.clone() }
-    });
-    let attributes = attributes.collect();
+    let attributes = body
+        .attributes
+        .iter()
+        .map(|attribute| {
+            let span: Span = attribute.expression.span;
+            let value = evaluate(&attribute.expression);
+            let expression = value
+                .and_then(|value| written(&value, span))
+                .unwrap_or_else(|| attribute.expression.clone());
+            Attribute { expression, ..attribute.clone() }
+        })
+        .collect();
     let blocks = body
         .blocks
         .iter()

@@ -437,12 +437,13 @@ impl Parser<'_> {
 
     fn for_parts(&mut self, open: Token) -> Result<Expression, ForError> {
         self.read();
-        let variables = self.for_variables(
-            "For expression requires variable name after 'for'.",
-            "For expression requires value variable name after comma.",
-            "For expression requires the 'in' keyword after its name declarations.",
-        );
-        let (key_variable, value_variable) = variables.map_err(ForError::at)?;
+        let (key_variable, value_variable) = self
+            .for_variables(
+                "For expression requires variable name after 'for'.",
+                "For expression requires value variable name after comma.",
+                "For expression requires the 'in' keyword after its name declarations.",
+            )
+            .map_err(ForError::at)?;
         let collection = self.for_operand()?;
         if self.eat(TokenKind::Colon).is_none() {
             let detail = "For expression requires a colon after the collection expression.";

@@ -50,8 +50,11 @@ impl Source {
                 (session.credentials, Some(moment(session.expires)))
             }
             Source::Process(process) => {
-                let provider = process.aws(None).await.credentials_provider();
-                let provider = provider.ok_or("the process has no AWS credentials")?;
+                let provider = process
+                    .aws(None)
+                    .await
+                    .credentials_provider()
+                    .ok_or("the process has no AWS credentials")?;
                 (provider.provide_credentials().await.map_err(|error| error.to_string())?, None)
             }
         };

@@ -94,8 +94,9 @@ impl GetToken {
         if let Some(role) = &self.role {
             sdk = assume(sdk, &region, role).await?;
         }
-        let token = eks::token(&sdk, &region, &self.cluster).await;
-        let token = token.map_err(|error| format!("The token cannot be signed: {error}"))?;
+        let token = eks::token(&sdk, &region, &self.cluster)
+            .await
+            .map_err(|error| format!("The token cannot be signed: {error}"))?;
         let exec_info = environment.get("KUBERNETES_EXEC_INFO");
         let requested: Value =
             exec_info.and_then(|json| serde_json::from_str(json).ok()).unwrap_or_default();

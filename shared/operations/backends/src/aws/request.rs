@@ -101,8 +101,7 @@ impl<'a> AwsService<'a> {
     ) -> Result<(), AwsRequestError> {
         use AwsRequestError::Missing;
         let provider = self.sdk.credentials_provider().ok_or(Missing("credentials"))?;
-        let credentials = provider.provide_credentials().await;
-        let identity = credentials.map_err(|error| match error {
+        let identity = provider.provide_credentials().await.map_err(|error| match error {
             CredentialsError::CredentialsNotLoaded(_) => Missing("usable credentials"),
             error => {
                 let cause = error.source().map(retries::causes).unwrap_or_default();

@@ -195,11 +195,15 @@ impl HttpConnector for Router {
             let server = server_of(request.uri()).to_owned();
             let request =
                 request.try_into_http1x().map_err(|error| ConnectorError::user(error.into()))?;
-            let proxy = transport.0.proxies.url_for(request.uri());
-            let proxy = proxy.map_err(|problem| ConnectorError::user(problem.into()))?;
-            let response = transport.send(request, proxy.clone(), &settings).await;
-            let mut response =
-                response.map_err(|error| transport.named(error, &server, proxy.as_ref()))?;
+            let proxy = transport
+                .0
+                .proxies
+                .url_for(request.uri())
+                .map_err(|problem| ConnectorError::user(problem.into()))?;
+            let mut response = transport
+                .send(request, proxy.clone(), &settings)
+                .await
+                .map_err(|error| transport.named(error, &server, proxy.as_ref()))?;
             response.add_extension(Server(server));
             Ok(response)
         })

@@ -215,8 +215,8 @@ impl Resolver {
             None => records,
         };
         let estate =
-            Estate::open(records, "", name.clone(), self.clock.clone(), self.random.clone());
-        let estate = estate.map_err(StoresError::from)?;
+            Estate::open(records, "", name.clone(), self.clock.clone(), self.random.clone())
+                .map_err(StoresError::from)?;
         let estate = estate.with_artifacts(artifacts).with_journals(journals);
         let estate = estate.for_owner(location.owner.clone());
         let estate = match &location.stands_for {

@@ -239,8 +239,10 @@ impl Owners {
         store: &WholeStore,
         estates: &mut BTreeMap<String, Summary>,
     ) -> Result<(), Failure> {
-        let folders = store.folders(&*self.known.store_environment).await;
-        let folders = folders.map_err(|failure| failure.to_string())?;
+        let folders = store
+            .folders(&*self.known.store_environment)
+            .await
+            .map_err(|failure| failure.to_string())?;
         let names: Vec<String> = match &folders {
             Some(folders) => {
                 estates.retain(|name, _| folders.contains(&encode(name)));

@@ -76,15 +76,17 @@ impl ConfiguredCollector {
         let wanted_addresses: BTreeSet<_> =
             parents.chain(drifted).map(|change| &change.address).chain(unaccepted).collect();
         let by_arguments = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        let stored = by_arguments.iter().filter_map(|(arguments, addresses)| {
-            let addresses: Vec<_> = addresses
-                .iter()
-                .filter(|at| wanted_addresses.contains(at))
-                .map(ToString::to_string)
-                .collect();
-            (!addresses.is_empty()).then(|| (arguments.clone(), addresses))
-        });
-        let stored: Stored = stored.collect();
+        let stored: Stored = by_arguments
+            .iter()
+            .filter_map(|(arguments, addresses)| {
+                let addresses: Vec<_> = addresses
+                    .iter()
+                    .filter(|at| wanted_addresses.contains(at))
+                    .map(ToString::to_string)
+                    .collect();
+                (!addresses.is_empty()).then(|| (arguments.clone(), addresses))
+            })
+            .collect();
         if !stored.is_empty() {
             // Lists of strings always have a JSON form.
             let json = serde_json::to_vec(&stored).unwrap_or_default();

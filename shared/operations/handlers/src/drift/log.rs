@@ -60,8 +60,9 @@ impl EstateDriftLog {
             .resources
             .iter()
             .enumerate()
-            .filter(|(_, change)| change.deposed.is_none() && change.action != Action::NoOp);
-        let changes = changes.map(|(index, change)| (change.address.clone(), index)).collect();
+            .filter(|(_, change)| change.deposed.is_none() && change.action != Action::NoOp)
+            .map(|(index, change)| (change.address.clone(), index))
+            .collect();
         let drift = header.unaccepted_drift();
         EstateDriftLog {
             estate: estate.clone(),
@@ -96,10 +97,10 @@ impl EstateDriftLog {
             plan.drift.iter().map(|change| (&change.address, &change.before)).collect();
         // This includes the objects that the plan deletes, because a delete may fail or never
         // start.
-        let changes = addresses
+        let changes: Vec<_> = addresses
             .into_iter()
-            .filter_map(|at| self.as_planned(at, drift.get(at).copied(), &state));
-        let changes: Vec<_> = changes.collect();
+            .filter_map(|at| self.as_planned(at, drift.get(at).copied(), &state))
+            .collect();
         let unaccepted = changes.iter().filter(|change| !self.accepted.names(&change.address));
         let unexplained = self.unexplained(unaccepted);
 

@@ -97,8 +97,11 @@ impl Program<'_> {
         let output = async {
             let mut output = Vec::new();
             if let Some(stdout) = stdout {
-                let read = stdout.take(MAX_OUTPUT_BYTES + 1).read_to_end(&mut output).await;
-                read.map_err(ProgramError::Read)?;
+                stdout
+                    .take(MAX_OUTPUT_BYTES + 1)
+                    .read_to_end(&mut output)
+                    .await
+                    .map_err(ProgramError::Read)?;
             }
             if output.len() as u64 > MAX_OUTPUT_BYTES {
                 Err(ProgramError::TooMuch)
@@ -121,8 +124,9 @@ impl Program<'_> {
             let ended = status.code().map_or(Ended::Signal, Ended::Code);
             Ok(ProgramOutput { ended, output, error_output })
         };
-        let result = tokio::time::timeout(self.time, run_to_end).await;
-        result.map_err(|_| ProgramError::Late(self.time.as_secs()))?
+        tokio::time::timeout(self.time, run_to_end)
+            .await
+            .map_err(|_| ProgramError::Late(self.time.as_secs()))?
     }
 }
 

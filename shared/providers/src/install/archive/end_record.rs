@@ -76,8 +76,11 @@ fn zip64_record(tail: &[u8], tail_start: u64, end: usize) -> Option<usize> {
     let locator_at = end.checked_sub(ZIP64_LOCATOR_LENGTH)?;
     let mut locator = Fields(tail[locator_at..end].strip_prefix(ZIP64_LOCATOR)?);
     let _disk = locator.u32().ok()?;
-    let recorded = locator.number(8).ok()?.checked_sub(tail_start);
-    let recorded = recorded.and_then(|offset| usize::try_from(offset).ok());
+    let recorded = locator
+        .number(8)
+        .ok()?
+        .checked_sub(tail_start)
+        .and_then(|offset| usize::try_from(offset).ok());
     let after_prefix = locator_at.checked_sub(ZIP64_END_LENGTH);
     let is_record =
         |at: &usize| tail.get(*at..).is_some_and(|record| record.starts_with(ZIP64_END));

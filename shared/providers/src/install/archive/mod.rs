@@ -130,8 +130,8 @@ pub(super) struct ArchiveReader {
 impl ArchiveReader {
     /// Skips to an offset, or to the end of the archive if that comes first.
     fn skip_to(&mut self, offset: u64) -> Result<(), UnpackError> {
-        let gap = offset.checked_sub(self.position);
-        let gap = gap.ok_or_else(|| invalid("its entries overlap"))?;
+        let gap =
+            offset.checked_sub(self.position).ok_or_else(|| invalid("its entries overlap"))?;
         io::copy(&mut self.take(gap), &mut io::sink())?;
         Ok(())
     }

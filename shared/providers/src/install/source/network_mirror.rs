@@ -96,19 +96,22 @@ async fn get_json<T: DeserializeOwned>(
         .ok_or_else(|| SourceError::query(&source_name, "the mirror must be at an https: URL"))?;
     let ProviderAddress { host, namespace, ty } = provider;
     // Without `./`, a host with a port would be parsed as a scheme.
-    let url = base.join(&format!("./{host}/{namespace}/{ty}/{file}"));
-    let url = url.map_err(|error| SourceError::query(&source_name, error.to_string()))?;
+    let url = base
+        .join(&format!("./{host}/{namespace}/{ty}/{file}"))
+        .map_err(|error| SourceError::query(&source_name, error.to_string()))?;
     let owner = HostName::of(&base);
-    let answer = network.services.get(&url, owner.as_ref(), RESPONSE_LIMIT).await;
-    let answer = answer.map_err(|error| SourceError::request_failed(&source_name, &error))?;
+    let answer = network
+        .services
+        .get(&url, owner.as_ref(), RESPONSE_LIMIT)
+        .await
+        .map_err(|error| SourceError::request_failed(&source_name, &error))?;
     match answer.status {
         StatusCode::OK if !answer.is_json() => Err(SourceError::query(
             &source_name,
             "response has invalid Content-Type: must be application/json",
         )),
         StatusCode::OK => {
-            let content = serde_json::from_slice(&answer.body);
-            let content = content.map_err(|error| {
+            let content = serde_json::from_slice(&answer.body).map_err(|error| {
                 let detail = format!("invalid response content from mirror server: {error}");
                 SourceError::query(&source_name, detail)
             })?;

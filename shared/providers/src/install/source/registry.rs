@@ -184,16 +184,19 @@ impl<'a> Registry<'a> {
         path: &str,
     ) -> Result<Option<(T, Url)>, SourceError> {
         let ProviderAddress { namespace, ty, .. } = self.provider;
-        let url = self.base.join(&format!("{namespace}/{ty}/{path}"));
-        let url = url.map_err(|error| self.query(error.to_string()))?;
+        let url = self
+            .base
+            .join(&format!("{namespace}/{ty}/{path}"))
+            .map_err(|error| self.query(error.to_string()))?;
         let services = &self.network.services;
-        let answer = services.get(&url, Some(&self.host), RESPONSE_LIMIT).await;
-        let answer: Answer<Bytes> = answer
+        let answer: Answer<Bytes> = services
+            .get(&url, Some(&self.host), RESPONSE_LIMIT)
+            .await
             .map_err(|error| SourceError::request_failed(&source_name(self.provider), &error))?;
         match answer.status {
             StatusCode::OK => {
-                let content = serde_json::from_slice(&answer.body);
-                let content = content.map_err(|error| self.query(error.to_string()))?;
+                let content = serde_json::from_slice(&answer.body)
+                    .map_err(|error| self.query(error.to_string()))?;
                 Ok(Some((content, answer.url)))
             }
             StatusCode::NOT_FOUND => Ok(None),
@@ -207,8 +210,12 @@ impl<'a> Registry<'a> {
         let failed = |reason: String| {
             self.query(format!("failed to retrieve {description} for provider: {reason}"))
         };
-        let answer = self.network.services.get(url, None, RESPONSE_LIMIT).await;
-        let answer = answer.map_err(|error| failed(error.to_string()))?;
+        let answer = self
+            .network
+            .services
+            .get(url, None, RESPONSE_LIMIT)
+            .await
+            .map_err(|error| failed(error.to_string()))?;
         match answer.status {
             StatusCode::OK => Ok(answer.body),
             status => Err(failed(format!(

@@ -267,8 +267,7 @@ async fn every_cause_of_a_refusal_is_on_the_page_and_the_page_says_nothing_else(
     let mut seen =
         [vec![false; causes.len()], vec![false; explanations.len()], vec![false; policies.len()]];
     for refusal in refusals().await {
-        let row = row_of_cause(&causes, &refusal);
-        let row = row
+        let row = row_of_cause(&causes, &refusal)
             .unwrap_or_else(|| panic!("store-messages.md does not say this cause: {refusal:#?}"));
         seen[0][row] = true;
         let (RefusalCause::KeyDenied(denial) | RefusalCause::AccessDenied(denial)) = &refusal.cause
@@ -279,8 +278,8 @@ async fn every_cause_of_a_refusal_is_on_the_page_and_the_page_says_nothing_else(
         let row = explanations.iter().position(|row| matches_template(&row[1], &explanation));
         seen[1][row.unwrap_or_else(|| panic!("store-messages.md does not say: {explanation}"))] =
             true;
-        let row = row_of_policy(&policies, &refusal, denial);
-        let row = row.unwrap_or_else(|| panic!("store-messages.md has no remedy for {refusal:#?}"));
+        let row = row_of_policy(&policies, &refusal, denial)
+            .unwrap_or_else(|| panic!("store-messages.md has no remedy for {refusal:#?}"));
         seen[2][row] = true;
     }
     for (rows, seen) in [causes, explanations, policies].iter().zip(seen) {

@@ -129,8 +129,8 @@ impl<'a> Issuer<'a> {
         let (token, access_token) = self.exchange(code, attempt, client_secret).await?;
         let keys: KeySet = self.transport.get(&self.metadata.jwks_uri).await?;
         let claims = self.verify_signature(&token, keys).map_err(LoginError::InvalidToken)?;
-        let checked = self.check_claims(&claims, attempt, now);
-        checked.map_err(|problem| LoginError::InvalidToken(problem.to_owned()))?;
+        self.check_claims(&claims, attempt, now)
+            .map_err(|problem| LoginError::InvalidToken(problem.to_owned()))?;
         Ok((claims, access_token))
     }
 
@@ -144,13 +144,16 @@ impl<'a> Issuer<'a> {
     ) -> Result<Claims, LoginError> {
         let Some(url) = &self.metadata.userinfo_endpoint else { return Ok(Claims::new()) };
         let invalid = || LoginError::Issuer("has an invalid UserInfo URL or access token".into());
-        let bearer = HeaderValue::from_str(&format!("Bearer {}", access_token.expose()));
-        let mut bearer = bearer.map_err(|_| invalid())?;
+        let mut bearer = HeaderValue::from_str(&format!("Bearer {}", access_token.expose()))
+            .map_err(|_| invalid())?;
         bearer.set_sensitive(true);
         let request = Request::get(url).header(ACCEPT, "application/json");
         let request = request.header(AUTHORIZATION, bearer).body(Bytes::new());
-        let response = self.transport.send(request.map_err(|_| invalid())?).await;
-        let response = response.map_err(|error| no_response(&error))?;
+        let response = self
+            .transport
+            .send(request.map_err(|_| invalid())?)
+            .await
+            .map_err(|error| no_response(&error))?;
         let status = response.status();
         if status.is_server_error() || status == StatusCode::TOO_MANY_REQUESTS {
             return Err(LoginError::Issuer(format!("returned {status} for {url}")));
@@ -279,9 +282,10 @@ impl Transport<'_> {
     }
 
     async fn get<T: DeserializeOwned>(&self, url: &str) -> Result<T, LoginError> {
-        let request = Request::get(url).header(ACCEPT, "application/json").body(Bytes::new());
-        let request =
-            request.map_err(|_| LoginError::Issuer(format!("names the invalid URL {url:?}")))?;
+        let request = Request::get(url)
+            .header(ACCEPT, "application/json")
+            .body(Bytes::new())
+            .map_err(|_| LoginError::Issuer(format!("names the invalid URL {url:?}")))?;
         let response = self.send(request).await.map_err(|error| no_response(&error))?;
         if !response.status().is_success() {
             return Err(LoginError::Issuer(format!("returned {} for {url}", response.status())));

@@ -206,9 +206,9 @@ impl Login<'_> {
             let user_info = issuer.user_info(&claims, &token).await?;
             claims.extend(user_info.into_iter().filter(|(name, _)| missing.contains(&&**name)));
         }
-        let identity = deployment.identity(&claims);
-        let identity =
-            identity.ok_or_else(|| LoginError::InvalidToken("it names no subject".to_owned()))?;
+        let identity = deployment
+            .identity(&claims)
+            .ok_or_else(|| LoginError::InvalidToken("it names no subject".to_owned()))?;
         let groups = self.settings.groups_claim.as_str();
         let lacks_groups = claims::missing(&claims, self.settings, deployment).contains(&groups);
         let has_own_entry = deployment.principals.contains_key(identity.principal.as_str());

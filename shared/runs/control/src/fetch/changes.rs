@@ -130,8 +130,10 @@ pub(super) async fn declarations_of_branch(
     commit: &Commit,
 ) -> Result<Option<Declarations>, StepError> {
     let read = Box::pin(async {
-        let head = repository.commit_at(RefKind::Branch, &commit.branch).await;
-        let head = head.map_err(RepositoryError::from)?;
+        let head = repository
+            .commit_at(RefKind::Branch, &commit.branch)
+            .await
+            .map_err(RepositoryError::from)?;
         let (files, _) =
             download::commit_files(step, repository, &commit.repository, &head).await?;
         // Paths that were strings always have a JSON form.

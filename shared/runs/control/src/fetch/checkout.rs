@@ -212,9 +212,8 @@ impl Oversized {
     /// commit were left out. Terraform functions and providers fail on a missing file, but a script
     /// may silently skip it.
     pub(super) fn check(&self, estate: &EstateTable, source: &Source) -> Option<Diagnostic> {
-        let program = programs::in_configuration(&source.configuration);
-        let program =
-            program.or_else(|| estate.is_prepared().then(|| "its preparation".to_owned()))?;
+        let program = programs::in_configuration(&source.configuration)
+            .or_else(|| estate.is_prepared().then(|| "its preparation".to_owned()))?;
         let detail = format!(
             "The commit is too large to unpack, so the estate would get only a part of it. But {program} runs a program, and \
              which files that reads cannot be known. A plan without them could destroy resources. In deployment.toml, add what \

@@ -40,9 +40,9 @@ pub(super) async fn commit_files(
         cache::get_or_download(step, &format!("{name} checkout with links"), &[sha], download)
             .await?;
     let mut parts = cached.splitn(2, |byte| *byte == b'\n');
-    let links = serde_json::from_slice(parts.next().unwrap_or_default());
     let (links, texts): (Links, BTreeMap<String, String>) =
-        links.map_err(|error| BundleError::Damaged(error.into()))?;
+        serde_json::from_slice(parts.next().unwrap_or_default())
+            .map_err(|error| BundleError::Damaged(error.into()))?;
     let archive = parts.next().unwrap_or_default();
     let mut files = BundleFiles::from_archive(archive, ArchiveLayout::Plain, OUTLINE_BOUNDS)?;
     files.add_link_texts(texts);

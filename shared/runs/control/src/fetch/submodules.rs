@@ -71,8 +71,9 @@ pub(super) async fn download(
                     return Err(too_many(commit));
                 }
                 let repository = repositories.open(name).await?;
-                let files = download::commit_files(step, &*repository, name, &mount.commit).await;
-                let (files, _) = files.map_err(|error| with_submodule_hint(error, &mount))?;
+                let (files, _) = download::commit_files(step, &*repository, name, &mount.commit)
+                    .await
+                    .map_err(|error| with_submodule_hint(error, &mount))?;
                 bytes += content_size(&files);
                 if bytes > MAX_CONTENT_BYTES {
                     return Err(

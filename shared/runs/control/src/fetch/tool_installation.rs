@@ -78,17 +78,18 @@ async fn download(
             return Ok(read?.into());
         }
     };
-    let request = http::Request::get(url.as_str()).body(Bytes::new());
-    let request = request.map_err(|error| failed(error.to_string()))?;
+    let request = http::Request::get(url.as_str())
+        .body(Bytes::new())
+        .map_err(|error| failed(error.to_string()))?;
     let unavailable = |cause: String| ToolError::new(tool, cause).retryable_if(true);
-    let response = retrying::download(&*network.https, request, MAX_ARCHIVE_BYTES).await;
-    let response = response.map_err(|error| {
-        if error.may_pass() {
-            unavailable(format!("{}: {error}", shown(url)))
-        } else {
-            failed(format!("{}: {error}", shown(url)))
-        }
-    })?;
+    let response =
+        retrying::download(&*network.https, request, MAX_ARCHIVE_BYTES).await.map_err(|error| {
+            if error.may_pass() {
+                unavailable(format!("{}: {error}", shown(url)))
+            } else {
+                failed(format!("{}: {error}", shown(url)))
+            }
+        })?;
     let status = response.status();
     if !status.is_success() {
         let cause = format!("{} responded with {status}", shown(url));

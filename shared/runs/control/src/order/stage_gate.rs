@@ -244,8 +244,12 @@ impl Coordinator<'_> {
         let Some(ledger) = ledger else { return Ok(prospect) };
         if !is_requested(run) {
             let full = ledger.runs().iter().filter(|open| open.scope.is_full());
-            let others = self.states.runs_in_flight(estate, full).await?.into_iter().rev();
-            let others: Vec<_> = others
+            let others: Vec<_> = self
+                .states
+                .runs_in_flight(estate, full)
+                .await?
+                .into_iter()
+                .rev()
                 .map(|other| {
                     UpstreamRun::new(
                         estate.clone(),

@@ -62,12 +62,14 @@ impl Contributions {
             Err(error) => contributions.unread_authors = Some(error),
         }
         for change in ledger.contributions(&run.facts()).into_iter().rev() {
-            let index =
-                contributions.look_up(change.commit.as_deref()).await.unwrap_or_else(|error| {
+            let index = contributions
+                .look_up(change.commit.as_deref())
+                .await
+                .unwrap_or_else(|error| {
                     contributions.unread_authors = Some(error.into());
                     None
-                });
-            let index = index.unwrap_or_else(|| contributions.add(change.authors, None));
+                })
+                .unwrap_or_else(|| contributions.add(change.authors, None));
             let contribution = &mut contributions.list[index];
             contribution.commits.extend(change.commit);
             contribution.is_refused |= change.is_declined;

@@ -315,9 +315,9 @@ impl FunctionEnvironment {
         if let Some(local) = &self.local {
             let path = local.settings();
             let location = path.display().to_string();
-            let content = tokio::fs::read(&path).await;
-            let content =
-                content.map_err(|_| FunctionEnvironmentError::NoDeployment { location })?;
+            let content = tokio::fs::read(&path)
+                .await
+                .map_err(|_| FunctionEnvironmentError::NoDeployment { location })?;
             return decode_deployment(&content);
         }
         let store = self.deployment_stores(&self.project()?).settings().await?;

@@ -257,8 +257,9 @@ impl FunctionEnvironment {
 
     fn parallelism(&self) -> Result<usize, FunctionEnvironmentError> {
         let Some(text) = self.variables.get(PARALLELISM_VARIABLE) else { return Ok(PARALLELISM) };
-        let number = text.parse().map(NonZeroUsize::get);
-        number.map_err(|_| FunctionEnvironmentError::Parallelism(text.clone()))
+        text.parse()
+            .map(NonZeroUsize::get)
+            .map_err(|_| FunctionEnvironmentError::Parallelism(text.clone()))
     }
 }
 

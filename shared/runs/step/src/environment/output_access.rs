@@ -70,7 +70,8 @@ impl OutputAccess for Reader {
     }
 
     async fn excerpt(&self, estate: &EstateName) -> Result<Option<Excerpt>, String> {
-        let read = self.read_excerpt(estate).await;
-        read.map_err(|error| format!("the published outputs of {estate} cannot be read: {error}"))
+        self.read_excerpt(estate)
+            .await
+            .map_err(|error| format!("the published outputs of {estate} cannot be read: {error}"))
     }
 }

@@ -54,10 +54,13 @@ impl<'a> StoredParts<'a> {
         provider: &ProviderAddress,
         lock: &ProviderLock,
     ) -> Result<PackageHash, MirrorError> {
-        let installed = installer.install_parts(provider, lock, &self.list, &self.object).await;
-        installed.map_err(|error| match error {
-            InstallError::Unpack { reason: UnpackError::ChangedPart, .. } => changed(&self.object),
-            error => mirror_error(error),
+        installer.install_parts(provider, lock, &self.list, &self.object).await.map_err(|error| {
+            match error {
+                InstallError::Unpack { reason: UnpackError::ChangedPart, .. } => {
+                    changed(&self.object)
+                }
+                error => mirror_error(error),
+            }
         })
     }
 }

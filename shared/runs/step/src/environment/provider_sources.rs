@@ -70,8 +70,10 @@ impl ProviderSources {
         let archive = staging.path().join(package_key(provider, &version.to_string(), platform));
         let unpacked = self.unpacked(provider, version);
         if unpacked.is_none() {
-            let mirrored = self.installer.mirror_package(staging.path(), provider, version).await;
-            mirrored.map_err(classify)?;
+            self.installer
+                .mirror_package(staging.path(), provider, version)
+                .await
+                .map_err(classify)?;
         }
         let locked = lock.clone();
         let file = archive.clone();

@@ -138,8 +138,10 @@ async fn download(
     tool: &Tool,
     folder: PathBuf,
 ) -> Result<(), ToolError> {
-    let mirror = function.provider_mirror(mode).await;
-    let mirror = mirror.map_err(|error| ToolError::Environment(Box::new(error)))?;
+    let mirror = function
+        .provider_mirror(mode)
+        .await
+        .map_err(|error| ToolError::Environment(Box::new(error)))?;
     let archive = mirror.get(&mirror_key(&tool.sha256)?).await?.ok_or_else(|| {
         let problem = "it is not in the mirror, probably because deployment.toml changed during the run. Start a new run";
         ToolError::new(tool, problem)

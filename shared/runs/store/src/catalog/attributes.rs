@@ -20,13 +20,16 @@ pub(super) type Attributes = BTreeMap<String, Json>;
 /// Masks every value in an object that is marked sensitive or contains a known secret.
 pub(super) fn masked(object: &Value, secrets: &SecretDetector) -> Attributes {
     let is_secret = object.marks().is_secret();
-    let shown = object.as_map().into_iter().flatten().filter(|(_, value)| !value.is_null()).map(
-        |(name, value)| {
+    let mut shown: Vec<_> = object
+        .as_map()
+        .into_iter()
+        .flatten()
+        .filter(|(_, value)| !value.is_null())
+        .map(|(name, value)| {
             let json = if is_secret { MASK.into() } else { json(value, secrets, MAX_DEPTH) };
             (json.to_string().len(), name.to_string(), json)
-        },
-    );
-    let mut shown: Vec<_> = shown.collect();
+        })
+        .collect();
     shown.sort_by_key(|(size, ..)| *size);
     let mut used = 0;
     let within_room = |(size, name, json): (usize, String, Json)| {

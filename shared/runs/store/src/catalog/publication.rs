@@ -171,8 +171,8 @@ impl Publication<'_> {
             .instances
             .get(address)
             .and_then(|instance| instance.current.as_ref());
-        let revision = object.and(self.reading.records.get(address));
-        let revision = revision.map(|facts| facts.revision.0.to_string());
+        let revision =
+            object.and(self.reading.records.get(address)).map(|facts| facts.revision.0.to_string());
         let unchanged =
             earlier.filter(|earlier| revision.is_some() && earlier.revision == revision);
         let mut resource = Resource {

@@ -497,8 +497,13 @@ async fn a_search_reads_only_the_catalogs_that_may_match() {
             json!([{"address": "aws_s3_bucket.logs", "arn": format!("arn:aws:s3:::{bucket}")}]);
         let body = json!({"stamp": {"time": 0, "serial": 1}, "content": names}).to_string();
         let key = Key::new(format!("~inventory/names/{estate}.json")).unwrap();
-        let version = fleet.store.get(&key).await.unwrap().map(|record| record.version);
-        let version = version.unwrap_or_else(records::Version::absent);
+        let version = fleet
+            .store
+            .get(&key)
+            .await
+            .unwrap()
+            .map(|record| record.version)
+            .unwrap_or_else(records::Version::absent);
         fleet.store.put_if_version(&key, body.into(), &version).await.unwrap();
     };
     let search = async |text: &str| {

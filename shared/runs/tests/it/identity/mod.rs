@@ -152,9 +152,9 @@ impl Case {
         let key = HmacKey::new([7; 32]);
         let bytes = saved.encode(&key).await.unwrap().bytes;
         let (context, _) = self.step(self.roles[1], "second");
-        let validated =
-            handlers::validate::validate(&context, &bytes, &key, Variables::new(), &[]).await;
-        let validated = validated.unwrap();
+        let validated = handlers::validate::validate(&context, &bytes, &key, Variables::new(), &[])
+            .await
+            .unwrap();
         assert!(validated.passes, "{:?}", validated.verdicts);
         let request = ApplyRequest {
             plan: PlanToApply::Saved { bytes: &bytes, verifier: &key },

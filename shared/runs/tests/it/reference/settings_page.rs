@@ -35,8 +35,9 @@ fn key_table(head: &str, rows: Vec<Row>) -> String {
 
 /// The doc comment, whose links start at the top of the repository.
 fn meaning(name: &str, schema: &Value) -> String {
-    let text = schema["description"].as_str();
-    let text = text.unwrap_or_else(|| panic!("{name} needs a doc comment for the reference"));
+    let text = schema["description"]
+        .as_str()
+        .unwrap_or_else(|| panic!("{name} needs a doc comment for the reference"));
     text.replace("](docs/reference/", "](").replace("](docs/", "](../")
 }
 

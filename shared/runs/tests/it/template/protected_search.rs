@@ -58,8 +58,8 @@ fn accepted(values: impl IntoIterator<Item = String>) -> BTreeSet<String> {
     let pattern = template()["Parameters"]["ProtectedEstates"]["AllowedPattern"].take();
     let script = "import re, sys; print(*filter(re.compile(sys.argv[1]).fullmatch, sys.argv[2:]))";
     let mut python = Command::new("python3");
-    let output = python.args(["-c", script, pattern.as_str().unwrap()]).args(values).output();
-    let output = output.unwrap();
+    let output =
+        python.args(["-c", script, pattern.as_str().unwrap()]).args(values).output().unwrap();
     assert!(output.status.success(), "{output:?}");
     String::from_utf8(output.stdout).unwrap().split_whitespace().map(str::to_owned).collect()
 }

@@ -35,8 +35,8 @@ impl App {
         let key = self.secrets.read(name).await?;
         let now = self.clock.seconds();
         let claims = json!({"iss": self.table.id, "iat": now - SKEW, "exp": now + LIFETIME});
-        let proof = backends::web_token::sign(&claims, key.expose(), None);
-        let proof = proof.ok_or_else(|| RepositoryError::AppKey(name.clone()))?;
+        let proof = backends::web_token::sign(&claims, key.expose(), None)
+            .ok_or_else(|| RepositoryError::AppKey(name.clone()))?;
         Ok(GitHub::new(self.https.clone(), &self.repository, self.api.as_deref(), Some(proof)))
     }
 

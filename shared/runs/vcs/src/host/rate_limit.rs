@@ -56,8 +56,7 @@ fn requested_pause(response: &Response<Bytes>, now: i64) -> Option<i64> {
     if !limited && !response.status().is_server_error() {
         return None;
     }
-    let retry_after = header(response, RETRY_AFTER.as_str());
-    let retry_after = retry_after
+    let retry_after = header(response, RETRY_AFTER.as_str())
         .and_then(|value| retries::retry_after(value, now))
         .and_then(|pause| i64::try_from(pause.as_secs()).ok());
     let reset = if is_used_up(response) { header(response, "x-ratelimit-reset") } else { None };

@@ -190,9 +190,8 @@ impl<'a> GitHubWebhook<'a> {
             .strip_prefix("sha256=")
             .and_then(|hexadecimal| hex::decode(hexadecimal).ok())
             .ok_or(WebhookError::Unauthentic("the signature is malformed"))?;
-        let mac = Hmac::<Sha256>::new_from_slice(secret.expose().as_bytes());
-        let mut mac =
-            mac.map_err(|_| WebhookError::Unauthentic("the configured secret is invalid"))?;
+        let mut mac = Hmac::<Sha256>::new_from_slice(secret.expose().as_bytes())
+            .map_err(|_| WebhookError::Unauthentic("the configured secret is invalid"))?;
         mac.update(self.delivery.body);
         mac.verify_slice(&signature)
             .map_err(|_| WebhookError::Unauthentic("the signature does not match"))?;

@@ -152,12 +152,13 @@ pub(crate) fn refusals_by_parsing(unit: &ParsedUnit, settings: &DeployedEstate) 
 
 /// The environment variables that have another value in the apply.
 fn differing_variables(DeployedEstate { plan, apply, .. }: &DeployedEstate) -> BTreeSet<&str> {
-    let differing = plan
+    let mut differing: BTreeSet<&str> = plan
         .environment
         .keys()
         .chain(apply.environment.keys())
-        .filter(|name| plan.environment.get(*name) != apply.environment.get(*name));
-    let mut differing: BTreeSet<&str> = differing.map(String::as_str).collect();
+        .filter(|name| plan.environment.get(*name) != apply.environment.get(*name))
+        .map(String::as_str)
+        .collect();
     if plan.role.is_some() {
         differing.extend([ACCESS_KEY, "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN"]);
     }

@@ -237,8 +237,11 @@ fn check_replacements(death: Death, estate: &Estate) {
     let before = recorded_names(estate);
     for name in estate.names() {
         // The create in flight may be the replacement of a deleted object.
-        let in_flight = estate.calls().into_iter().rfind(|call| call.call == "create");
-        let in_flight = in_flight.and_then(|call| call.object);
+        let in_flight = estate
+            .calls()
+            .into_iter()
+            .rfind(|call| call.call == "create")
+            .and_then(|call| call.object);
         assert!(before.contains(&name) || in_flight.as_ref() == Some(&name), "{death:?}: {name}");
     }
     go_on(death, estate);

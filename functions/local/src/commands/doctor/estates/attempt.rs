@@ -167,8 +167,8 @@ impl<'a> Attempts<'a> {
         causes: &mut Causes<'_>,
         estate_result: &mut EstateResult,
     ) -> Result<(), StepError> {
-        let records = self.sandbox.records(&estate.0).await;
-        let records = records.map_err(FunctionEnvironmentError::from)?;
+        let records =
+            self.sandbox.records(&estate.0).await.map_err(FunctionEnvironmentError::from)?;
         let mut step = self.begin(estate, source, records).await?;
         let mut problems = Vec::new();
         let mut interruptions = Vec::new();

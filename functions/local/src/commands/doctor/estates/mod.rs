@@ -37,8 +37,7 @@ pub(super) async fn check(
     (hosts, heads): (&RepositoryHosts, Heads),
     findings: &mut Findings,
 ) -> Result<Packages, Failure> {
-    let sandbox = Sandbox::create(session, target, store).await;
-    let sandbox = sandbox.map_err(|error| {
+    let sandbox = Sandbox::create(session, target, store).await.map_err(|error| {
         let detail = format!("{error}. Set TMPDIR to a directory that you can write.");
         Failure::error("Failed to create a temporary directory", detail)
     })?;

@@ -70,8 +70,10 @@ impl<'a> Sandbox<'a> {
                 LocalDeployment { folder: local_server::folder(&target.root), ..copy.clone() };
             std::fs::write(copy.settings(), &target.settings)?;
             std::os::unix::fs::symlink(server.secrets_folder(), copy.secrets_folder())?;
-            let variables = session.environment.variables();
-            let variables = variables.map(|(name, text)| (name.to_owned(), text.to_owned()));
+            let variables = session
+                .environment
+                .variables()
+                .map(|(name, text)| (name.to_owned(), text.to_owned()));
             (variables.collect(), session_variables.clone(), Some(copy))
         };
         let program = session.environment.program.clone();

@@ -40,8 +40,8 @@ pub(super) async fn add(
     // Both texts are checked before either is written.
     let settings = settings_file
         .exists()
-        .then(|| deployment::extend(target, &layout, &estates_to_enable, &unmigrated));
-    let settings = settings.transpose()?;
+        .then(|| deployment::extend(target, &layout, &estates_to_enable, &unmigrated))
+        .transpose()?;
 
     let save = |path: &Path, text: Option<&String>, added: &[String]| -> Result<(), Failure> {
         if let Some(text) = text {

@@ -52,8 +52,10 @@ impl Settling<'_> {
             private: prior.private.clone(),
             identity: identity.clone(),
         };
-        let answer = request.ask(Deferral::Refused).await;
-        let answer = answer.map_err(|failure| Objection::Unchecked(self.diagnostics(failure)))?;
+        let answer = request
+            .ask(Deferral::Refused)
+            .await
+            .map_err(|failure| Objection::Unchecked(self.diagnostics(failure)))?;
         // Sensitivity marks have been removed from these values, so treat all of them as sensitive
         // in errors.
         let hidden = answer.response.planned_state.clone().sensitive();

@@ -206,8 +206,10 @@ impl Settling<'_> {
         if !planned.missing_write_only.is_empty() {
             return Err(Objection::NeedsWriteOnly(planned.missing_write_only.clone()));
         }
-        let reread = self.read_as_planned(&matched.object, planned, Seeding::Everything).await;
-        let reread = reread.map_err(Objection::Unchecked)?;
+        let reread = self
+            .read_as_planned(&matched.object, planned, Seeding::Everything)
+            .await
+            .map_err(Objection::Unchecked)?;
         let config = self.adoption_config(&planned.config);
         let update = self.plan_update(&reread.object, &config).await?;
         let mut differing = self.contradictions(&reread.object.value, planned, &update.planned);

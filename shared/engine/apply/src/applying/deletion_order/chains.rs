@@ -64,8 +64,9 @@ impl<'a> Chains<'a> {
                 }
                 Link::Resource(resource, scope) => {
                     let module = scope.clone().filter(|module| module.path() == resource.module);
-                    let lists = dependencies.behind(resource);
-                    let lists = lists.map(|list| Link::List(list.clone(), scope.clone()));
+                    let lists = dependencies
+                        .behind(resource)
+                        .map(|list| Link::List(list.clone(), scope.clone()));
                     lists.chain([Link::Instances(resource.clone(), module)]).collect()
                 }
                 link @ Link::Instances(..) => instances.remove(link).unwrap_or_default(),

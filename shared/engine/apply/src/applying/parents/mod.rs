@@ -193,8 +193,8 @@ impl Parents {
         let ended = std::mem::take(&mut self.state().ended);
         let mut parents = std::mem::take(&mut self.state().outdated);
         parents.extend(ended.iter().flat_map(|child| self.parents_of(walk, child)));
-        let reads = parents.into_iter().map(|address| self.read_after(walk, address));
-        let reads: Vec<_> = reads.collect();
+        let reads: Vec<_> =
+            parents.into_iter().map(|address| self.read_after(walk, address)).collect();
         let parallelism = walk.context.environment.parallelism.max(1);
         stream::iter(reads).buffer_unordered(parallelism).collect::<()>().await;
     }
@@ -261,11 +261,14 @@ impl Parents {
         if blocks.is_empty() {
             return;
         }
-        let changes = walk.plan.changes.resources.iter();
-        let changes = changes.filter(|change| blocks.contains(&change.provider.without_key()));
+        let changes = walk
+            .plan
+            .changes
+            .resources
+            .iter()
+            .filter(|change| blocks.contains(&change.provider.without_key()));
         for change in changes.filter(|change| walk.members.is_begun(&change.address)) {
-            let now = self.recorded_or_planned(walk, &change.address);
-            let now = now.map(|recorded| {
+            let now = self.recorded_or_planned(walk, &change.address).map(|recorded| {
                 configurable_attributes(&recorded.schema.block, &recorded.object.value)
             });
             if let Some(child) = child(walk, change, now.as_ref()) {

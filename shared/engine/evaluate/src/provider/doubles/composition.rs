@@ -80,8 +80,8 @@ impl<'a> Composition<'a> {
     ) -> BTreeMap<Arc<str>, Value> {
         let mut attributes = BTreeMap::new();
         for (name, schema) in schemas {
-            let value = object.attribute(name);
-            let value = value.unwrap_or_else(|| Value::null(schema.implied_type()));
+            let value =
+                object.attribute(name).unwrap_or_else(|| Value::null(schema.implied_type()));
             let overrides = member(overrides, name);
             let value = self.within(name, |this| this.attribute(schema, value, overrides.as_ref()));
             attributes.insert(name.clone(), value);

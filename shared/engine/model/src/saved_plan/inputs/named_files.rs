@@ -38,12 +38,16 @@ impl<'a> NamedFiles<'a> {
 
     /// Also finds the files that a plan uses, in a named directory or in a message.
     pub(super) fn used_by(self, plan: &Plan, digests: &FileDigests) -> NamedFiles<'a> {
-        let planned = plan.effective_changes().flat_map(|change| strings(&change.after));
-        let planned = planned.filter(|(_, value)| !value.marks().is_secret());
+        let planned = plan
+            .effective_changes()
+            .flat_map(|change| strings(&change.after))
+            .filter(|(_, value)| !value.marks().is_secret());
         let planned = planned.filter_map(|(_, value)| value.as_str().map(str::to_owned));
-        let used =
-            planned.chain(digests.content_paths().cloned()).filter(|text| could_be_path(text));
-        let used = used.map(|text| (normal(Path::new(&text)), text)).collect();
+        let used = planned
+            .chain(digests.content_paths().cloned())
+            .filter(|text| could_be_path(text))
+            .map(|text| (normal(Path::new(&text)), text))
+            .collect();
         NamedFiles { used, ..self }
     }
 

@@ -370,8 +370,7 @@ impl Recorder for EstateRecorder {
             return Ok(());
         }
         let version = known_checks.version.clone().unwrap_or_default();
-        let written = self.estate.write_checks(checks, &version, &self.written_by).await;
-        written.map_err(|error| RecordError {
+        self.estate.write_checks(checks, &version, &self.written_by).await.map_err(|error| RecordError {
             summary: "The check results could not be recorded".into(),
             detail: format!(
                 "{error}. Everything else is recorded; the next apply evaluates the checks again."

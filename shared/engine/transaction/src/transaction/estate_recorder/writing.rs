@@ -233,8 +233,8 @@ impl EstateRecorder {
     ) -> Result<(), RecordError> {
         body.claim = None;
         let run: &RunId = &self.written_by.run;
-        let key = self.estate.keys.new_stray(address, run);
-        let key = key.map_err(|e| unwritable(address, &e.into()))?;
+        let key =
+            self.estate.keys.new_stray(address, run).map_err(|e| unwritable(address, &e.into()))?;
         let encoded = encode(&key, &body).map_err(|e| unwritable(address, &e.into()))?;
         let expected = slot.stray.clone().unwrap_or_default();
         match swap_instance(&*self.estate.store, &key, encoded.clone(), &expected).await {

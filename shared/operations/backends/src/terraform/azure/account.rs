@@ -71,8 +71,9 @@ async fn given_authorization(
     cloud: &Cloud,
 ) -> Result<Option<Authorization>, BackendError> {
     if let Some(key) = settings.text("access_key")? {
-        let key = STANDARD.decode(key.trim());
-        let key = key.map_err(|_| settings.wrong("access_key", "is not in base64"))?;
+        let key = STANDARD
+            .decode(key.trim())
+            .map_err(|_| settings.wrong("access_key", "is not in base64"))?;
         return Ok(Some(Authorization::Key(key)));
     }
     if let Some(token) = settings.text("sas_token")? {
@@ -81,8 +82,10 @@ async fn given_authorization(
     if !settings.switch("use_azuread_auth")? {
         return Ok(None);
     }
-    let granted = Identity::from_settings(settings, access)?.token(access, cloud, STORAGE).await;
-    let granted = granted.map_err(|problem| settings.no_credentials(problem))?;
+    let granted = Identity::from_settings(settings, access)?
+        .token(access, cloud, STORAGE)
+        .await
+        .map_err(|problem| settings.no_credentials(problem))?;
     Ok(Some(Authorization::Token(granted.token)))
 }
 
@@ -104,9 +107,10 @@ impl<'a> Resource<'a> {
             let problem = "is needed to look up the account. Set it, or set access_key, sas_token or use_azuread_auth without lookup_blob_endpoint";
             settings.wrong("resource_group_name", problem)
         })?;
-        let granted =
-            Identity::from_settings(settings, access)?.token(access, cloud, &cloud.manager).await;
-        let granted = granted.map_err(|problem| settings.no_credentials(problem))?;
+        let granted = Identity::from_settings(settings, access)?
+            .token(access, cloud, &cloud.manager)
+            .await
+            .map_err(|problem| settings.no_credentials(problem))?;
         let subscription = settings
             .text("subscription_id")?
             .or(granted.subscription.as_deref())
@@ -123,19 +127,24 @@ impl<'a> Resource<'a> {
     async fn endpoint(&self) -> Result<String, String> {
         let request =
             rest::bearer(Request::get(format!("{}?{API_VERSION}", self.url)), &self.token);
-        let account = self.access.fetch(request, Bytes::new()).await;
-        let account =
-            account.map_err(|error| format!("the storage account cannot be read: {error}"))?;
-        let endpoint = account["properties"]["primaryEndpoints"]["blob"].as_str();
-        let endpoint = endpoint.ok_or("the storage account has no blob service")?;
+        let account = self
+            .access
+            .fetch(request, Bytes::new())
+            .await
+            .map_err(|error| format!("the storage account cannot be read: {error}"))?;
+        let endpoint = account["properties"]["primaryEndpoints"]["blob"]
+            .as_str()
+            .ok_or("the storage account has no blob service")?;
         Ok(endpoint.trim_end_matches('/').to_owned())
     }
 
     async fn key(&self) -> Result<Authorization, String> {
         let request = Request::post(format!("{}/listKeys?{API_VERSION}", self.url));
-        let listed = self.access.fetch(rest::bearer(request, &self.token), Bytes::new()).await;
-        let listed =
-            listed.map_err(|error| format!("the account's keys cannot be listed: {error}"))?;
+        let listed = self
+            .access
+            .fetch(rest::bearer(request, &self.token), Bytes::new())
+            .await
+            .map_err(|error| format!("the account's keys cannot be listed: {error}"))?;
         let key = listed["keys"]
             .as_array()
             .into_iter()

@@ -23,8 +23,9 @@ impl Cloud {
     ) -> Result<Cloud, BackendError> {
         if let Some(host) = settings.text("metadata_host")? {
             let place = "the description of the cloud at metadata_host".to_owned();
-            let described = Cloud::described_by(host, access).await;
-            return described.map_err(|problem| BackendError::Refused { place, problem });
+            return Cloud::described_by(host, access)
+                .await
+                .map_err(|problem| BackendError::Refused { place, problem });
         }
         let name = settings.text("environment")?.unwrap_or("public").to_ascii_lowercase();
         let (login, manager, storage) = match &*name {

@@ -216,8 +216,9 @@ async fn from_cli(
         (None, None) => &mut command,
     };
     command.env_clear().envs(&access.environment.variables).stdin(Stdio::null()).kill_on_drop(true);
-    let output = tokio::time::timeout(BackendReader::TIMEOUT, command.output()).await;
-    let output = output.map_err(|_| "`az account get-access-token` did not finish in time")?;
+    let output = tokio::time::timeout(BackendReader::TIMEOUT, command.output())
+        .await
+        .map_err(|_| "`az account get-access-token` did not finish in time")?;
     let output = output.map_err(|error| {
         format!("the Azure CLI `az` cannot be started: {error}. {OTHER_METHODS}")
     })?;

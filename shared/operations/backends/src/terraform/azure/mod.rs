@@ -226,8 +226,11 @@ impl Container {
         loop {
             let mut query = vec![("restype", "container"), ("comp", "list"), ("prefix", prefix)];
             query.extend(marker.as_deref().map(|marker| ("marker", marker)));
-            let listed = self.send(self.request(Method::GET, None, &query), Bytes::new()).await;
-            let listed = listed.and_then(rest::success).map_err(refused)?;
+            let listed = self
+                .send(self.request(Method::GET, None, &query), Bytes::new())
+                .await
+                .and_then(rest::success)
+                .map_err(refused)?;
             let listed = String::from_utf8_lossy(listed.body());
             names.extend(elements(&listed, "Name"));
             marker = elements(&listed, "NextMarker").pop().filter(|next| !next.is_empty());

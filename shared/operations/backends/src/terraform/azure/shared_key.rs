@@ -42,8 +42,8 @@ pub(super) fn sign(
     let azure_headers = headers.iter().filter(|(name, _)| name.starts_with("x-ms-"));
     lines.extend(azure_headers.map(|(name, value)| format!("{name}:{value}")));
     lines.push(format!("/{account}{}", request.uri().path()));
-    let query = url::form_urlencoded::parse(request.uri().query().unwrap_or_default().as_bytes());
-    let query: BTreeMap<_, _> = query.collect();
+    let query: BTreeMap<_, _> =
+        url::form_urlencoded::parse(request.uri().query().unwrap_or_default().as_bytes()).collect();
     lines.extend(query.iter().map(|(name, value)| format!("{name}:{value}")));
 
     let mac = Hmac::<Sha256>::new_from_slice(key).map_err(|error| error.to_string())?;

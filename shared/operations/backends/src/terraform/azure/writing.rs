@@ -196,9 +196,11 @@ impl StateBackend for AzureState {
     }
 
     async fn read(&self) -> Result<Option<Held>, BackendError> {
-        let blob = self.container.find(Method::GET, &self.blob).await;
-        let blob =
-            blob.map_err(|problem| BackendError::Refused { place: self.place(), problem })?;
+        let blob = self
+            .container
+            .find(Method::GET, &self.blob)
+            .await
+            .map_err(|problem| BackendError::Refused { place: self.place(), problem })?;
         let content = blob.map(Response::into_body).filter(|content| !content.is_empty());
         Ok(content.map(|content| Held { content, version: None }))
     }

@@ -41,8 +41,9 @@ async fn subject_token(access: &Access, source: &Json, audience: &str) -> Result
     let get = |name| optional(source, name);
     let text = match (get("environment_id"), get("file"), get("url")) {
         (Some("aws1"), ..) => {
-            let signed = aws_identity(access, source, audience).await;
-            return signed.map_err(|error| format!("the AWS identity cannot be proven: {error}"));
+            return aws_identity(access, source, audience)
+                .await
+                .map_err(|error| format!("the AWS identity cannot be proven: {error}"));
         }
         (None, Some(path), _) => access.read("credential_source", path)?,
         (None, None, Some(url)) => {
@@ -53,8 +54,9 @@ async fn subject_token(access: &Access, source: &Json, audience: &str) -> Result
                 .fold(Request::get(url), |request, (name, value)| {
                     request.header(name, value.as_str().unwrap_or_default())
                 });
-            let response = access.send(rest::build(request, Bytes::new())?).await;
-            let response = response
+            let response = access
+                .send(rest::build(request, Bytes::new())?)
+                .await
                 .and_then(rest::success)
                 .map_err(|error| format!("credential_source failed: {error}"))?;
             String::from_utf8_lossy(response.body()).into_owned()

@@ -166,8 +166,9 @@ impl Encryption {
                 Err(settings.wrong("encryption_key", "cannot be set with kms_encryption_key"))
             }
             (Some(key), None) => {
-                let text = access.path_or_content("encryption_key", key);
-                let text = text.map_err(|problem| settings.no_credentials(problem))?;
+                let text = access
+                    .path_or_content("encryption_key", key)
+                    .map_err(|problem| settings.no_credentials(problem))?;
                 let key = STANDARD.decode(text.trim()).ok().and_then(|key| key.try_into().ok());
                 let problem = "must be 32 bytes in base64, or the path of a file that holds them";
                 key.map(Encryption::Customer)
@@ -234,8 +235,10 @@ impl Bucket {
 
     async fn workspaces(&self) -> Result<BTreeSet<String>, BackendError> {
         let place = self.url_of(&self.folder);
-        let names = self.list(&self.folder).await;
-        let names = names.map_err(|problem| BackendError::Refused { place, problem })?;
+        let names = self
+            .list(&self.folder)
+            .await
+            .map_err(|problem| BackendError::Refused { place, problem })?;
         let names =
             names.iter().filter_map(|name| name.strip_prefix(&self.folder)?.strip_suffix(STATE));
         Ok(names.map(str::to_owned).collect())

@@ -123,8 +123,9 @@ impl StateBackend for GcsState {
 
     async fn write(&self, content: Bytes, over: Option<Held>) -> Result<bool, BackendError> {
         let unwritable = |problem| BackendError::Unwritable { place: self.place(), problem };
-        let over = over.map_or(Some(ABSENT.to_owned()), |held| held.version);
-        let over = over.ok_or_else(|| unwritable(NO_GENERATION.to_owned()))?;
+        let over = over
+            .map_or(Some(ABSENT.to_owned()), |held| held.version)
+            .ok_or_else(|| unwritable(NO_GENERATION.to_owned()))?;
         let object = self.bucket.object(&self.workspace);
         self.put(&object, content, &over, &self.bucket.encryption).await.map_err(unwritable)
     }

@@ -145,8 +145,11 @@ impl Organization {
         settings.check(&USED, &[])?;
         let name = settings.required("organization")?.to_owned();
         let mapping = Mapping::from_settings(settings)?;
-        let host = settings.text("hostname")?.unwrap_or(HOST).parse();
-        let host: HostName = host.map_err(|_| settings.wrong("hostname", "is not a host name"))?;
+        let host: HostName = settings
+            .text("hostname")?
+            .unwrap_or(HOST)
+            .parse()
+            .map_err(|_| settings.wrong("hostname", "is not a host name"))?;
         let hosts = access
             .environment
             .hosts
@@ -192,12 +195,14 @@ impl Organization {
                 problem: problem.to_owned(),
             });
         }
-        let description = self.describe(&name).await.and_then(|workspace| {
-            let id = workspace["id"].as_str().ok_or("the response is not a workspace")?;
-            let mode = workspace["attributes"]["execution-mode"].as_str();
-            Ok((escape(id), matches!(mode, Some("remote" | "agent"))))
-        });
-        let (id, runs_remotely) = description
+        let (id, runs_remotely) = self
+            .describe(&name)
+            .await
+            .and_then(|workspace| {
+                let id = workspace["id"].as_str().ok_or("the response is not a workspace")?;
+                let mode = workspace["attributes"]["execution-mode"].as_str();
+                Ok((escape(id), matches!(mode, Some("remote" | "agent"))))
+            })
             .map_err(|problem| BackendError::Refused { place: self.place(&name), problem })?;
         Ok(Workspace { organization: self, name, id, runs_remotely })
     }
@@ -300,8 +305,9 @@ impl Workspace {
     async fn state(&self) -> Result<Option<Held>, BackendError> {
         let download = async {
             let Some(version) = self.current_version().await? else { return Ok(None) };
-            let url = version["attributes"]["hosted-state-download-url"].as_str();
-            let url = url.ok_or("the current state version cannot be downloaded yet")?;
+            let url = version["attributes"]["hosted-state-download-url"]
+                .as_str()
+                .ok_or("the current state version cannot be downloaded yet")?;
             let content = rest::success(self.organization.get(url).await?)?.into_body();
             if content.is_empty() {
                 return Err("the download of the current state version is empty".to_owned());

@@ -168,8 +168,9 @@ impl StateBackend for HcpState {
     }
 
     async fn write(&self, content: Bytes, over: Option<Held>) -> Result<bool, BackendError> {
-        let written = self.add_version(content, over).await;
-        written.map_err(|problem| BackendError::Unwritable { place: self.place(), problem })
+        self.add_version(content, over)
+            .await
+            .map_err(|problem| BackendError::Unwritable { place: self.place(), problem })
     }
 
     async fn delete(&self, held: Held) -> Result<(), BackendError> {

@@ -159,8 +159,8 @@ async fn connect(
     let namespace = settings
         .text("namespace")?
         .map(str::to_owned)
-        .or_else(|| environment.variable("KUBE_NAMESPACE"));
-    let namespace = namespace.unwrap_or_else(|| DEFAULT_NAMESPACE.to_owned());
+        .or_else(|| environment.variable("KUBE_NAMESPACE"))
+        .unwrap_or_else(|| DEFAULT_NAMESPACE.to_owned());
     let access = access(settings, &reader.directory, environment)?;
     let cluster = cluster::connect(&access, environment).await?;
     Ok(StateSecret { cluster, namespace, name })
@@ -175,11 +175,13 @@ impl StateSecret {
 
 /// The workspaces that have a Secret with this suffix, in the namespace of `secret`.
 async fn workspaces(secret: &StateSecret, suffix: &str) -> Result<BTreeSet<String>, BackendError> {
-    let listed = secret.cluster.secret_labels(&secret.namespace, STATES).await;
-    let listed = listed.map_err(|error| BackendError::Refused {
-        place: format!("the namespace {}", secret.namespace),
-        problem: error.to_string(),
-    })?;
+    let listed =
+        secret.cluster.secret_labels(&secret.namespace, STATES).await.map_err(|error| {
+            BackendError::Refused {
+                place: format!("the namespace {}", secret.namespace),
+                problem: error.to_string(),
+            }
+        })?;
     let with_suffix = listed
         .into_iter()
         .filter(|labels| labels.get("tfstateSecretSuffix").is_some_and(|label| label == suffix));

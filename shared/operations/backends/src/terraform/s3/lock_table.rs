@@ -105,16 +105,18 @@ impl LockTable {
         let failed = |server: &str, error: AwsRequestError| {
             format!("dynamodb:{action} on {}{server} failed: {error}", self.name)
         };
-        let service = AwsService::new(&self.sdk, "dynamodb", self.region.as_deref());
-        let service = service.map_err(|error| failed("", error))?;
+        let service = AwsService::new(&self.sdk, "dynamodb", self.region.as_deref())
+            .map_err(|error| failed("", error))?;
         let url = self.endpoint.clone().unwrap_or_else(|| self.variant(service.url("/")));
         let request = Request::post(&url)
             .extension(Idempotent)
             .header("content-type", "application/x-amz-json-1.0")
             .header("x-amz-target", format!("DynamoDB_20120810.{action}"));
         input["TableName"] = self.name.as_str().into();
-        let response = service.send(&*self.https, request, input.to_string().into()).await;
-        response.map_err(|error| failed(&format!(" at {}", server_of(&url)), error))
+        service
+            .send(&*self.https, request, input.to_string().into())
+            .await
+            .map_err(|error| failed(&format!(" at {}", server_of(&url)), error))
     }
 
     /// The FIPS or dual-stack form of AWS's endpoint, if the configuration asks for it.

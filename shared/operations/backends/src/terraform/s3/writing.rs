@@ -171,8 +171,9 @@ impl StateBackend for S3State {
     async fn lock(&self) -> Result<(), BackendError> {
         self.take_lock_file().await?;
         let Err(error) = self.take_table_lock().await else { return Ok(()) };
-        let released = self.release_lock_file().await;
-        released.map_err(|problem| self.holder.not_released(self.place(), problem))?;
+        self.release_lock_file()
+            .await
+            .map_err(|problem| self.holder.not_released(self.place(), problem))?;
         Err(error)
     }
 
@@ -181,13 +182,14 @@ impl StateBackend for S3State {
             Some(table) => table.unlock(self.found_info.get().unwrap_or(&self.info)).await,
             None => Ok(()),
         };
-        let released = self.release_lock_file().await.and(table);
-        released.map_err(|problem| self.holder.not_released(self.place(), problem))
+        self.release_lock_file()
+            .await
+            .and(table)
+            .map_err(|problem| self.holder.not_released(self.place(), problem))
     }
 
     async fn read(&self) -> Result<Option<Held>, BackendError> {
-        let held = self.bucket.get(&self.key).await;
-        held.map_err(|error| BackendError::Refused {
+        self.bucket.get(&self.key).await.map_err(|error| BackendError::Refused {
             place: self.place(),
             problem: error.to_string(),
         })
@@ -205,9 +207,10 @@ impl StateBackend for S3State {
 
     async fn write(&self, content: Bytes, over: Option<Held>) -> Result<bool, BackendError> {
         self.remove_digest().await?;
-        let written =
-            self.put(&self.key, content.clone(), over.and_then(|held| held.version)).await;
-        let written = written.map_err(|problem| self.unwritable(problem))?;
+        let written = self
+            .put(&self.key, content.clone(), over.and_then(|held| held.version))
+            .await
+            .map_err(|problem| self.unwritable(problem))?;
         if written {
             self.restore_digest(&content).await;
         }
@@ -216,7 +219,8 @@ impl StateBackend for S3State {
 
     async fn delete(&self, _: Held) -> Result<(), BackendError> {
         self.remove_digest().await?;
-        let deleted = self.delete_object(&self.key).await;
-        deleted.map_err(|failure| self.unwritable(not_deleted(&self.key, &failure)))
+        self.delete_object(&self.key)
+            .await
+            .map_err(|failure| self.unwritable(not_deleted(&self.key, &failure)))
     }
 }

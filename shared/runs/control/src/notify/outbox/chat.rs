@@ -44,11 +44,15 @@ impl ChatNotifier {
         if !self.state.kind().is_check() {
             return Ok(Some(ChatMessage::for_run(report, &self.state)));
         }
-        let result = self.outbox.states.drift_transitions(&self.state.estate, &self.state.id).await;
-        let transitions = result.map_err(|error| NotifyError {
-            to: "the chat channels".to_owned(),
-            problem: error.to_string(),
-        })?;
+        let transitions = self
+            .outbox
+            .states
+            .drift_transitions(&self.state.estate, &self.state.id)
+            .await
+            .map_err(|error| NotifyError {
+                to: "the chat channels".to_owned(),
+                problem: error.to_string(),
+            })?;
         Ok(ChatMessage::for_drift(report, &transitions.new, &transitions.resolved))
     }
 }

@@ -46,8 +46,11 @@ impl Outbox {
             return Ok(None);
         }
         let stores = environment.stores_for_notes(&estate.0).await?;
-        let part = artifact::get(&*stores.artifacts, &rendering.part).await.ok();
-        let Some(part) = part.and_then(|bytes| serde_json::from_slice(&bytes).ok()) else {
+        let Some(part) = artifact::get(&*stores.artifacts, &rendering.part)
+            .await
+            .ok()
+            .and_then(|bytes| serde_json::from_slice(&bytes).ok())
+        else {
             return Ok(None);
         };
         let mut details = Box::new(RunReport { messages, ..RunReport::default() });

@@ -149,8 +149,9 @@ impl Team {
         for stage in [Stage::Check, Stage::Wait, Stage::WaitingForRun, Stage::Plan] {
             waiting.extend(self.machine.at(&stage));
         }
-        let response = self.invoke("api", &format!("event {event}"), self.answer(&request));
-        let response = response.map(Result::unwrap);
+        let response = self
+            .invoke("api", &format!("event {event}"), self.answer(&request))
+            .map(Result::unwrap);
         self.log_event(format!("event {event} is delivered: {}", json!(response)));
         match (meaning, &response) {
             (Event::Push { pusher, before, after }, Some(_)) => {

@@ -180,8 +180,8 @@ fn checks(results: &Value) -> Vec<String> {
         for instance in instances {
             let problems: Vec<&Value> =
                 all(&instance["problems"]).iter().map(|problem| &problem["message"]).collect();
-            let shown = instance["address"]["to_display"].as_str();
-            let shown = shown.unwrap_or(text(&address["to_display"]));
+            let shown =
+                instance["address"]["to_display"].as_str().unwrap_or(text(&address["to_display"]));
             let mut line =
                 format!("check {} {shown} {}", text(&address["kind"]), text(&instance["status"]));
             if !problems.is_empty() {

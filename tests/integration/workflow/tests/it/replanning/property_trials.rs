@@ -49,8 +49,12 @@ impl Received {
         let calls = calls.lines().filter_map(|line| change(estate, line));
         let lines = calls.chain(commands.lines().map(str::to_owned));
         let outputs = applied.messages("outputs").pop().map(|last| last["outputs"].clone());
-        let outputs = outputs.as_ref().and_then(Value::as_object).into_iter().flatten();
-        let outputs = outputs.map(|(name, output)| format!("output {name} = {}", output["value"]));
+        let outputs = outputs
+            .as_ref()
+            .and_then(Value::as_object)
+            .into_iter()
+            .flatten()
+            .map(|(name, output)| format!("output {name} = {}", output["value"]));
         let mut lines: Vec<_> = lines.chain(outputs).collect();
         lines.sort();
         Received(lines)

@@ -134,9 +134,10 @@ fn no_command_prints_a_secret() {
     }
 
     // The manual has a page for each command, so a new command cannot be forgotten here.
-    let pages = std::fs::read_dir(fixture.estate.path().join("manual")).unwrap();
-    let pages: BTreeSet<String> =
-        pages.map(|page| page.unwrap().file_name().into_string().unwrap()).collect();
+    let pages: BTreeSet<String> = std::fs::read_dir(fixture.estate.path().join("manual"))
+        .unwrap()
+        .map(|page| page.unwrap().file_name().into_string().unwrap())
+        .collect();
     let covered = calls
         .iter()
         .map(|(command, ..)| command)

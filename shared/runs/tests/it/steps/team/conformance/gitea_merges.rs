@@ -98,8 +98,8 @@ async fn a_review_dates_from_its_submission(server: &GiteaServer) {
     }
     merge(server, number, "merge").await;
     let result = host.commit_at(RefKind::Branch, "drafted").await.unwrap();
-    let merged = host.merged_pull_request(&on(server, "drafted", &result), PLANS).await;
-    let merged = merged.unwrap().unwrap();
+    let merged =
+        host.merged_pull_request(&on(server, "drafted", &result), PLANS).await.unwrap().unwrap();
     let shown = merged.comment.unwrap().updated;
     let is_later = merged.reviews.iter().map(|review| (&*review.login, review.submitted > shown));
     assert_eq!(Vec::from_iter(is_later), [("bob", false), ("grace", true)]);
