@@ -84,22 +84,16 @@ async fn work(step: &mut Step<'_>, runner: &Runner) -> Result<Answer, StepError>
         Break(answer) => return Ok(answer),
     };
 
-    // Skip the checks if the apply may have written something, because it must be able to finish.
     let has_begun = step.state.status() == Status::Applying;
     let may_have_written = has_begun && prepared.may_have_written(&plan.id).await?;
-    let warning = if may_have_written {
-        prepared.dependency_verdicts.retain(|verdict| !verdict.is_reject());
-        None
-    } else {
-        match Box::pin(check_before_transaction(step, &prepared, &plan.id)).await? {
-            Continue(warning) => warning,
-            Break(answer) => return Ok(answer),
-        }
+    let warning = match Box::pin(check(step, &mut prepared, &plan.id, may_have_written)).await? {
+        Continue(warning) => warning,
+        Break(answer) => return Ok(answer),
     };
-    begin(step, warning).await?;
+    mark_as_applying(step, warning).await?;
 
     if let Some(unresolved) = prepared.options.unresolved() {
-        return Box::pin(resolve(step, &prepared, unresolved, approved_by, has_begun)).await;
+        return Box::pin(resolve_doubts(step, &prepared, unresolved, approved_by, has_begun)).await;
     }
     let (outcome, stopped_by) = apply_plan(step, deployment, &mut prepared, approved_by).await;
     let mut outcome = match outcome {
@@ -110,17 +104,7 @@ async fn work(step: &mut Step<'_>, runner: &Runner) -> Result<Answer, StepError>
         Err(error) => return Err(error.into()),
     };
     Box::pin(publish(step, deployment, &prepared, &mut outcome)).await?;
-
-    let context = &prepared.context;
-    if runner.can_hand_over() && !outcome.long_calls.is_empty() {
-        defer_unless_begun(step, context, &plan.id).await?;
-    }
-    let was_resuming = may_have_written && stopped_by.is_none();
-    if was_resuming && is_refused(&outcome) && may_be_partly_applied(context, &outcome).await? {
-        return fail_to_resume(step, context, &outcome).await;
-    }
-    add_verdicts(&mut outcome.verdicts, prepared.dependency_verdicts);
-    conclude(step, context, outcome, stopped_by, runner).await
+    Box::pin(finish(step, &mut prepared, &plan.id, outcome, stopped_by, may_have_written)).await
 }
 
 /// Returns the plan's approver, or `None` if the run needs no approval.
@@ -144,12 +128,18 @@ async fn require_approval(
 /// Checks the run, its settings, its dependencies and its state, and then lists the workspace.
 /// Breaks with the step's response if the plan must not be applied, and continues with a warning if
 /// the state could not be checked.
-async fn check_before_transaction(
+async fn check(
     step: &mut Step<'_>,
-    prepared: &Prepared<'_>,
+    prepared: &mut Prepared<'_>,
     plan: &PlanId,
+    may_have_written: bool,
 ) -> Result<ControlFlow<Answer, Option<Diagnostic>>, StepError> {
-    let Prepared { context, source, inputs, dependency_verdicts, .. } = prepared;
+    // An apply that may have written something must be able to finish.
+    if may_have_written {
+        prepared.dependency_verdicts.retain(|verdict| !verdict.is_reject());
+        return Ok(Continue(None));
+    }
+    let Prepared { context, source, inputs, dependency_verdicts, .. } = &*prepared;
     let settings = &prepared.checkout.settings;
     if let Some(by) = step.state.request.stopped_by.clone() {
         return Err(StepError::Cancelled { by });
@@ -173,7 +163,10 @@ async fn check_before_transaction(
 }
 
 /// Gives the run the status `applying`. Fails if it was cancelled or superseded meanwhile.
-async fn begin(step: &mut Step<'_>, warning: Option<Diagnostic>) -> Result<(), StepError> {
+async fn mark_as_applying(
+    step: &mut Step<'_>,
+    warning: Option<Diagnostic>,
+) -> Result<(), StepError> {
     let output = warning_output(step, warning)?;
     // The run may have been cancelled since this step began. After this write it can no longer be
     // cancelled, only asked to stop.
@@ -183,7 +176,7 @@ async fn begin(step: &mut Step<'_>, warning: Option<Diagnostic>) -> Result<(), S
 }
 
 /// Carries out a run with `-adopt` or `-dismiss`, whose plan has no changes.
-async fn resolve(
+async fn resolve_doubts(
     step: &mut Step<'_>,
     prepared: &Prepared<'_>,
     unresolved: &Unresolved,
@@ -235,6 +228,27 @@ async fn apply_plan(
     let (outcome, stopped_by) = log.record(step, &prepared.inputs, Box::pin(applying)).await;
     step.redact(&prepared.inputs);
     (outcome, stopped_by)
+}
+
+/// Turns the transaction's outcome into the step's response.
+async fn finish(
+    step: &mut Step<'_>,
+    prepared: &mut Prepared<'_>,
+    plan: &PlanId,
+    mut outcome: ApplyOutcome,
+    stopped_by: Option<Principal>,
+    may_have_written: bool,
+) -> Result<Answer, StepError> {
+    let context = &prepared.context;
+    if prepared.runner.can_hand_over() && !outcome.long_calls.is_empty() {
+        defer_unless_begun(step, context, plan).await?;
+    }
+    let was_resuming = may_have_written && stopped_by.is_none();
+    if was_resuming && is_refused(&outcome) && may_be_partly_applied(context, &outcome).await? {
+        return fail_to_resume(step, context, &outcome).await;
+    }
+    add_verdicts(&mut outcome.verdicts, std::mem::take(&mut prepared.dependency_verdicts));
+    conclude(step, context, outcome, stopped_by, prepared.runner).await
 }
 
 /// Updates the copies of the records: the state mirror, the shared outputs and the inventory. Adds
