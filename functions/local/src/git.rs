@@ -23,8 +23,7 @@ impl std::error::Error for GitError {}
 /// # Errors
 /// If git cannot be started or fails.
 pub(crate) fn run(directory: &Path, arguments: &[&str]) -> Result<String, GitError> {
-    let mut git = Command::new("git");
-    let output = git
+    let output = Command::new("git")
         .arg("-C")
         .arg(directory)
         .args(arguments)
@@ -48,41 +47,66 @@ pub(crate) fn checked_out_commit(directory: &Path) -> CommitSource {
 /// The repository of a clone, with its current commit first. Its history is searched only if its
 /// address and that commit do not match `recorded`, or no root is recorded yet.
 pub(crate) fn repository(top: &Path, recorded: &Repository) -> Repository {
-    let lines = |arguments: &[&str]| -> Vec<String> {
-        // A partial clone must not fetch the commits that it lacks.
-        let arguments = [&["-c", "protocol.allow=never"], arguments].concat();
-        run(top, &arguments).unwrap_or_default().lines().map(str::to_owned).collect()
-    };
-    let remotes = lines(&["remote", "-v"]);
-    let mut urls: Vec<(&str, &str)> =
-        remotes.iter().filter_map(|line| line.split_once('\t')).collect();
-    if urls.iter().any(|(name, _)| *name == "origin") {
-        urls.retain(|(name, _)| *name == "origin");
-    }
-    let names = urls.iter().filter_map(|(_, url)| repository_name(url.split(' ').next()?));
-    let mut repository = Repository { names: names.collect(), ..Repository::default() };
-    let [is_shallow, head] = &lines(&["rev-parse", "--is-shallow-repository", "HEAD"])[..] else {
-        return repository;
-    };
+    let names = remote_names(top).into_iter().collect();
+    let mut repository = Repository { names, ..Repository::default() };
+    let checkout = output_lines(top, &["rev-parse", "--is-shallow-repository", "HEAD"]);
+    let [is_shallow, head] = checkout.as_slice() else { return repository };
     repository.commits.push(head.clone());
+
     if relation(&repository, recorded) != Relation::Same && !recorded.commits.is_empty() {
-        let is_hash = |text: &&str| text.bytes().all(|byte| byte.is_ascii_hexdigit());
-        let hashes = recorded.commits.iter().map(String::as_str).filter(is_hash);
-        let present = ["rev-list", "--no-walk", "--ignore-missing"].into_iter().chain(hashes);
-        repository.commits.extend(lines(&present.collect::<Vec<_>>()));
-        // A shallow clone lacks its commit's parents, but knows their hashes.
-        let commit = lines(&["cat-file", "commit", "HEAD"]);
-        let fields = commit.iter().take_while(|line| !line.is_empty());
-        repository
-            .commits
-            .extend(fields.filter_map(|field| Some(field.strip_prefix("parent ")?.to_owned())));
+        repository.commits.extend(commits_in_clone(top, recorded));
+        repository.commits.extend(parents_of_head(top));
     }
     if is_shallow == "false"
         && (recorded.roots.is_empty() || relation(&repository, recorded) != Relation::Same)
     {
-        repository.roots.extend(lines(&["rev-list", "--max-parents=0", "HEAD"]));
+        repository.roots.extend(output_lines(top, &["rev-list", "--max-parents=0", "HEAD"]));
     }
     repository
+}
+
+/// The lines that a git command prints, or none if it fails.
+fn output_lines(top: &Path, arguments: &[&str]) -> Vec<String> {
+    // A partial clone must not fetch the commits that it lacks.
+    let arguments = [&["-c", "protocol.allow=never"], arguments].concat();
+    run(top, &arguments).unwrap_or_default().lines().map(str::to_owned).collect()
+}
+
+/// The repository names of `origin`, or of all remotes if none is called that.
+fn remote_names(top: &Path) -> Vec<String> {
+    let lines = output_lines(top, &["remote", "-v"]);
+    let mut remotes: Vec<(&str, &str)> =
+        lines.iter().filter_map(|line| line.split_once('\t')).collect();
+    if remotes.iter().any(|(name, _)| *name == "origin") {
+        remotes.retain(|(name, _)| *name == "origin");
+    }
+    // Each URL is followed by "(fetch)" or "(push)".
+    remotes
+        .iter()
+        .filter_map(|(_, url)| url.split(' ').next())
+        .filter_map(repository_name)
+        .collect()
+}
+
+/// The recorded commits that the clone has.
+fn commits_in_clone(top: &Path, recorded: &Repository) -> Vec<String> {
+    let mut arguments = vec!["rev-list", "--no-walk", "--ignore-missing"];
+    for commit in &recorded.commits {
+        if commit.bytes().all(|byte| byte.is_ascii_hexdigit()) {
+            arguments.push(commit);
+        }
+    }
+    output_lines(top, &arguments)
+}
+
+/// A shallow clone lacks its commit's parents, but knows their hashes.
+fn parents_of_head(top: &Path) -> Vec<String> {
+    output_lines(top, &["cat-file", "commit", "HEAD"])
+        .iter()
+        .take_while(|line| !line.is_empty())
+        .filter_map(|field| field.strip_prefix("parent "))
+        .map(str::to_owned)
+        .collect()
 }
 
 /// The `HOST/PATH` of a remote's URL, without credentials. `None` for a local path.
