@@ -333,7 +333,8 @@ fn the_files_of_new_tokens_are_named_and_what_is_in_them_is_not_printed() {
         .map_while(Result::ok)
         .take_while(|line| !line.starts_with("Listening on"))
         .collect();
-    let _ = (child.kill(), child.wait());
+    let _ = child.kill();
+    let _ = child.wait();
     let startup_text = startup_lines.join("\n");
     assert!(startup_text.contains(".plumb/serve/tokens/grace"), "{startup_text}");
     assert!(!startup_text.contains(&laptop.token("grace")), "{startup_text}");

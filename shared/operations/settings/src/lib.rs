@@ -40,7 +40,7 @@ pub use tables::{
 };
 
 /// The longest time for which a deployment's plan can stay valid.
-pub const LONGEST_RUN_EXPIRY: Seconds = Seconds(7 * 24 * 60 * 60);
+pub const MAX_RUN_EXPIRY: Seconds = Seconds(7 * 24 * 60 * 60);
 
 /// The name of the file.
 pub const FILE: &str = "plumb.toml";

@@ -113,7 +113,7 @@ impl Project {
         TransactionConfig {
             // A waiting run's plan needs the tombstones since it was made. Any apply removes old
             // ones, also in the CLI, which does not know the deployment's expiry.
-            plan_expiry: self.plans.expiry.max(crate::LONGEST_RUN_EXPIRY).0,
+            plan_expiry: self.plans.expiry.max(crate::MAX_RUN_EXPIRY).0,
             lease: lease.0,
             margin,
             skew,

@@ -188,8 +188,9 @@ fn request(
     body: Bytes,
 ) -> Result<Request<Bytes>, BackendError> {
     let address_login = basic(&address);
-    // This fails only for URLs that cannot have credentials.
-    let _ = (address.set_username(""), address.set_password(None));
+    // These fail only for URLs that cannot have credentials.
+    let _ = address.set_username("");
+    let _ = address.set_password(None);
     let mut request = Request::builder().method(method).uri(address.as_str());
     if let Some(name) = settings.text("username")? {
         let password = settings.text("password")?.unwrap_or_default();

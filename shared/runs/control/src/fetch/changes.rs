@@ -93,7 +93,7 @@ pub(super) async fn is_unrelated_proposal(
     let ledger = states.stored_ledger(estate).await?.unwrap_or_default();
     let impact = ledger.impact(&history.settings.paths, &files);
     if impact == Impact::Unknown && !ledger.has_had_run() {
-        if states.previews(estate).await?.spare(Mode::Plan, &files) {
+        if states.previews(estate).await?.show_unaffected(Mode::Plan, &files) {
             return Ok(true);
         }
         states.change_previews(estate, |previews| previews.expect(&commit.sha, &files)).await?;

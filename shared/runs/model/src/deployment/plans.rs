@@ -1,7 +1,7 @@
 //! How long a run's plan, and a decision about it, stay valid.
 
 use super::Deployment;
-use project_settings::{LONGEST_RUN_EXPIRY, Seconds};
+use project_settings::{MAX_RUN_EXPIRY, Seconds};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use std::fmt;
@@ -39,7 +39,7 @@ impl TryFrom<Seconds> for PlanExpiry {
     type Error = &'static str;
 
     fn try_from(time: Seconds) -> Result<PlanExpiry, Self::Error> {
-        if time > LONGEST_RUN_EXPIRY {
+        if time > MAX_RUN_EXPIRY {
             return Err("a run can wait for seven days at most; set `expiry` to \"7d\" or less");
         }
         Ok(PlanExpiry(time.0))

@@ -1,4 +1,5 @@
-//! Finds the estates that a webhook starts runs for. The `fetch` step of each has the last word.
+//! Finds the estates that a webhook starts runs for. The `fetch` step of each run makes the final
+//! decision.
 
 use super::branch::{Branch, follower};
 use crate::states::RunStates;
@@ -17,8 +18,9 @@ pub struct Edit<'e> {
 }
 
 impl RunStates {
-    /// The estates that an edit may affect. At most `max_reads` records of each kind are read
-    /// whose cached copies are outdated. An estate whose records are not read counts as affected.
+    /// The estates that an edit may affect. It reads at most `max_reads` ledgers and as many
+    /// records of previews, besides those that the caches hold. An estate whose records are not
+    /// read counts as affected.
     pub async fn affected_estates(
         &self,
         deployment: &Deployment,
@@ -31,7 +33,7 @@ impl RunStates {
             return estates;
         }
         let Some(moves) = moves else { return estates };
-        let ledgers = self.some_ledgers(&estates, max_reads).await.unwrap_or_default();
+        let ledgers = self.read_ledgers_up_to(&estates, max_reads).await.unwrap_or_default();
         let mut unplanned = Vec::new();
         estates.retain(|estate| {
             let Some(ledger) = ledgers.get(estate).map(|standing| &standing.ledger) else {
@@ -51,7 +53,7 @@ impl RunStates {
             let previews = self.previews_of(&unplanned, max_reads).await.unwrap_or_default();
             estates.retain(|estate| {
                 previews.get(estate).is_none_or(|estate_previews| {
-                    !moves.iter().all(|moved| estate_previews.spare(mode, &moved.files))
+                    !moves.iter().all(|moved| estate_previews.show_unaffected(mode, &moved.files))
                 })
             });
         }

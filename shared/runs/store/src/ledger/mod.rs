@@ -74,7 +74,7 @@ impl RunStates {
         &self,
         estates: &[EstateReference],
     ) -> Result<BTreeMap<EstateReference, Ledger>, RunStateError> {
-        let ledgers = self.some_ledgers(estates, usize::MAX).await?;
+        let ledgers = self.read_ledgers_up_to(estates, usize::MAX).await?;
         Ok(ledgers.into_iter().map(|(estate, stored)| (estate, stored.ledger)).collect())
     }
 
@@ -84,7 +84,7 @@ impl RunStates {
         estates: &[EstateReference],
     ) -> Result<Option<BTreeMap<EstateReference, Ledger>>, RunStateError> {
         // More reads would save the cache, and so fail the write of a reader that has all ledgers.
-        let ledgers = self.some_ledgers(estates, cache::WORTH_SAVING - 1).await?;
+        let ledgers = self.read_ledgers_up_to(estates, cache::WORTH_SAVING - 1).await?;
         if !estates.iter().all(|estate| ledgers.contains_key(estate)) {
             return Ok(None);
         }
@@ -94,7 +94,8 @@ impl RunStates {
     /// Like [`Self::ledgers`], for all that are stored. Rewrites the old ones, so that none
     /// expires.
     pub async fn renew_ledgers(&self) -> Result<BTreeMap<EstateReference, Ledger>, RunStateError> {
-        let ledgers = self.some_ledgers(&self.estates_with_ledgers().await?, usize::MAX).await?;
+        let ledgers =
+            self.read_ledgers_up_to(&self.estates_with_ledgers().await?, usize::MAX).await?;
         let now = self.clock().seconds();
         let writes: Vec<_> = ledgers
             .iter()
@@ -105,9 +106,9 @@ impl RunStates {
         Ok(ledgers.into_iter().map(|(estate, stored)| (estate, stored.ledger)).collect())
     }
 
-    /// At most `max_reads` ledgers are read whose cached copies are outdated. The other such
-    /// estates are left out.
-    async fn some_ledgers(
+    /// The estates' ledgers, from the cache if it is current. It reads at most `max_reads` others,
+    /// and leaves out the rest.
+    async fn read_ledgers_up_to(
         &self,
         estates: &[EstateReference],
         mut max_reads: usize,

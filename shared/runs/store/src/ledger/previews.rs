@@ -60,7 +60,7 @@ impl Previews {
     }
 
     /// Whether a change of these files needs no run in this mode.
-    pub fn spare(&self, mode: Mode, changed: &ChangedPaths) -> bool {
+    pub fn show_unaffected(&self, mode: Mode, changed: &ChangedPaths) -> bool {
         self.previews
             .as_ref()
             .filter(|previews| mode == Mode::Plan || previews.covers_branch)
