@@ -36,8 +36,8 @@ async fn counts_are_by_method_and_start_anew() {
 #[tokio::test]
 async fn an_account_says_who_asked_for_what_and_how_often() {
     let store = Arc::new(CountingStore::new(MemoryStore::new()));
+    let line = line!() + 1;
     let planning = store.accessor("planning");
-    let line = line!();
     let applying = store.accessor("apply\tand %more\n");
     planning.list("r/").await.unwrap();
     for _ in 0..3 {
