@@ -6,6 +6,7 @@ use super::names::named;
 use super::{Api, ApiRequest, ApiResponse};
 use crate::responses::{self, Decided};
 use engine_model::environment::identifiers::{Principal, RunId};
+use run_control::order::objections::{self, Rechecked};
 use run_model::deployment::Action;
 use run_model::promotion::Promotion;
 use run_model::run::lifecycle::Event;
@@ -13,7 +14,6 @@ use run_model::run::{AnyRequest, Run};
 use run_model::status::Status;
 use run_store::approval::{self, ApprovalError, Decision};
 use run_store::joint_approval::{self, Approver};
-use run_store::promotion::{self, Checked};
 use run_store::states::RunStateError;
 use serde::Deserialize;
 use state_machine::executions::ExecutionError;
@@ -181,7 +181,7 @@ impl Api<'_> {
         let mut approver = Approver::Alone;
         if decision == Decision::Approved {
             approver = joint_approval::check(states, deployment, state, principal).await?;
-            self.check_stages(state, body.overrides).await?;
+            self.check_earlier_estates(state, body.overrides).await?;
         }
         let recorded = match approver {
             Approver::Alone => {
@@ -210,14 +210,23 @@ impl Api<'_> {
         }
     }
 
-    /// Refuses to approve a plan whose commit an earlier stage has not applied, unless the approver
-    /// has seen that warning and overrides it.
-    pub(crate) async fn check_stages(&self, run: &Run, overrides: bool) -> Result<(), ApiError> {
-        let Checked { promotion, has_grown } =
-            promotion::check_again(&self.states, &self.deployment, run).await?;
+    /// Refuses an approval once if an earlier estate has raised an objection since the plan was
+    /// shown. A plan that goes ahead of a stage also needs an override.
+    pub(crate) async fn check_earlier_estates(
+        &self,
+        run: &Run,
+        overrides: bool,
+    ) -> Result<(), ApiError> {
+        let Rechecked { origin, has_grown } =
+            Box::pin(objections::recheck(&self.states, &self.deployment, run)).await?;
         let run = run.id.to_string();
-        match promotion.as_ref().and_then(Promotion::warning) {
-            Some(warning) if has_grown => Err(ApiError::StagesChanged { run, warning }),
+        let gaps = origin.promotion.as_ref().and_then(Promotion::warning);
+        if has_grown {
+            let hold = (!origin.hold.is_empty()).then(|| origin.hold.warning(None));
+            let warnings: Vec<String> = hold.into_iter().chain(gaps).collect();
+            return Err(ApiError::StagesChanged { run, warning: warnings.join("\n") });
+        }
+        match gaps {
             Some(warning) if !overrides => Err(ApiError::NeedsOverride { run, warning }),
             _ => Ok(()),
         }

@@ -105,7 +105,7 @@ pub enum ApiError {
         /// The estates of earlier stages, and the commits that they lack.
         warning: String,
     },
-    /// An earlier stage lacks a commit of a plan, and the approver has not seen that.
+    /// An earlier estate has raised an objection to a plan, and the approver has not seen that.
     #[error(
         "{warning}\nThis has changed since run {run} was planned, so the run was not \
          approved; review it again"

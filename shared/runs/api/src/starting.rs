@@ -321,7 +321,7 @@ impl Api<'_> {
             self.permitted(request, Action::Approve, &estate)?;
             approval::check_author(&self.states, &self.deployment, &plan_run, principal).await?;
         }
-        self.check_stages(&plan_run, body.overrides).await?;
+        self.check_earlier_estates(&plan_run, body.overrides).await?;
         let new = origin.applying(run, reference.clone(), self.environment.clock.seconds());
         // Record the approval first, so that the run is already approved if another request has to
         // start it.

@@ -58,6 +58,7 @@ impl Api<'_> {
         if self.cancel_unless_applying(request, &state, principal).await? {
             Ok(decided(request, &state, Decision::Cancelled))
         } else if state.origin().is_some() {
+            self.states.stop_in_ledger(&state).await?;
             Ok(decided(request, &state, Decision::Stopping))
         } else {
             Err(ApiError::NotStoppable { run: run.to_string() })

@@ -16,7 +16,7 @@ use crate::sweep::report_sweep;
 use crate::trial;
 use crate::window::{WindowAnswer, WindowInvocation, Windows};
 use aws_config::SdkConfig;
-use run_model::reference::{Answer, Mode, ReportInvocation, RunReference};
+use run_model::reference::{Answer, Mode, Outcome, ReportInvocation, RunReference};
 use run_model::runner::StepAnswer;
 use run_model::sweep::{SweepAnswer, SweepInvocation};
 use run_model::trial::is_trial;
@@ -234,6 +234,8 @@ impl Dispatcher<'_> {
                 }
                 let recipients = async |state| outbox.recipients(sdk, &state).await;
                 let task_token = invocation.task_token.clone();
+                let waiting =
+                    (invocation.outcome == Outcome::Waiting).then(|| invocation.run.clone());
                 let reporting = Box::pin(report(environment, invocation, api, recipients));
                 let reported = match reporting.await {
                     Ok(reported) => reported,
@@ -244,6 +246,11 @@ impl Dispatcher<'_> {
                 };
                 failures.extend(reported.failures);
                 failures.extend(outbox.start_executions(self.executions).await);
+                if let Some(run) = waiting
+                    && can_start
+                {
+                    Box::pin(self.coordinator().await?.after_plan(&run)).await?;
+                }
                 Response::Outbox(outbox.response(Some(reported.answer)))
             }
             Request::Delivery(WithMachine { invocation, .. }) => {

@@ -2,18 +2,18 @@
 //! cannot write: the commit, whether that is on the estate's branch or is a rollback, and the
 //! source archive.
 
+use crate::order::objections;
 use run_model::deployment::Deployment;
 use run_model::earlier_commits::EarlierCommits;
-use run_model::hold::HoldReason;
+use run_model::hold::{HoldReason, HoldReasons};
 use run_model::host_error::RepositoryError;
 use run_model::kind::RunKind;
 use run_model::ledger::Ledger;
-use run_model::origin::{Origin, OriginError};
+use run_model::origin::Origin;
 use run_model::source::{Commit, RevisionName, RunSource};
 use run_step::error::StepError;
 use run_step::output::StepOutput;
 use run_step::step::Step;
-use run_store::promotion;
 use vcs::repository::{RefKind, Repositories, Repository};
 
 /// Records `resolved_commit` as the commit that the run's branch or tag resolves to, unless an
@@ -53,21 +53,26 @@ pub(crate) async fn record_rollback(
     step.note(StepOutput::default(), |state| label(state.request_copy_mut())).await
 }
 
-/// The hold that a run's plan is under: the estate's, unless the run's request decides about it, or
-/// else the one that the run has inherited.
-pub(crate) fn hold_of(origin: &Origin, ledger: &Ledger) -> Option<HoldReason> {
-    let hold =
-        if origin.kind().plans_and_applies() { ledger.hold_on(&origin.facts()) } else { None };
-    hold.or_else(|| origin.hold.clone())
+/// The causes of the estate's own hold on a run, with those that the run has inherited.
+pub(crate) fn hold_of(origin: &Origin, ledger: &Ledger) -> HoldReasons {
+    let mut hold = origin.hold.clone();
+    if origin.kind().plans_and_applies() {
+        hold.extend(ledger.hold_on(&origin.facts()).iter().cloned());
+    }
+    hold
 }
 
-/// The estate's hold, if a run does not wait for it and may undo the decision behind it.
-pub(crate) fn overruled_hold(origin: &Origin, ledger: &Ledger) -> Option<HoldReason> {
+/// The causes of the estate's hold that a run does not wait for, although it may undo them.
+pub(crate) fn overruled_hold(origin: &Origin, ledger: &Ledger) -> HoldReasons {
     let commit = origin.commit.as_ref().map(|commit| &commit.sha);
-    match ledger.hold()? {
-        HoldReason::RolledBack { to } if commit == Some(to) => None,
-        hold => hold_of(origin, ledger).is_none().then(|| hold.clone()),
-    }
+    let awaited = hold_of(origin, ledger);
+    let mut overruled = ledger.hold();
+    overruled.retain(|reason| {
+        let stays_rolled_back =
+            matches!(reason, HoldReason::RolledBack { to } if commit == Some(to));
+        !stays_rolled_back && !awaited.contains(reason)
+    });
+    overruled
 }
 
 /// Copies the estate's hold into the run's origin, so that `apply` insists on an approval, or the
@@ -86,16 +91,14 @@ pub(crate) async fn record_hold(step: &mut Step<'_>, ledger: &Ledger) -> Result<
     .await
 }
 
-/// Checks again which earlier stages lack the run's commit, because one may have rolled back while
-/// the run was planning.
-pub(crate) async fn check_stages_again(
+/// Adds what the estates before the run's hold against its plan.
+pub(crate) async fn record_objections(
     step: &mut Step<'_>,
     deployment: &Deployment,
 ) -> Result<(), StepError> {
-    let checked = promotion::check_again(&step.states, deployment, &step.state).await?;
-    if checked.promotion != step.origin()?.promotion {
-        let origin = step.states.origin(&step.run.estate, &step.run.run).await?;
-        step.state.request = origin.ok_or(OriginError::Missing)?;
+    let origin = objections::recheck(&step.states, deployment, &step.state).await?.origin;
+    if origin != *step.origin()? {
+        step.state.request = origin;
         step.note(StepOutput::default(), |_| {}).await?;
     }
     Ok(())

@@ -125,7 +125,7 @@ async fn render_signed(
     origin::record_rollback(step, rollback).await?;
     origin::record_hold(step, &ledger).await?;
     if step.state.kind().plans_and_applies() {
-        Box::pin(origin::check_stages_again(step, deployment)).await?;
+        Box::pin(origin::record_objections(step, deployment)).await?;
     }
     let policy = deployment.approvals(&step.run.estate.0);
     // A run that applies an earlier run's plan (`Mode::Apply`) needs no approval: requesting it was
@@ -159,7 +159,7 @@ async fn render_signed(
     }
     // Only a person who sees the warning can approve a run that is held, or whose commit an earlier
     // stage has not applied.
-    if needs_approval && step.origin()?.hold.is_none() && !step.origin()?.needs_override() {
+    if needs_approval && step.origin()?.hold.is_empty() && !step.origin()?.needs_override() {
         if let Some(contributions) = &contributions {
             needs_approval =
                 !review::approves(step, hosts, contributions, plan, &masks, &reference).await?;

@@ -79,22 +79,6 @@ pub struct CommitPosition {
     pub within: Option<String>,
 }
 
-/// How a branch has moved on from a commit.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct LaterHeads {
-    heads: BTreeSet<String>,
-    /// The commit itself, if a force push has removed it since.
-    pub(crate) removed: Option<String>,
-    /// The commit itself, if it is older than the log. Some later heads are then missing.
-    pub(crate) unlogged: Option<String>,
-}
-
-impl LaterHeads {
-    pub fn contains(&self, commit: &str) -> bool {
-        self.heads.contains(commit)
-    }
-}
-
 impl Move {
     /// A move about which the host can say nothing. It affects every estate.
     pub fn unknown(before: &str, after: &str) -> Move {
@@ -181,21 +165,22 @@ impl BranchLog {
 
     /// The place of a commit, if it is a position that no force push can have removed.
     pub fn place(&self, commit: &str) -> Option<CommitPosition> {
-        let is_kept =
-            self.since(commit)?.iter().all(|step| step.removed.is_some() && !step.removes(commit));
-        is_kept.then(|| CommitPosition { later: self.heads_after(commit).heads, within: None })
+        let moves = self.since(commit)?;
+        let is_kept = moves.iter().all(|step| step.removed.is_some() && !step.removes(commit));
+        is_kept.then(|| CommitPosition { later: self.heads_after(commit), within: None })
     }
 
     /// The heads of the moves that come wholly after a commit. An unknown one precedes them all.
-    pub fn heads_after(&self, commit: &str) -> LaterHeads {
-        let logged = self.since(self.move_with(commit).unwrap_or(commit));
-        let moves = logged.unwrap_or(&self.moves);
-        let last = moves.iter().rfind(|step| step.removes(commit) || step.adds(commit));
-        LaterHeads {
-            heads: moves.iter().map(|step| step.after.clone()).collect(),
-            unlogged: logged.is_none().then(|| commit.to_owned()),
-            removed: last.filter(|step| step.removes(commit)).map(|_| commit.to_owned()),
-        }
+    pub fn heads_after(&self, commit: &str) -> BTreeSet<String> {
+        let moves = self.since(self.move_with(commit).unwrap_or(commit)).unwrap_or(&self.moves);
+        moves.iter().map(|step| step.after.clone()).collect()
+    }
+
+    /// Whether a force push has removed a commit from the branch.
+    pub fn has_removed(&self, commit: &str) -> bool {
+        let is_back = |step: &Move| step.adds(commit) || step.after == commit;
+        let last = self.moves.iter().rfind(|step| step.removes(commit) || is_back(step));
+        last.is_some_and(|step| step.removes(commit))
     }
 
     /// The commits at which pushes are known to begin or end.

@@ -53,7 +53,8 @@ pub fn obstacle(state: &Run) -> Option<String> {
     }
     let stage = state.progress.held_by_stage.as_deref();
     if let Some(blocker) = &state.progress.blocked_by {
-        return Some(blocker.explanation(stage));
+        let is_rollback = state.request.rollback.is_some() && state.facts().trigger.is_submitted();
+        return Some(blocker.explanation(stage, is_rollback));
     }
     if state.status().is_final() {
         return None;

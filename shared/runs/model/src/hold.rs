@@ -3,10 +3,16 @@
 use crate::reference::EstateReference;
 use engine_model::environment::identifiers::RunId;
 use serde::{Deserialize, Deserializer, Serialize};
+use std::fmt;
 use values::remedy::Remedy;
 use views::product::shell_word;
 
-/// Why an estate is held. The reason is only shown: every hold ends in the same way.
+/// The most reasons that a warning lists.
+const MAX_SHOWN_REASONS: usize = 10;
+/// The characters of a hash that are shown.
+pub(crate) const SHORT_HASH: usize = 7;
+
+/// One cause of a hold.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(tag = "kind", rename_all = "snake_case")]
 pub enum HoldReason {
@@ -20,10 +26,16 @@ pub enum HoldReason {
     RolledBack { to: String },
     /// The estate was destroyed on request.
     Destroyed,
-    /// A person has stopped a run of the estate, or one that has blocked it.
+    /// A person has stopped a run of the estate.
     Stopped { run: RunId },
     /// The estate has no objects, and may be an earlier estate under a new name.
     Renamed(Predecessor),
+    /// The estate has missed changes while it was `read_only`.
+    ReadOnly,
+    /// The estate that blocked this one no longer comes before it.
+    BlockerRemoved { estate: EstateReference },
+    /// A push has gone wrong in an estate before this one.
+    Earlier(EarlierProblem),
 }
 
 /// An estate whose place a new one seems to take.
@@ -33,29 +45,79 @@ pub struct Predecessor {
     pub name: Option<EstateReference>,
 }
 
-impl HoldReason {
-    /// Of two reasons, the one with the higher rank is shown, because undoing it changes more.
-    pub(crate) fn rank(&self) -> u8 {
-        match self {
-            HoldReason::Unconfirmed | HoldReason::Declined { .. } => 0,
-            HoldReason::Stopped { .. } => 1,
-            HoldReason::ForcePushed { .. } => 2,
-            HoldReason::RolledBack { .. } => 3,
-            HoldReason::Destroyed => 4,
-            HoldReason::Renamed(_) => 5,
-        }
+/// The unit of work that goes from one estate to the next.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Push {
+    /// A push to a branch, by its last commit.
+    Commit(String),
+    /// The changed outputs of a run that has applied no push, such as a rollback.
+    Outputs(RunId),
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct EarlierProblem {
+    pub estate: EstateReference,
+    /// Whether that estate is in an earlier stage.
+    pub is_in_stage: bool,
+    pub push: Push,
+    pub problem: Problem,
+}
+
+/// What has happened to a push in an estate.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Problem {
+    Declined,
+    Stopped,
+    RolledBack,
+    Failed,
+    /// It was applied only together with a later push, which may have taken it back.
+    Superseded,
+    /// No run has applied it, and none is about to.
+    Unapplied,
+}
+
+/// The causes of a hold, oldest first. Without any, there is no hold.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize)]
+pub struct HoldReasons(Vec<HoldReason>);
+
+impl HoldReasons {
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
     }
 
-    /// The warning for a run that waits for this reason. `branch` is the branch that a person can
-    /// submit instead, if that would need no approval.
+    pub fn iter(&self) -> impl Iterator<Item = &HoldReason> {
+        self.0.iter()
+    }
+
+    pub fn contains(&self, reason: &HoldReason) -> bool {
+        self.0.contains(reason)
+    }
+
+    pub fn retain(&mut self, keep: impl FnMut(&HoldReason) -> bool) {
+        self.0.retain(keep);
+    }
+
+    /// Whether an earlier stage is among the causes. A request then needs an approver too.
+    pub fn is_by_stage(&self) -> bool {
+        self.iter()
+            .any(|reason| matches!(reason, HoldReason::Earlier(earlier) if earlier.is_in_stage))
+    }
+
+    /// The warning for a run that waits for these reasons. `branch` is the branch that a person can
+    /// submit instead.
     pub fn warning(&self, branch: Option<&str>) -> String {
-        let is_held = *self != HoldReason::Unconfirmed;
+        let is_held = self.iter().any(|reason| *reason != HoldReason::Unconfirmed);
         let cause = if is_held { "the estate is on hold, so " } else { "" };
-        let mut text = format!("Warning: {cause}this run needs an approval. {}", self.decision());
-        if let Some(branch) = branch.map(shell_word) {
+        let mut text = format!("Warning: {cause}this run needs an approval.{self}");
+        if let Some(branch) = branch.map(shell_word)
+            && !self.is_by_stage()
+        {
             let submit = Remedy::Submit;
+            text.push(if self.0.len() > 1 { '\n' } else { ' ' });
             text += &format!(
-                " If the estate requires no approvals and has no approver, continue with \
+                "If the estate requires no approvals and has no approver, continue with \
                  `{submit} -apply {branch}`."
             );
         }
@@ -64,30 +126,91 @@ impl HoldReason {
 
     /// The warning for a run that a person has requested in spite of the hold.
     pub fn reminder(&self) -> String {
-        format!("Warning: this run was requested while the estate is on hold. {}", self.decision())
+        format!("Warning: this run was requested while the estate is on hold.{self}")
     }
+}
 
-    /// What the plan may undo.
-    fn decision(&self) -> String {
-        match self {
-            HoldReason::Unconfirmed => {
-                "It is not known whether a push has changed this estate since its last run."
-                    .to_owned()
+/// Continues a paragraph: with a sentence for one reason, or with a list.
+impl fmt::Display for HoldReasons {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if let [reason] = &self.0[..] {
+            return write!(f, " {reason}");
+        }
+        for reason in self.iter().take(MAX_SHOWN_REASONS) {
+            write!(f, "\n- {reason}")?;
+        }
+        match self.0.len().saturating_sub(MAX_SHOWN_REASONS) {
+            0 => Ok(()),
+            more => write!(f, "\n- and {more} more"),
+        }
+    }
+}
+
+/// Adds the reasons that are not listed yet.
+impl Extend<HoldReason> for HoldReasons {
+    fn extend<I: IntoIterator<Item = HoldReason>>(&mut self, reasons: I) {
+        for reason in reasons {
+            if !self.contains(&reason) {
+                self.0.push(reason);
             }
-            HoldReason::Declined { run } => format!(
+        }
+    }
+}
+
+impl FromIterator<HoldReason> for HoldReasons {
+    fn from_iter<I: IntoIterator<Item = HoldReason>>(reasons: I) -> HoldReasons {
+        let mut all = HoldReasons::default();
+        all.extend(reasons);
+        all
+    }
+}
+
+/// Earlier releases stored one reason, `true` for any reason, or the ID of the stopped run.
+impl<'de> Deserialize<'de> for HoldReasons {
+    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<HoldReasons, D::Error> {
+        #[derive(Deserialize)]
+        #[serde(untagged)]
+        enum Stored {
+            Reasons(Vec<HoldReason>),
+            Reason(HoldReason),
+            IsHeld(bool),
+            Stopped(RunId),
+        }
+        Ok(HoldReasons(match Option::<Stored>::deserialize(from)? {
+            Some(Stored::Reasons(reasons)) => reasons,
+            Some(Stored::Reason(reason)) => vec![reason],
+            Some(Stored::IsHeld(true)) => vec![HoldReason::Unconfirmed],
+            Some(Stored::Stopped(run)) => vec![HoldReason::Stopped { run }],
+            Some(Stored::IsHeld(false)) | None => Vec::new(),
+        }))
+    }
+}
+
+/// Says what a plan may undo.
+impl fmt::Display for HoldReason {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            HoldReason::Unconfirmed => f.write_str(
+                "It is not known whether a push has changed this estate since its last run.",
+            ),
+            HoldReason::Declined { run } => write!(
+                f,
                 "Run {run} was rejected or cancelled, and this plan may include its changes."
             ),
-            HoldReason::ForcePushed { removed } => format!(
+            HoldReason::ForcePushed { removed } => write!(
+                f,
                 "The branch no longer contains commit {removed}, which may have been applied."
             ),
-            HoldReason::RolledBack { to } => format!(
-                "It was rolled back to commit {to}, and this plan may bring back what that has \
-                 undone."
+            HoldReason::RolledBack { to } => write!(
+                f,
+                "It was rolled back to commit {to}, and a plan of a later commit may bring back \
+                 what that has undone."
             ),
             HoldReason::Destroyed => {
-                "It was destroyed, and this plan may create it again.".to_owned()
+                f.write_str("It was destroyed, and this plan may create it again.")
             }
-            HoldReason::Stopped { run } => format!(
+            HoldReason::Stopped { run } => write!(
+                f,
                 "Run {run} was stopped, and this plan may include the changes that it has left."
             ),
             HoldReason::Renamed(Predecessor { name }) => {
@@ -95,29 +218,42 @@ impl HoldReason {
                     Some(name) => format!("the estate {}", name.0),
                     None => "an earlier estate".to_owned(),
                 };
-                format!(
+                write!(
+                    f,
                     "It has no records, and seems to take the place of {other}. Records stay under \
                      the old name, so this plan may create every object a second time. If the \
                      estate was renamed, reject the plan and restore the name."
                 )
             }
+            HoldReason::ReadOnly => {
+                f.write_str("It was read_only, and this plan may include the changes of that time.")
+            }
+            HoldReason::BlockerRemoved { estate } => write!(
+                f,
+                "It was blocked by {}, which no longer comes before it, and may never have applied \
+                 the same commits.",
+                estate.0
+            ),
+            HoldReason::Earlier(earlier) => earlier.fmt(f),
         }
     }
 }
 
-/// Reads a stored reason. Earlier releases stored `true` for any reason, or the ID of the stopped
-/// run.
-pub fn stored_reason<'de, D: Deserializer<'de>>(from: D) -> Result<Option<HoldReason>, D::Error> {
-    #[derive(Deserialize)]
-    #[serde(untagged)]
-    enum Stored {
-        Reason(HoldReason),
-        IsHeld(bool),
-        Stopped(RunId),
+impl fmt::Display for EarlierProblem {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let push = match &self.push {
+            Push::Commit(sha) => format!("commit {}", sha.get(..SHORT_HASH).unwrap_or(sha)),
+            Push::Outputs(run) => format!("the changed outputs of run {run}"),
+        };
+        let place = if self.is_in_stage { "in an earlier stage" } else { "upstream" };
+        let problem = match self.problem {
+            Problem::Declined => "a person rejected or cancelled its run",
+            Problem::Stopped => "a person stopped its run",
+            Problem::RolledBack => "it was rolled back",
+            Problem::Failed => "its run failed",
+            Problem::Superseded => "a later push may have taken it back before it was applied",
+            Problem::Unapplied => "it has not been applied",
+        };
+        write!(f, "This plan includes {push}. In {}, {place}, {problem}.", self.estate.0)
     }
-    Ok(Option::<Stored>::deserialize(from)?.and_then(|stored| match stored {
-        Stored::Reason(reason) => Some(reason),
-        Stored::IsHeld(is_held) => is_held.then_some(HoldReason::Unconfirmed),
-        Stored::Stopped(run) => Some(HoldReason::Stopped { run }),
-    }))
 }

@@ -26,6 +26,7 @@ pub mod ledger;
 pub mod link;
 pub mod options;
 pub mod order;
+pub mod ordering;
 pub mod origin;
 pub mod person;
 pub mod plain_status;

@@ -72,6 +72,10 @@ pub struct RunOrder {
     /// The estates whose outputs its plan read.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub read: BTreeSet<EstateReference>,
+    /// Whether its plan has left the read of another state to the apply, so that `read` may lack
+    /// an estate.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) has_postponed_read: bool,
     /// The outputs that its apply changed.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub changed_outputs: BTreeSet<String>,
@@ -87,7 +91,7 @@ impl RunOrder {
 }
 
 /// Why the deployment started a run by itself.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Cause {
     /// The event that started it.
@@ -105,7 +109,7 @@ pub struct Cause {
 }
 
 /// An event that starts a run.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
 pub enum Reason {
@@ -122,7 +126,7 @@ pub enum Reason {
 }
 
 /// A run that comes before another one.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct UpstreamRun {
     pub estate: EstateReference,
@@ -171,9 +175,9 @@ impl Cause {
                 format!("run {run} of {estate} changed an output that this estate uses")
             }
             Reason::Unblocked => {
-                format!("{estate} blocked an earlier run and has now succeeded in run {run}")
+                format!("{estate} blocked an earlier run, and since its run {run} no longer does")
             }
-            Reason::Stale => format!("the plan of run {run} was refused as stale"),
+            Reason::Stale => format!("the plan of run {run} had become stale"),
             Reason::Drift => format!("drift check {run} found changes that this estate reverts"),
             Reason::Repaired => format!("run {run} may have resolved drift findings"),
         };
@@ -191,7 +195,7 @@ impl Blocker {
         Blocker { estate, run, status, code }
     }
 
-    pub fn explanation(&self, stage: Option<&str>) -> String {
+    pub fn explanation(&self, stage: Option<&str>, is_rollback: bool) -> String {
         let ending = match (self.status, &self.code) {
             (None, _) => "did not end within a week".to_owned(),
             (Some(status), None) if status.is_success() => {
@@ -210,16 +214,21 @@ impl Blocker {
                 "To plan it now, for an approver to override the stage",
             ),
         };
+        let again = if is_rollback {
+            "A rollback does not start again by itself.".to_owned()
+        } else {
+            format!("This estate is planned again when a run of {estate} succeeds.")
+        };
         format!(
-            "Blocked: run {run} of {other} {ending}. Nothing was changed. This estate is planned \
-             again when a run of {estate} succeeds. {now}, run `{resubmit}`.",
+            "Blocked: run {run} of {other} {ending}. Nothing was changed. {again} {now}, run \
+             `{resubmit}`.",
             resubmit = Remedy::Resubmit
         )
     }
 }
 
 /// Identifies a rollout.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Rollout(RunId);
 

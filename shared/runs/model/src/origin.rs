@@ -7,7 +7,7 @@ use crate::artifact::ArtifactReference;
 use crate::author::{Author, Retried};
 use crate::changed_paths::ChangedPaths;
 use crate::earlier_commits::EarlierCommits;
-use crate::hold::{self, HoldReason};
+use crate::hold::HoldReasons;
 use crate::kind::RunKind;
 use crate::options::RunOptions;
 use crate::order::{Cause, Reason, Rollout};
@@ -102,12 +102,14 @@ pub struct Origin {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rollback_title: Option<Title>,
     /// The hold under which its plan was rendered, or that of the run that it repeats.
-    #[serde(default, alias = "unconfirmed", deserialize_with = "hold::stored_reason")]
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub hold: Option<HoldReason>,
+    #[serde(default, alias = "unconfirmed", skip_serializing_if = "HoldReasons::is_empty")]
+    pub hold: HoldReasons,
     /// The hold in spite of which a person has requested it. It is only for display.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub overruled_hold: Option<HoldReason>,
+    #[serde(default, skip_serializing_if = "HoldReasons::is_empty")]
+    pub overruled_hold: HoldReasons,
+    /// Whether it repeats the stale plan of a run that a person has submitted.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub repeats_request: bool,
     /// Whether `fetch` still has to replace the commit with the latest one of its pull request.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub wants_latest_commit: bool,
@@ -198,8 +200,9 @@ impl Origin {
             downstream: BTreeSet::new(),
             rollback: None,
             rollback_title: None,
-            hold: None,
-            overruled_hold: None,
+            hold: HoldReasons::default(),
+            overruled_hold: HoldReasons::default(),
+            repeats_request: false,
             planned_by: None,
             wants_latest_commit: false,
             wants_applied_commit: false,
@@ -303,7 +306,7 @@ impl Origin {
         policy.required
             || !self.options.is_empty()
             || self.rollback.is_some()
-            || self.hold.is_some()
+            || !self.hold.is_empty()
             || self.needs_override()
     }
 
@@ -323,6 +326,7 @@ impl Origin {
         let trigger = match (self.kind(), self.cause.as_ref().map(|cause| cause.reason)) {
             (RunKind::Submitted, _) => Trigger::Request,
             (RunKind::SavedPlan, _) => Trigger::SavedPlan,
+            (RunKind::FollowUp, _) if self.repeats_request => Trigger::RepeatedRequest,
             (RunKind::FollowUp, Some(Reason::Stale)) => Trigger::Repetition,
             (RunKind::FollowUp, _) => Trigger::Upstream,
             (RunKind::Push, _) if previous_commit(self.before.as_deref()).is_none() => {

@@ -64,6 +64,9 @@ pub struct RunProgress {
     pub awaited: Option<BTreeSet<EstateReference>>,
     /// The estates whose outputs its plan read.
     pub read: BTreeSet<EstateReference>,
+    /// Whether its plan has left the read of another state to the apply, so that `read` may lack
+    /// an estate.
+    pub has_postponed_read: bool,
     /// The outputs that its apply changed.
     pub changed_outputs: BTreeSet<String>,
     /// The estates that must be applied before the rest of a preview can be planned.

@@ -1,15 +1,14 @@
 //! Whether the earlier stages have applied the commit of a run.
 
+use crate::hold::SHORT_HASH;
 use crate::reference::EstateReference;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// The most estates of earlier stages that a run lists as lacking its commit.
-pub const MAX_GAPS: usize = 20;
+const MAX_GAPS: usize = 20;
 /// The most missing commits that are listed for one estate.
 const MAX_COMMITS: usize = 5;
-/// The characters of a hash that are shown.
-const SHORT_HASH: usize = 7;
 
 /// The commits of a run that earlier stages have not applied.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -68,13 +67,11 @@ impl Promotion {
         !self.gaps.is_empty()
     }
 
-    /// Adds estates that lack the commit. They go to the front of the list, because it is cut off
-    /// after [`MAX_GAPS`] entries.
-    pub fn add(&mut self, gaps: Vec<Gap>) {
-        self.gaps.retain(|old| gaps.iter().all(|new| new.estate != old.estate));
-        self.gaps.splice(0..0, gaps);
-        self.unlisted += self.gaps.len().saturating_sub(MAX_GAPS);
-        self.gaps.truncate(MAX_GAPS);
+    /// Lists the first 20 of these estates.
+    pub fn from_gaps(mut gaps: Vec<Gap>) -> Promotion {
+        let unlisted = gaps.len().saturating_sub(MAX_GAPS);
+        gaps.truncate(MAX_GAPS);
+        Promotion { gaps, unlisted }
     }
 
     /// A warning for the approver that lists the estates of earlier stages that lack the commit.

@@ -33,6 +33,8 @@ pub enum Trigger {
     NewBranch,
     /// A stale plan of the same commit.
     Repetition,
+    /// A stale plan of the same commit that a person has asked for.
+    RepeatedRequest,
     /// An upstream estate has changed an output, or no longer blocks this one.
     Upstream,
     /// A drift check whose findings are reverted automatically.
@@ -70,6 +72,11 @@ impl Trigger {
         matches!(self, Trigger::Request | Trigger::SavedPlan)
     }
 
+    /// Whether a person has asked for this run, or for the one that it repeats.
+    pub fn is_submitted(self) -> bool {
+        self.is_request() || self == Trigger::RepeatedRequest
+    }
+
     /// Whether the run exists only because the branch has moved.
     pub fn is_move(self) -> bool {
         matches!(self, Trigger::Push | Trigger::Check)
@@ -77,7 +84,8 @@ impl Trigger {
 
     /// Whether the run is pointless once a later push has changed the estate.
     pub fn follows_branch(self) -> bool {
-        self.is_move() || matches!(self, Trigger::NewBranch | Trigger::Repetition)
+        self.is_move()
+            || matches!(self, Trigger::NewBranch | Trigger::Repetition | Trigger::RepeatedRequest)
     }
 }
 

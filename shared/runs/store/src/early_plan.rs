@@ -9,7 +9,6 @@ use crate::rendering::Rendering;
 use crate::states::{RunStateError, RunStates};
 use engine_model::environment::identifiers::{Principal, RunId};
 use run_model::deployment::{Deployment, PlanExpiry};
-use run_model::hold::{self, HoldReason};
 use run_model::reference::EstateReference;
 use run_model::run::Run;
 use serde::{Deserialize, Serialize};
@@ -30,9 +29,6 @@ pub struct EarlyPlan {
     pub messages: Vec<Message>,
     /// The commit that this plan would roll back, as shown to the approver.
     pub rollback: Option<String>,
-    /// The hold that this plan was shown with.
-    #[serde(default, alias = "stopped", deserialize_with = "hold::stored_reason")]
-    pub hold: Option<HoldReason>,
 }
 
 impl Document for EarlyPlan {}
@@ -57,9 +53,6 @@ pub struct EarlyApproval {
     pub is_promoted: bool,
     /// Copied from [`EarlyPlan::rollback`].
     pub rollback: Option<String>,
-    /// Copied from [`EarlyPlan::hold`].
-    #[serde(default, alias = "stopped", deserialize_with = "hold::stored_reason")]
-    pub hold: Option<HoldReason>,
 }
 
 impl Document for EarlyApproval {}

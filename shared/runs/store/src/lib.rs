@@ -23,7 +23,6 @@ pub mod keys;
 pub mod ledger;
 pub mod marked_artifacts;
 mod origin;
-pub mod promotion;
 mod push;
 mod recent;
 mod recent_keys;

@@ -23,7 +23,13 @@ pub(crate) async fn record(states: &RunStates, estate: &str, commit: &str, paths
         planned_by: None,
         requested: 0,
     };
-    let ending = Ending { outcome: Outcome::Skipped, was_stopped: false, approved: None, now: 0 };
+    let ending = Ending {
+        outcome: Outcome::Skipped,
+        was_stopped: false,
+        has_follow_up: false,
+        approved: None,
+        now: 0,
+    };
     let plan = |ledger: &mut Ledger| {
         ledger.handle(&Event::Entered(run));
         ledger.handle(&Event::Planned { run: &run.id, usage });

@@ -9,7 +9,7 @@ use crate::planned::planned;
 use crate::resolution::Resolution;
 use crate::terragrunt::dependencies::add_verdicts;
 use crate::unfinished_apply::{fail_to_resume, may_be_partly_applied};
-use crate::{inventory, shared_outputs, state_mirror, state_source};
+use crate::{dependencies, inventory, shared_outputs, state_mirror, state_source};
 use backends::RunError;
 use conclude::conclude;
 use engine_model::applied::Ending;
@@ -263,6 +263,8 @@ async fn publish(
     if outcome.header.is_some() {
         outcome.diagnostics.extend(prepared.update_mirror().await);
     }
+    let bundle = &prepared.checkout.bundle;
+    dependencies::record_read_by_apply(step, deployment, bundle, &prepared.inputs).await?;
     let publishing = shared_outputs::after_apply(step, deployment, estate.name());
     outcome.diagnostics.extend(Box::pin(publishing).await);
     if outcome.applied.as_ref().is_some_and(|applied| applied.ending != Ending::Continue) {

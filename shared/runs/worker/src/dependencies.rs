@@ -2,6 +2,8 @@
 
 use backends::planned_outputs::StateName;
 use backends::terraform::{BackendSettings, estate_backend};
+use engine_model::plan::Plan;
+use engine_model::plan::changes::Action;
 use language::Dialect;
 use language::files::{ConfinedDisk, Disk};
 use language::module::read_module_as;
@@ -18,6 +20,9 @@ use run_step::output::StepOutput;
 use run_step::step::Step;
 use std::collections::BTreeSet;
 use std::path::Path;
+
+/// The data sources that read the outputs of another estate.
+const STATE_READERS: [&str; 2] = ["terraform_remote_state", "tfe_outputs"];
 
 /// Records the estates that a plan has read. Returns whether the run has to be ordered again,
 /// because it did not wait for one of them. Its plan may then depend on outputs that are about to
@@ -50,6 +55,37 @@ pub(crate) async fn record_read(
     })
     .await?;
     Ok(is_early)
+}
+
+/// Records that a plan leaves the read of another state to the apply. The estates that it has read
+/// are then not all that its estate depends on.
+pub(crate) async fn record_postponed_read(
+    step: &mut Step<'_>,
+    plan: &Plan,
+) -> Result<(), StepError> {
+    let is_postponed = !plan.changes.deferred.is_empty()
+        || plan.effective_changes().any(|change| {
+            change.action == Action::Read && STATE_READERS.contains(&&*change.address.resource.ty)
+        });
+    if step.draft.is_some() || is_postponed == step.state.progress.has_postponed_read {
+        return Ok(());
+    }
+    step.note(StepOutput::default(), |state| state.progress.has_postponed_read = is_postponed).await
+}
+
+/// Adds the estates whose outputs an apply has read in the place of its plan.
+pub(crate) async fn record_read_by_apply(
+    step: &mut Step<'_>,
+    deployment: &Deployment,
+    bundle: &OpenBundle,
+    inputs: &EstateInputs,
+) -> Result<(), StepError> {
+    if !step.state.progress.has_postponed_read {
+        return Ok(());
+    }
+    let mut read = deployed_estates_read(step, deployment, bundle, inputs)?;
+    read.remove(&step.run.estate);
+    step.note(StepOutput::default(), |state| state.progress.read.extend(read.iter().cloned())).await
 }
 
 fn deployed_estates_read(

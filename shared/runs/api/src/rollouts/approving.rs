@@ -113,7 +113,6 @@ impl Api<'_> {
                 .is_some_and(|entry| entry.may(Action::Approve, &run.estate.0)),
             is_promoted: run.request.promotion.is_some(),
             rollback: plan.rollback,
-            hold: plan.hold,
         }
     }
 }

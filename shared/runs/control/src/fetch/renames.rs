@@ -4,7 +4,7 @@
 use project_settings::paths::normalize;
 use run_model::branch_log::{BranchLog, Move};
 use run_model::changed_paths::ChangedPaths;
-use run_model::hold::{HoldReason, Predecessor};
+use run_model::hold::Predecessor;
 use run_model::ledger::Event;
 use run_model::reference::EstateReference;
 use run_model::trial::is_trial;
@@ -78,7 +78,7 @@ async fn gone_estate(
         let has_moved =
             log.pushes().any(|push| changes(push, directory) && push.iter().any(leaves));
         let has_used = ledger.has_used(&ChangedPaths::from_iter([directory.to_string_lossy()]));
-        let is_empty = ledger.is_not_enabled() || ledger.hold() == Some(&HoldReason::Destroyed);
+        let is_empty = ledger.is_not_enabled() || ledger.is_destroyed();
         if (has_used || has_moved) && !is_empty {
             return Ok(Some(other));
         }

@@ -97,12 +97,15 @@ pub(crate) fn rollback_warning(state: &Run) -> Option<String> {
 
 fn hold_warning(state: &Run) -> Option<String> {
     let origin = state.origin()?;
-    let warning = match &origin.hold {
-        Some(hold) if origin.rollback.is_some() => hold.warning(None),
-        Some(hold) => hold.warning(origin.source.branch()),
-        None => origin.overruled_hold.as_ref()?.reminder(),
-    };
-    state.progress.plan.is_some().then_some(warning)
+    let mut warnings = Vec::new();
+    if !origin.hold.is_empty() {
+        let branch = if origin.rollback.is_some() { None } else { origin.source.branch() };
+        warnings.push(origin.hold.warning(branch));
+    }
+    if !origin.overruled_hold.is_empty() {
+        warnings.push(origin.overruled_hold.reminder());
+    }
+    (state.progress.plan.is_some() && !warnings.is_empty()).then(|| warnings.join("\n"))
 }
 
 fn stage_warning(state: &Run) -> Option<String> {

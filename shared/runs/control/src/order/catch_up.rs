@@ -4,7 +4,6 @@
 //! duplicate. The fetch step then treats them like the runs of any other push.
 
 use super::following::Ledgers;
-use super::rollout::{Entry, enlist};
 use super::{Coordinator, PARALLELISM};
 use crate::examining::Examiner;
 use crate::notify::expect_estates;
@@ -14,7 +13,6 @@ use run_model::author::Author;
 use run_model::branch_log::BranchLog;
 use run_model::ids::run_of;
 use run_model::ledger::{Event, Ledger};
-use run_model::order::{Rollout, UpstreamRun};
 use run_model::reference::{EstateReference, Mode};
 use run_model::run::{Run, StoredRun};
 use run_model::source::RunSource;
@@ -25,6 +23,11 @@ use run_store::ledger::log::StoredLog;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use vcs::repository::Repositories;
+
+/// How many of an estate's newest runs are searched for one that has yet to be fetched.
+const SEARCHED_RUNS: usize = 8;
+/// A run that has not been fetched within this many seconds is no longer waited for.
+const FETCHED_WITHIN: i64 = 60 * 60;
 
 /// The payload with which the state machine asks the `report` Lambda function to check branches.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -89,7 +92,7 @@ impl<'a> Coordinator<'a> {
             None => self.states.ledgers(&estates).await?,
         };
         let Some(log) = self.update_log(branch).await? else { return Ok(()) };
-        let ledgers = Box::pin(self.follow(branch, &log, ledgers)).await?;
+        let mut ledgers = Box::pin(self.follow(branch, &log, ledgers)).await?;
         let kept = log.shortened();
         let update = |log: &mut BranchLog| {
             log.set_followers(estates.iter().map(|estate| estate.0.to_string()).collect());
@@ -102,7 +105,13 @@ impl<'a> Coordinator<'a> {
                 .change_log(branch, log.head(), |stored: &mut StoredLog| update(&mut stored.log))
                 .await?;
         }
-        self.start_due(branch, &log, ledgers).await
+        self.end_outdated_blocks(&mut ledgers).await?;
+        Box::pin(self.finish_follow_ups(&ledgers)).await?;
+        self.start_due(branch, &log, &ledgers).await?;
+        if let Some(all_ledgers) = all_ledgers {
+            self.drop_outlived_setbacks(&ledgers, all_ledgers).await?;
+        }
+        Ok(())
     }
 
     /// Brings a branch's log up to its head. `None` without access to the repositories.
@@ -113,76 +122,75 @@ impl<'a> Coordinator<'a> {
     }
 
     /// After a run has ended, makes sure that later pushes that affect its estate have a run.
-    /// Returns the rollout of that run.
     pub(super) async fn catch_up_after(
         &self,
         ended: &Run,
         mut ledger: Ledger,
-    ) -> Result<Option<Rollout>, StepError> {
-        let Some(branch) = self.followed_branch(&ended.estate) else { return Ok(None) };
+    ) -> Result<(), StepError> {
+        let Some(branch) = self.followed_branch(&ended.estate) else { return Ok(()) };
         let mut log = self.states.branch_log(&branch).await?;
         if log.as_ref().is_some_and(BranchLog::is_outdated) {
             log = self.update_log(&branch).await?;
         }
-        let Some(log) = &log else { return Ok(None) };
+        let Some(log) = &log else { return Ok(()) };
         ledger
             .handle(&Event::BranchMoved { estate: follower(&self.deployment, &ended.estate), log });
-        Ok(self.due_run(&ended.estate, &ledger).await?.map(|run| run.rollout))
+        if ledger.is_due() {
+            self.coming_run(&ended.estate, &ledger).await?;
+        }
+        Ok(())
     }
 
-    pub(super) fn followed_branch(&self, estate: &EstateReference) -> Option<Branch> {
-        let settings = self.deployment.estate(&estate.0).ok()?;
-        let branch =
-            Branch { repository: settings.repository.clone()?, name: settings.branch.clone() };
+    fn followed_branch(&self, estate: &EstateReference) -> Option<Branch> {
+        let branch = Branch::from_settings(&self.deployment, estate)?;
         (branch.is_followed(&self.deployment) && self.repositories.is_some()).then_some(branch)
     }
 
-    /// If an estate is due, the run that is about to plan it. `ledger` must have followed the log.
-    pub(super) async fn due_run(
+    /// The run that an estate is about to get. This starts it if necessary, because the webhook of
+    /// a push may be lost or late. `ledger` must have followed the log.
+    pub(super) async fn coming_run(
         &self,
-        estate: &EstateReference,
-        ledger: &Ledger,
-    ) -> Result<Option<UpstreamRun>, StepError> {
-        if !ledger.is_due() {
-            return Ok(None);
-        }
-        let Some(branch) = self.followed_branch(estate) else { return Ok(None) };
-        let mut run = self.unfetched_run(&branch, estate, ledger).await?;
-        if run.is_none() && !ledger.is_interrupted() {
-            // The runs of all estates start together, so that each waits for those upstream.
-            let ledgers = self.states.ledgers(&branch.estates(&self.deployment)).await?;
-            let Some(log) = self.states.branch_log(&branch).await? else { return Ok(None) };
-            let mut ledgers = Box::pin(self.follow(&branch, &log, ledgers)).await?;
-            ledgers.retain(|_, ledger| !ledger.is_interrupted());
-            Box::pin(self.start_due(&branch, &log, ledgers)).await?;
-            run = self.unfetched_run(&branch, estate, ledger).await?;
-        }
-        Ok(run.map(|run| {
-            UpstreamRun::new(estate.clone(), run.id.clone(), run.unverified_request().rollout())
-        }))
-    }
-
-    /// The run that a due estate already has for the head, or for the last push that has changed
-    /// it.
-    async fn unfetched_run(
-        &self,
-        branch: &Branch,
         estate: &EstateReference,
         ledger: &Ledger,
     ) -> Result<Option<StoredRun>, StepError> {
-        let push = ledger.unplanned_push().filter(|push| Some(*push) != ledger.position());
-        for commit in ledger.position().into_iter().chain(push) {
-            let rollout = Rollout::for_commit(&branch.commit(commit.to_owned()));
-            let entry = Entry::read(&self.states, &rollout, estate).await?;
-            if let Some(entry) = entry.filter(|entry| entry.ending().is_none())
-                && ledger.open_run(&entry.run).is_none()
-                && let Some(run) = self.find(estate, &entry.run).await?
-                && !run.status().is_final()
-            {
-                return Ok(Some(run));
-            }
+        let unfetched = self.unfetched_run(estate, ledger).await?;
+        // Only the scheduled check tries again after an outage.
+        if unfetched.is_some() || ledger.is_interrupted() {
+            return Ok(unfetched);
         }
-        Ok(None)
+        if let Some(owed) = self.begin_owed(estate, ledger).await? {
+            self.execute(&owed).await?;
+            return Ok(Some(owed));
+        }
+        let Some(branch) = self.followed_branch(estate) else { return Ok(None) };
+        if !ledger.is_due() {
+            return Ok(None);
+        }
+        // The runs of all estates start together, so that the commit's status expects them all.
+        let ledgers = self.states.ledgers(&branch.estates(&self.deployment)).await?;
+        let Some(log) = self.states.branch_log(&branch).await? else { return Ok(None) };
+        let mut ledgers = Box::pin(self.follow(&branch, &log, ledgers)).await?;
+        ledgers.retain(|_, ledger| !ledger.is_interrupted());
+        Box::pin(self.start_due(&branch, &log, &ledgers)).await?;
+        self.unfetched_run(estate, ledger).await
+    }
+
+    /// A new run of the whole estate that its ledger does not list yet.
+    async fn unfetched_run(
+        &self,
+        estate: &EstateReference,
+        ledger: &Ledger,
+    ) -> Result<Option<StoredRun>, StepError> {
+        let is_unfetched = |run: &StoredRun| {
+            let request = run.unverified_request();
+            request.kind().plans_and_applies()
+                && request.facts().scope.is_full()
+                && !run.status().is_final()
+                && ledger.open_run(&run.id).is_none()
+                && self.now() - request.requested < FETCHED_WITHIN
+        };
+        let mut newest = self.states.newest_runs_until(estate, SEARCHED_RUNS, is_unfetched).await?;
+        Ok(newest.pop_if(|run| is_unfetched(run)))
     }
 
     /// Starts a run of the log's head for each estate that is due.
@@ -190,11 +198,11 @@ impl<'a> Coordinator<'a> {
         &self,
         branch: &Branch,
         log: &BranchLog,
-        ledgers: Ledgers,
+        ledgers: &Ledgers,
     ) -> Result<(), StepError> {
         let due = ledgers.iter().filter(|(_, ledger)| ledger.is_due());
         let reads: Vec<_> =
-            due.map(|(estate, ledger)| self.lacks_run(branch, log, estate, ledger)).collect();
+            due.map(|(estate, ledger)| self.lacks_run(log, estate, ledger)).collect();
         let due: Vec<_> = iter(reads).buffered(PARALLELISM).try_collect().await?;
         let due: Vec<&EstateReference> = due.into_iter().flatten().collect();
         let head = branch.commit(log.head().to_owned());
@@ -224,20 +232,17 @@ impl<'a> Coordinator<'a> {
         };
         let begun: Vec<_> = due.into_iter().map(begin).collect();
         let begun: Vec<StoredRun> = iter(begun).buffered(PARALLELISM).try_collect().await?;
-        enlist(&self.states, &begun).await?;
-        let starts: Vec<_> = begun.iter().map(|state| self.execute(state)).collect();
-        Ok(iter(starts).buffer_unordered(PARALLELISM).try_collect::<()>().await?)
+        self.execute_all(&begun).await
     }
 
     /// Returns an estate that was due, unless it has a run or has just had one.
     async fn lacks_run<'e>(
         &self,
-        branch: &Branch,
         log: &BranchLog,
         estate: &'e EstateReference,
         ledger: &Ledger,
     ) -> Result<Option<&'e EstateReference>, StepError> {
-        if let Some(run) = self.unfetched_run(branch, estate, ledger).await? {
+        if let Some(run) = self.unfetched_run(estate, ledger).await? {
             // The function that has recorded it may have died before it started it.
             self.execute(&run).await?;
             return Ok(None);

@@ -79,12 +79,9 @@ impl Coordinator<'_> {
         mut read: Ledger,
     ) -> Result<(EstateReference, Ledger), StepError> {
         let estate = follower(&self.deployment, &name);
-        let has_same_paths = read.position().is_none() || read.paths() == estate.paths;
-        if is_kept
-            && has_same_paths
-            && log.has_follower(estate.name)
-            && !self.is_blocker_removed(&read)
-        {
+        let has_same_settings = read.position().is_none()
+            || (read.paths() == estate.paths && read.is_read_only() == estate.is_read_only);
+        if is_kept && has_same_settings && log.has_follower(estate.name) {
             read.handle(&Event::BranchMoved { estate, log });
             return Ok((name, read));
         }
@@ -92,16 +89,8 @@ impl Coordinator<'_> {
             if ledger.position() == read.position() {
                 ledger.handle(&Event::BranchMoved { estate, log });
             }
-            if self.is_blocker_removed(ledger) {
-                ledger.handle(&Event::BlockerRemoved);
-            }
         };
         let (ledger, ()) = self.states.change_ledger_of(&name, Some(&branch.name), follow).await?;
         Ok((name, ledger))
-    }
-
-    /// Whether the estate is blocked by one that the deployment no longer has.
-    fn is_blocker_removed(&self, ledger: &Ledger) -> bool {
-        ledger.blocked_by().is_some_and(|by| self.deployment.estate(&by.0).is_err())
     }
 }

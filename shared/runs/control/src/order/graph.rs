@@ -216,16 +216,32 @@ impl Graph {
         &self,
         estates: impl Iterator<Item = &'e EstateReference>,
     ) -> Estates {
-        let edges = self.edges(Upstream::all, Direction::Down);
+        self.reachable_from_any(estates, Direction::Down)
+    }
+
+    fn reachable_from_any<'e>(
+        &self,
+        estates: impl Iterator<Item = &'e EstateReference>,
+        direction: Direction,
+    ) -> Estates {
+        let edges = self.edges(Upstream::all, direction);
         let next = |estate: &EstateReference| edges.get(estate).into_iter().flatten().copied();
         let mut open: Vec<_> = estates.flat_map(next).collect();
-        let mut downstream = Estates::new();
+        let mut reached = Estates::new();
         while let Some(estate) = open.pop() {
-            if downstream.insert(estate.clone()) {
+            if reached.insert(estate.clone()) {
                 open.extend(next(estate));
             }
         }
-        downstream
+        reached
+    }
+
+    /// The estates that any of these depend on, directly or not.
+    pub(super) fn upstream_of_any<'e>(
+        &self,
+        estates: impl Iterator<Item = &'e EstateReference>,
+    ) -> Estates {
+        self.reachable_from_any(estates, Direction::Up)
     }
 
     /// Sorts estates so that each comes after those that it depends on. In a cycle, the dependency

@@ -1,34 +1,35 @@
 //! Runs estates in the order of their dependencies, and starts the runs that follow from another
 //! run.
 //!
-//! The [`graph`] says which estates depend on which. The runs that one commit causes form a
-//! [`rollout`]. The [`gate`] lets a run plan when its [`upstream`] estates have finished in its
-//! rollout. When it ends, [`follow_up`] plans the estates that use its changed outputs, and only
-//! then marks it finished, so that no run further downstream slips through. Before all that, the
-//! [`stage_gate`] holds a run until the earlier stages have applied its commit. The [`previews`] of
-//! a pull request are ordered too.
+//! The [`graph`] and the stages say which estates come [before](relations) which. The [`gate`] lets
+//! a run plan, wait or end as blocked, by what their ledgers say, and [`objections`] hold its plan.
+//! When a run ends, its [`follow_up`] writes to the ledgers of the later estates, and starts the
+//! runs that they are [`owed`]. The [`previews`] of a pull request are ordered too.
 //!
 //! The `report` function does all this, because it runs no providers. Every action can be repeated
 //! or interrupted.
 
 mod catch_up;
+mod earlier;
 mod estate_record;
 mod follow_up;
 mod following;
 mod gate;
 mod graph;
+pub mod objections;
+mod owed;
+mod own_applies;
 pub(crate) mod previews;
+mod relations;
 mod repair;
-mod rollout;
-mod stage_gaps;
-mod stage_gate;
 mod starting;
-mod upstream;
+mod upkeep;
+mod waiting;
 
 pub use catch_up::{ReconcileInvocation, ReconcileRequest};
 pub(crate) use graph::record_declared;
 pub use graph::{Dependencies, Dependency, Graph};
-pub use rollout::enlist;
+pub use previews::enlist;
 pub use starting::{
     MAX_UNCOMPARED_RUNS, PlanComment, Received, RunsRequest, StartInvocation, Starter,
 };
@@ -36,9 +37,9 @@ pub use starting::{
 use crate::effects;
 use crate::window::Windows;
 use engine_model::environment::identifiers::RunId;
+use futures::stream::{StreamExt, TryStreamExt, iter};
 use run_model::deployment::Deployment;
 use run_model::ledger::Ledger;
-use run_model::order::UpstreamRun;
 use run_model::protection::ProtectedEstates;
 use run_model::reference::{EstateReference, RunReference};
 use run_model::run::{StoredRun, lifecycle};
@@ -175,24 +176,23 @@ impl<'a> Coordinator<'a> {
         }
     }
 
-    /// Finishes what an interrupted invocation left undone for the upstream runs in `open`: starts
-    /// a run that was never started, or does the follow-up of one that has ended. Stops at the
-    /// first run that exists. Returns true if it did a follow-up, in which case the caller must
-    /// read the upstream runs again.
-    async fn recover(&self, open: &[&UpstreamRun]) -> Result<bool, StepError> {
-        for UpstreamRun { estate, run, .. } in open {
-            let Some(state) = self.find(estate, run).await? else { continue };
-            if self.now() - state.progress.updated < ABANDONED_AFTER {
-                break;
-            }
-            if state.status().is_final() {
-                self.follow_up(estate, run).await?;
-                return Ok(true);
-            }
-            self.execute(&state).await?;
-            break;
+    /// Finishes what an interrupted invocation has left undone for a run: starts it, or does its
+    /// follow-up. Returns whether it did a follow-up.
+    async fn recover(&self, state: &StoredRun) -> Result<bool, StepError> {
+        if self.now() - state.progress.updated < ABANDONED_AFTER {
+            return Ok(false);
         }
-        Ok(false)
+        if state.status().is_final() {
+            Box::pin(self.follow_up(&state.estate, &state.id)).await?;
+        } else {
+            self.execute(state).await?;
+        }
+        Ok(state.status().is_final())
+    }
+
+    async fn execute_all(&self, runs: &[StoredRun]) -> Result<(), StepError> {
+        let starts: Vec<_> = runs.iter().map(|state| self.execute(state)).collect();
+        Ok(iter(starts).buffer_unordered(PARALLELISM).try_collect::<()>().await?)
     }
 
     /// Starts a run's execution, unless it has started.

@@ -5,8 +5,7 @@
 //! `report` compares once and starts the estates that are affected. Its response still names a run
 //! for each estate that may be affected: see [`run_store::announced`].
 
-use super::previews::ProposedOrder;
-use super::rollout::enlist;
+use super::previews::{ProposedOrder, enlist};
 use super::{PARALLELISM, ReconcileRequest};
 use crate::effects;
 use crate::examining::Examiner;

@@ -86,7 +86,7 @@ async fn objection(
         (origin.needs_override(), "an earlier stage has not applied the commit"),
         (is_promoted_late, "it was given before the earlier stages had applied the commit"),
         (origin.rollback != early.rollback, "the run has become a rollback since"),
-        (origin.hold.is_some() && origin.hold != early.hold, "the estate was put on hold since"),
+        (!origin.hold.is_empty(), "the estate is on hold"),
         (early.has_own_permission && !may_approve, "they may no longer approve this estate"),
         (is_author, "they may be an author of its changes"),
     ];

@@ -2,10 +2,14 @@
 
 use super::{rendering, review};
 use crate::notify::annotations::rollback_warning;
+use crate::order::objections;
 use crate::origin::{hold_of, overruled_hold};
 use crate::review::{RenderedPlan, early};
 use crate::usage;
 use engine_model::verdict::Outcome;
+use run_model::deployment::Deployment;
+use run_model::hold::{HoldReason, HoldReasons, Problem};
+use run_model::ledger::Ledger;
 use run_model::reference::{Answer, Invocation, Mode, RunReference};
 use run_step::environment::function::FunctionEnvironment;
 use run_step::error::StepError;
@@ -25,6 +29,7 @@ const MAX_MESSAGE_LENGTH: usize = 4_000;
 const UNFINISHED: &str = "Its early plan did not finish in one invocation.";
 const FAILED: &str =
     "Its early plan has failed. It may need the changes of the runs that it waits for.";
+const HELD: &str = "Its estate is on hold, so it cannot be approved early.";
 const REJECTED: &str = "Its early plan was rejected.";
 const UNCOVERED: &str = "Its apply would build an archive or read a file that the plan has not seen, so it cannot be approved early.";
 
@@ -55,8 +60,7 @@ pub(crate) async fn is_wanted(
     if !(waits && may_apply && origin.options.is_empty() && origin.kind().plans_and_applies()) {
         return Ok(false);
     }
-    let needs_person = origin.needs_approval(deployment.approvals(&estate.0))
-        || hold_of(origin, &states.ledger(&state).await?).is_some();
+    let needs_person = origin.needs_approval(deployment.approvals(&estate.0));
     Ok(needs_person && states.early_plan(estate, run).await?.is_none())
 }
 
@@ -114,16 +118,20 @@ async fn render_result(
     let mut digest = None;
     let mut problem = None;
     let ledger = step.states.ledger(&step.state).await?;
-    let hold = hold_of(step.origin()?, &ledger);
-    let reminder = overruled_hold(step.origin()?, &ledger).map(|hold| hold.reminder());
-    let hold_warning = hold.as_ref().map(|hold| hold.warning(None)).or(reminder);
+    let hold = lasting_hold(step, &hosts.deployment, &ledger).await?;
+    let overruled = overruled_hold(step.origin()?, &ledger);
+    let hold_warning = (!hold.is_empty()).then(|| hold.warning(None));
+    let reminder = (!overruled.is_empty()).then(|| overruled.reminder());
     let messages = rollback_warning(&step.state)
         .into_iter()
         .chain(hold_warning)
+        .chain(reminder)
         .map(|text| Message { error: false, text })
         .chain(messages)
         .collect();
-    if rendering.has_changes {
+    if rendering.has_changes && !hold.is_empty() {
+        problem = Some(HELD.to_owned());
+    } else if rendering.has_changes {
         let policy = hosts.deployment.approvals(&step.run.estate.0);
         if !policy.author_may_approve {
             let contributions = review::contributions(step, Some(hosts), &ledger, policy).await?;
@@ -135,7 +143,23 @@ async fn render_result(
         problem = digest.is_none().then(|| UNCOVERED.to_owned());
     }
     let rollback = step.state.request.rollback.clone();
-    Ok(EarlyPlan { rendering: Some(rendering), digest, problem, messages, rollback, hold })
+    Ok(EarlyPlan { rendering: Some(rendering), digest, problem, messages, rollback })
+}
+
+/// The hold on a run, without the earlier estates that it merely waits for.
+async fn lasting_hold(
+    step: &Step<'_>,
+    deployment: &Deployment,
+    ledger: &Ledger,
+) -> Result<HoldReasons, StepError> {
+    let (mut objections, _) =
+        Box::pin(objections::current(&step.states, deployment, &step.state)).await?;
+    objections.hold.retain(
+        |reason| !matches!(reason, HoldReason::Earlier(earlier) if earlier.problem == Problem::Unapplied),
+    );
+    let mut hold = hold_of(step.origin()?, ledger);
+    hold.extend(objections.hold.iter().cloned());
+    Ok(hold)
 }
 
 /// The errors, warnings and policy violations in a step's report, limited in number and length so

@@ -42,7 +42,7 @@ pub(super) fn expand(file: &mut Table) -> Result<(), DeploymentError> {
     Ok(())
 }
 
-/// A stage's patterns skip read-only estates, so the stage may end up empty. Only a list that is
+/// A stage skips read-only estates, so it may end up empty. Only a list that is
 /// written empty is an error.
 fn expand_stage(
     stage: &mut Value,
@@ -56,15 +56,9 @@ fn expand_stage(
             format!("in the stage {name:?}, `estates` is empty; list some, or remove the stage");
         return Err(DeploymentError::Entry { table: "stages".to_owned(), problem });
     }
-    let listed_names: BTreeSet<String> =
-        written.iter().filter_map(Value::as_str).map(str::to_owned).collect();
     expand_list(stage, names, |_| true);
     if let Some(Value::Array(list)) = stage.get_mut(ESTATES) {
-        list.retain(|entry| {
-            entry
-                .as_str()
-                .is_none_or(|estate| listed_names.contains(estate) || !read_only.contains(estate))
-        });
+        list.retain(|entry| entry.as_str().is_none_or(|estate| !read_only.contains(estate)));
     }
     Ok(())
 }

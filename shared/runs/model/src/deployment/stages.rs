@@ -12,8 +12,8 @@ use std::collections::{BTreeMap, BTreeSet};
 pub struct Stage {
     /// The name on pages and in messages.
     pub name: String,
-    /// Names or patterns of estates. A pattern skips `read_only` estates, and a name must not be
-    /// one. Each estate is in at most one stage, and those of one repository follow the same
+    /// Names or patterns of estates. Those that are `read_only` are skipped.
+    /// Each estate is in at most one stage, and those of one repository follow the same
     /// branch.
     #[schemars(with = "Vec<String>")]
     pub estates: BTreeSet<EstateReference>,
@@ -76,14 +76,10 @@ impl Deployment {
                 let Some(settings) = self.estates.get(name) else {
                     return Err(wrong("is not defined; correct its name, or remove it"));
                 };
-                let repository = match &settings.repository {
-                    Some(repository) if !settings.read_only => repository,
-                    _ => {
-                        return Err(wrong(
-                            "applies no commits, because it is read_only or has no repository; \
-                             remove it",
-                        ));
-                    }
+                let Some(repository) = &settings.repository else {
+                    return Err(wrong(
+                        "applies no commits, because it has no repository; remove it",
+                    ));
                 };
                 let branch = *branches.entry(repository).or_insert(&settings.branch);
                 if *branch != settings.branch {
@@ -127,8 +123,9 @@ impl Stages {
         self.0[first..].iter().flat_map(|stage| &stage.estates)
     }
 
-    /// Whether another stage follows this estate's.
-    pub fn has_later(&self, estate: &EstateReference) -> bool {
-        self.position(estate).is_some_and(|position| position + 1 < self.0.len())
+    /// The estates of the stages after this estate's.
+    pub fn later(&self, estate: &EstateReference) -> impl Iterator<Item = &EstateReference> {
+        let first = self.position(estate).map_or(self.0.len(), |position| position + 1);
+        self.0[first..].iter().flat_map(|stage| &stage.estates)
     }
 }

@@ -1,16 +1,13 @@
 //! Decides whether a run plans, whether it is a rollback, and which runs it supersedes.
 
-use super::Ledger;
 use super::change::{Change, Impact, Input, KnownCommit, Reach, State};
 use super::event::{Effect, Proposal, Skip};
-use super::open_run::OpenRun;
+use super::open_run::{OpenRun, Phase};
+use super::{Ledger, MAX_LIST_LENGTH};
 use crate::branch_log::{CommitPosition, LoggedCommit};
 use crate::changed_paths::ChangedPaths;
-use crate::run_facts::{RunFacts, Scope, Trigger};
+use crate::run_facts::{RunFacts, Trigger};
 use std::collections::BTreeSet;
-
-/// The most commits of runs, and the most inputs, that are listed.
-const MAX_LIST_LENGTH: usize = 50;
 
 impl Ledger {
     pub(super) fn propose(&mut self, Proposal { run, place }: &Proposal) -> Effect {
@@ -23,6 +20,7 @@ impl Ledger {
                 return Effect::Skip(skip);
             }
             open.rollback = open.rollback.take().or_else(|| self.undone_at(&open, place));
+            open.phase = Phase::Waiting;
             self.supersede_older(&open);
             self.admit(run, open);
         }
@@ -48,6 +46,12 @@ impl Ledger {
         open.is_behind = self.is_behind(open.reach);
         open.was_at_head = was_at_head;
         self.admit(run, open);
+    }
+
+    pub(super) fn set_phase(&mut self, run: &RunFacts, phase: Phase) {
+        if let Some(open) = self.runs.iter_mut().find(|open| open.run == run.id) {
+            open.phase = phase;
+        }
     }
 
     fn reach_at(&self, CommitPosition { later, within }: &CommitPosition) -> Reach {
@@ -108,7 +112,9 @@ impl Ledger {
     fn reason_to_skip(&self, open: &OpenRun, position: &CommitPosition) -> Option<Skip> {
         let commit = open.commit.as_deref()?;
         if !open.trigger.is_move() {
-            return (open.is_behind && open.trigger.follows_branch()).then_some(Skip::Outdated);
+            let is_outdated =
+                open.is_behind && open.trigger.follows_branch() && !open.repeats_rollback();
+            return is_outdated.then_some(Skip::Outdated);
         }
         if self.needs_run(open.reach) && !open.is_behind {
             return None;
@@ -195,27 +201,21 @@ impl Ledger {
     }
 
     fn supersede_older(&mut self, newer: &OpenRun) {
-        let is_automatic = newer.trigger.is_move() || newer.trigger == Trigger::Upstream;
         // If another run reaches a new head first, that of the push will be skipped as a duplicate.
         let is_first = self.needs_run(newer.reach);
-        if !newer.applies_branch() || !(is_automatic || is_first) {
-            return;
-        }
-        for older in self.runs.iter_mut().filter(|older| older.commit.is_some()) {
-            // Only another commit's automatic run replaces a person's run, or one with options.
-            let is_chosen = older.scope != Scope::Full || older.trigger.is_request();
-            if !is_chosen || (is_automatic && older.commit != newer.commit) {
+        for older in &mut self.runs {
+            if older.commit.is_some() && newer.replaces(older, is_first) {
                 older.superseded_by.get_or_insert_with(|| newer.run.clone());
             }
         }
     }
 
-    fn admit(&mut self, run: &RunFacts, open: OpenRun) {
+    fn admit(&mut self, run: &RunFacts, mut open: OpenRun) {
+        open.seen = self.last_notice;
         // A run with plan options sets no commit status, so it does not replace that of the push.
         if open.applies_branch() {
             self.mark_tried(open.reach);
             self.owes_run = false;
-            self.blocked_by = None;
         }
         if run.scope.is_full()
             && let Some(commit) = &run.commit
@@ -231,13 +231,16 @@ impl Ledger {
         self.add_input(run);
         self.begin_plan(run);
         self.runs.push(open);
+        self.lift_block(run);
     }
 
     /// Notes what a run brings besides commits, because a run that replaces it includes that too.
     pub(super) fn add_input(&mut self, run: &RunFacts) {
         let is_upstream = run.trigger == Trigger::Upstream;
-        let has_authors = matches!(run.trigger, Trigger::Request | Trigger::Repetition)
-            && !run.authors.is_empty();
+        let has_authors = matches!(
+            run.trigger,
+            Trigger::Request | Trigger::Repetition | Trigger::RepeatedRequest
+        ) && !run.authors.is_empty();
         if !(is_upstream || has_authors) || self.inputs.iter().any(|input| input.run == run.id) {
             return;
         }

@@ -2,10 +2,10 @@
 
 use crate::branch_log::LoggedCommit;
 use crate::changed_paths::ChangedPaths;
-use crate::reference::EstateReference;
+use crate::hold::Push;
 use engine_model::environment::identifiers::RunId;
 use serde::{Deserialize, Serialize};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 /// The most commits of a change whose pull requests can be looked up, besides merge commits.
 const MAX_COMMITS: usize = 30;
@@ -54,8 +54,6 @@ pub(super) enum State {
 #[serde(default)]
 pub(super) struct Change {
     pub(super) number: Number,
-    /// The head before the move.
-    pub(super) before: Option<String>,
     /// The head after the move, or a rewritten commit that has its content.
     pub(super) commit: String,
     /// The last commit of its push. `None` for the commit at which the ledger begins.
@@ -84,9 +82,12 @@ pub(super) struct Change {
     /// Whether it may have removed commits that the host cannot name.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(super) may_rewind: bool,
-    /// The estates of earlier stages that have missed its push.
-    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
-    pub(super) missed_by: BTreeMap<EstateReference, StageVerdict>,
+    /// Whether it was applied in full before it was undone.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(super) was_applied: bool,
+    /// Whether it stands for older pushes too, whose names are lost.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(super) is_combined: bool,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) converted: Option<Converted>,
 }
@@ -98,20 +99,6 @@ pub(super) enum Converted {
     /// That release has checked it against the earlier stages.
     Judged,
     Unjudged,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub(super) enum StageVerdict {
-    NeedsOverride,
-    /// This holds until the estate rolls back the push's files once more.
-    AppliedAfterAll {
-        rollbacks: u32,
-    },
-    /// This estate's files of the push are as before it, in a commit with exactly this reach.
-    Reverted {
-        at: Number,
-    },
 }
 
 /// Unapplied work that is no commit, such as an upstream estate's outputs.
@@ -191,6 +178,28 @@ impl Change {
             || (self.state != State::Applied && self.impact != Impact::Unaffected)
     }
 
+    pub(super) fn push(&self) -> Push {
+        Push::Commit(self.push.as_ref().unwrap_or(&self.commit).clone())
+    }
+
+    /// Its push and its commit. Ledgers can disagree on where a push ends if they have followed the
+    /// branch before and after a force push.
+    pub(super) fn names(&self) -> [Push; 2] {
+        [self.push(), Push::Commit(self.commit.clone())]
+    }
+
+    pub(super) fn is_of(&self, pushes: &BTreeSet<Push>) -> bool {
+        (self.is_combined && !pushes.is_empty())
+            || self.names().iter().any(|name| pushes.contains(name))
+    }
+
+    /// Gives it another state, and remembers whether it has ever been applied.
+    pub(super) fn set_state(&mut self, state: State) {
+        self.was_applied =
+            (self.was_applied || self.state == State::Applied) && state != State::Applied;
+        self.state = state;
+    }
+
     pub(super) fn is_in_place(&self) -> bool {
         matches!(self.state, State::Applied | State::PartlyApplied)
     }
@@ -240,18 +249,16 @@ impl Change {
         self.files.add(&older.files);
         self.other_files.add(&older.other_files);
         self.is_shortened |= older.is_shortened;
+        self.is_combined = true;
+        self.was_applied &= older.was_applied;
         self.inherit(&older);
-        self.before = older.before;
         self.shorten();
     }
 
-    /// Takes over the authors of a change whose content it may have, and its need for an override.
+    /// Takes over the authors of a change whose content it may have.
     pub(super) fn inherit(&mut self, other: &Change) {
         self.other_authors
             .extend(other.contributions().flat_map(|contribution| contribution.authors));
-        let missed_by = other.missed_by.clone().into_iter();
-        self.missed_by
-            .extend(missed_by.filter(|(_, verdict)| *verdict == StageVerdict::NeedsOverride));
     }
 
     /// Whether a push is known to have changed the estate with it.

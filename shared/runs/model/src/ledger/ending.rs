@@ -2,10 +2,10 @@
 
 use super::change::{Impact, Reach, State};
 use super::event::{Ending, Outcome};
-use super::open_run::OpenRun;
-use super::{Applied, Ledger};
+use super::open_run::{OpenRun, Phase};
+use super::{Applied, Failure, Ledger};
 use crate::changed_paths::ChangedPaths;
-use crate::hold::HoldReason;
+use crate::hold::{HoldReason, Problem};
 use crate::run_facts::{RunFacts, Scope, Trigger};
 
 /// The most applied changes that are kept. A rollback past them examines the branch again.
@@ -20,17 +20,22 @@ impl Ledger {
             ending.outcome = if is_second { Outcome::Failed } else { Outcome::Interrupted };
         }
         if ending.outcome == Outcome::Declined {
-            self.hold_if_declined(run, ending.now);
+            self.decline(run, ending.now);
         }
         let Some(index) = self.runs.iter().position(|open| open.run == run.id) else {
-            return self.end_unadmitted(run, ending.outcome);
+            return self.end_unadmitted(run, ending);
         };
         let mut open = self.runs.remove(index);
         // It may have become a rollback after it was admitted.
         open.rollback = open.rollback.or_else(|| run.rollback.clone());
+        if ending.has_follow_up {
+            self.await_follow_up(&open);
+        }
         if ending.was_stopped && !ending.outcome.is_success() {
             self.place_hold(HoldReason::Stopped { run: run.id.clone() }, Some(ending.now));
         }
+        // Later estates are held even if the stop has come too late for this run.
+        let stopped_pushes = if ending.was_stopped { self.pushes_in(&open) } else { Vec::new() };
         self.interrupted = (ending.outcome == Outcome::Interrupted).then(|| run.id.clone());
         if !matches!(ending.outcome, Outcome::NotEnabled | Outcome::Skipped | Outcome::Interrupted)
         {
@@ -49,8 +54,10 @@ impl Ledger {
             (_, Outcome::NotEnabled) => {
                 self.not_enabled_at = self.not_enabled_at.max(Some(open.reach.last));
                 self.drop_ended_inputs();
+                self.settle_outputs(&open, false);
             }
             (_, Outcome::Interrupted | Outcome::NotFound) => {
+                self.record_failure(&open, ending);
                 // A person's run is not repeated, unless it has taken the place of a push's.
                 let stands_in = self.included(run).any(|change| change.state == State::Tried);
                 self.owes_run |= open.applies_branch() && (stands_in || !run.trigger.is_request());
@@ -61,6 +68,8 @@ impl Ledger {
                     self.applied = None;
                 }
                 self.mark_tried(open.reach);
+                self.outputs.clear();
+                self.owed = None;
                 self.place_hold(HoldReason::Destroyed, Some(ending.now));
             }
             (_, Outcome::Applied | Outcome::Unchanged) if is_overtaken => {
@@ -74,16 +83,40 @@ impl Ledger {
                 self.fail(&open, ending);
             }
         }
+        if open.scope.is_full() {
+            for push in stopped_pushes.into_iter().flatten() {
+                self.set_back(self.settled_setback(push, Problem::Stopped, ending.now));
+            }
+        }
     }
 
-    fn end_unadmitted(&mut self, run: &RunFacts, outcome: Outcome) {
+    /// Notes a run of the whole estate that has not succeeded.
+    fn record_failure(&mut self, open: &OpenRun, ending: Ending) {
+        let run = open.run.clone();
+        self.failure = Some(Failure { run, commit: open.commit.clone(), at: ending.now });
+        if !matches!(ending.outcome, Outcome::Interrupted) {
+            self.drop_owed_run(open.seen);
+        }
+        let is_decided = ending.outcome == Outcome::Declined || ending.was_stopped;
+        if !is_decided && open.phase != Phase::Blocked {
+            self.set_back_run(open, Problem::Failed, ending.now);
+        }
+    }
+
+    fn end_unadmitted(&mut self, run: &RunFacts, ending: Ending) {
         if run.trigger.is_request() || run.scope != Scope::Full {
             return;
         }
-        if outcome == Outcome::Interrupted {
+        let outcome = ending.outcome;
+        let is_owed = run.trigger == Trigger::Upstream && self.owed.is_some();
+        if matches!(outcome, Outcome::Failed | Outcome::Declined | Outcome::Interrupted) {
+            self.record_failure(&self.as_open(run), ending);
+        }
+        // An owed run is skipped if the host lags, so it is not repeated at once either.
+        if outcome == Outcome::Interrupted || (is_owed && outcome == Outcome::Skipped) {
             self.interrupted = Some(run.id.clone());
             // The changes of a push still count as new, if they affect the estate at all.
-            self.owes_run |= !run.trigger.is_move();
+            self.owes_run |= !run.trigger.is_move() && !is_owed;
             self.add_input(run);
         } else if matches!(outcome, Outcome::Failed | Outcome::Declined)
             && run.trigger != Trigger::Upstream
@@ -136,15 +169,17 @@ impl Ledger {
         open.rollback.is_none() && self.goes_back(open.reach)
     }
 
-    fn fail(&mut self, open: &OpenRun, Ending { outcome, now, .. }: Ending) {
+    fn fail(&mut self, open: &OpenRun, ending: Ending) {
+        let Ending { outcome, now, .. } = ending;
         let Some(commit) = &open.commit else { return };
+        self.record_failure(open, ending);
         let undoes = open.rollback.is_some() && (open.is_behind || self.goes_back(open.reach));
-        if outcome == Outcome::PartlyApplied {
-            self.record_undone_pushes(open);
+        if outcome == Outcome::PartlyApplied && undoes {
+            self.set_back_undone(open, now);
         }
         for change in &mut self.changes {
             let is_included = open.reach.touches(change);
-            change.state = match (change.state, outcome) {
+            let state = match (change.state, outcome) {
                 (State::Applied, Outcome::PartlyApplied) if !open.reach.contains(change) => {
                     State::PartlyApplied
                 }
@@ -155,6 +190,7 @@ impl Ledger {
                 (State::Tried, _) => State::Failed,
                 (state, _) => state,
             };
+            change.set_state(state);
         }
         if outcome == Outcome::PartlyApplied && undoes {
             self.place_hold(HoldReason::RolledBack { to: commit.clone() }, Some(now));
@@ -172,12 +208,20 @@ impl Ledger {
         };
         let reach = open.reach;
         let is_empty = outcome == Outcome::Unchanged;
-        self.record_undone_pushes(open);
-        self.record_missed_pushes(open, is_empty);
-        if is_empty && self.goes_back(reach) && self.applied.is_some() {
+        // A person who submits an older commit that brings nothing new wants the estate to stay
+        // there, even if the later commits have never been applied.
+        let stays_behind = open.trigger.is_submitted()
+            && open.is_behind
+            && (open.rollback.is_some() || self.brought(reach).next().is_none());
+        let is_rollback = stays_behind || (open.rollback.is_some() && !is_empty);
+        if is_empty && !is_rollback && self.goes_back(reach) && self.applied.is_some() {
             return;
         }
-        let is_rollback = open.rollback.is_some() && !is_empty;
+        self.settle_setbacks(open, is_empty, now);
+        if is_rollback {
+            self.set_back_undone(open, now);
+        }
+        self.settle_outputs(open, is_rollback);
         let is_still_owed = self.owes_run && reach.last < self.last_affecting();
         self.owes_run = is_still_owed || self.goes_back_by_accident(open);
         let has_undone = self.mark_applied(reach, is_rollback);
@@ -193,6 +237,9 @@ impl Ledger {
         self.applied = Some(Applied { commit: commit.clone(), run: open.run.clone() });
         self.predecessor = None;
         self.supersede_earlier_commits(open, older, is_empty);
+        if is_rollback {
+            self.supersede_follow_ups(open);
+        }
         if has_undone || (is_rollback && open.is_behind) {
             self.place_hold(HoldReason::RolledBack { to: commit.clone() }, Some(now));
         }
@@ -214,12 +261,11 @@ impl Ledger {
         self.changes.retain(|change| !reach.has_lost(change));
         for change in &mut self.changes {
             if reach.contains(change) {
-                change.state = State::Applied;
+                change.set_state(State::Applied);
                 change.may_rewind = false;
                 change.other_files = ChangedPaths::default();
-                change.missed_by.clear();
             } else if change.is_in_place() {
-                change.state = if is_rollback { State::Undone } else { State::Failed };
+                change.set_state(if is_rollback { State::Undone } else { State::Failed });
                 has_undone |= is_rollback && change.impact != Impact::Unaffected;
             }
         }
@@ -227,6 +273,15 @@ impl Ledger {
             self.changes.iter().take_while(|change| change.state == State::Applied).count();
         self.changes.drain(..applied.saturating_sub(MAX_APPLIED_CHANGES));
         has_undone
+    }
+
+    /// After a rollback, a run that another estate has caused must not offer the head again.
+    fn supersede_follow_ups(&mut self, rollback: &OpenRun) {
+        for other in &mut self.runs {
+            if other.trigger == Trigger::Upstream && other.reach.last > rollback.reach.last {
+                other.superseded_by.get_or_insert_with(|| rollback.run.clone());
+            }
+        }
     }
 
     /// Supersedes the runs of commits that are older than one that was just applied.

@@ -1,16 +1,14 @@
 //! The events of a ledger and their effects. Times are in seconds since the epoch.
 
-use super::Ledger;
-use super::change::StageVerdict;
 use super::uses::Configuration;
 use crate::branch_log::{BranchLog, CommitPosition, Move};
-use crate::changed_paths::ChangedPaths;
-use crate::hold::Predecessor;
+use crate::hold::{Predecessor, Push};
+use crate::order::Cause;
 use crate::reference::EstateReference;
 use crate::run_facts::RunFacts;
 use crate::used_paths::PlanUsage;
 use engine_model::environment::identifiers::RunId;
-use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 
 #[derive(Clone, Copy, Debug)]
 pub enum Event<'e> {
@@ -22,7 +20,7 @@ pub enum Event<'e> {
     },
     /// The log has been read for its pushers. A webhook may arrive long after its move was found.
     PushersRead(&'e BranchLog),
-    /// These moves lead to the ledger's [oldest commit](Ledger::history).
+    /// These moves lead to the ledger's [oldest commit](super::Ledger::history).
     HistoryExtended {
         estate: Follower<'e>,
         moves: &'e [Move],
@@ -34,6 +32,8 @@ pub enum Event<'e> {
     Entered(&'e RunFacts),
     /// Like `Entered`, for a run that has not yet read the records for its plan.
     AboutToPlan(&'e RunFacts),
+    /// A run waits for no other any more, and begins its plan.
+    Admitted(&'e RunFacts),
     Fetched {
         run: &'e RunId,
         configuration: &'e Configuration,
@@ -47,26 +47,33 @@ pub enum Event<'e> {
     PlannedFromNothing {
         now: i64,
     },
-    /// The ledgers of the earlier stages' estates have been read for a run.
-    StagesRead {
-        run: &'e RunFacts,
-        earlier: &'e BTreeMap<EstateReference, Ledger>,
-    },
-    /// The files of a doubt are the same in its two commits.
-    DoubtResolved(&'e Doubt),
-    /// Another estate's run has not succeeded. `stopped` names it if a person has stopped it.
+    /// A run ends without a plan, because a run of an estate before it has not succeeded.
     Blocked {
-        run: &'e RunId,
+        run: &'e RunFacts,
         by: &'e EstateReference,
-        stopped: Option<&'e RunId>,
-        now: i64,
     },
-    /// The estate that has [blocked](Ledger::blocked_by) this one has left the deployment.
+    /// The estate that has blocked this one has caught up.
+    Unblocked(&'e Cause),
+    /// The estate that has blocked this one no longer comes before it.
     BlockerRemoved,
+    /// A run of these pushes has changed outputs that the estate reads.
+    OutputsChanged {
+        cause: &'e Cause,
+        pushes: &'e [Push],
+    },
+    /// The runs that follow from this one are recorded.
+    FollowedUp(&'e RunId),
+    /// Every estate has applied these pushes.
+    SetbacksOutlived(&'e BTreeSet<Push>),
     /// A run of a later stage has found that its commit's `plumb.toml` lacks this estate.
     FoundUndeclared,
     /// A person has rejected or cancelled a run, which may take a while to end.
     Declined {
+        run: &'e RunFacts,
+        now: i64,
+    },
+    /// A person has asked to stop a run that has succeeded all the same.
+    StoppedLate {
         run: &'e RunFacts,
         now: i64,
     },
@@ -111,6 +118,7 @@ pub struct Follower<'e> {
     pub paths: &'e [String],
     /// Whether the authors of commits count as authors of its plans.
     pub has_authors: bool,
+    pub is_read_only: bool,
 }
 
 /// A run of a commit that is on the branch. The ledger must have followed the log to its head.
@@ -125,6 +133,8 @@ pub struct Ending {
     pub outcome: Outcome,
     /// Whether a person has asked to stop the run.
     pub was_stopped: bool,
+    /// Whether other runs may follow from it: it has changed outputs, or its plan was stale.
+    pub has_follow_up: bool,
     /// When a person approved its plan. The review of a pull request does not count.
     pub approved: Option<i64>,
     pub now: i64,
@@ -150,27 +160,6 @@ pub enum Outcome {
     Skipped,
     /// Its commit's `plumb.toml` lacks the estate, and the estate has no records.
     NotEnabled,
-}
-
-/// A push that an earlier stage's estate has missed. It needs no override if `files` are the same
-/// in the commits `base` and `head`: that estate has applied it after all, or this one has reverted
-/// it.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Doubt {
-    pub base: String,
-    pub head: String,
-    pub files: DoubtedFiles,
-    pub(super) estate: EstateReference,
-    pub(super) push: String,
-    pub(super) verdict: StageVerdict,
-}
-
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum DoubtedFiles {
-    Listed(ChangedPaths),
-    /// The earlier estate's [own files](Ledger::own_files) that differ between this commit and
-    /// `base`. An earlier release has not stored them.
-    ChangedSince(String),
 }
 
 impl Outcome {

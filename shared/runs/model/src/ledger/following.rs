@@ -44,15 +44,10 @@ impl Ledger {
         self.impact(estate.paths, &files_for(estate, step))
     }
 
-    /// Those of these files that the estate is known to use, other than `plumb.toml`.
-    pub fn own_files(&self, paths: &[String], changed: &ChangedPaths) -> ChangedPaths {
-        self.uses
-            .own_changes(paths, changed)
-            .without(&ChangedPaths::from_iter([project_settings::FILE]))
-    }
-
+    /// Whether the estate is known to use one of these files, other than `plumb.toml`.
     pub fn has_used(&self, changed: &ChangedPaths) -> bool {
-        !self.own_files(&[], changed).is_empty()
+        let used = self.uses.own_changes(&[], changed);
+        !used.without(&ChangedPaths::from_iter([project_settings::FILE])).is_empty()
     }
 
     pub(super) fn knows_all_files(&self) -> bool {
@@ -90,6 +85,11 @@ impl Ledger {
             }
         }
         self.add_pushers(log);
+        if self.is_read_only && !estate.is_read_only && !self.unapplied_pushes().is_empty() {
+            self.owes_run = true;
+            self.place_hold(HoldReason::ReadOnly, None);
+        }
+        self.is_read_only = estate.is_read_only;
     }
 
     pub(super) fn add_pushers(&mut self, log: &BranchLog) {
@@ -126,8 +126,6 @@ impl Ledger {
                 // An amended or squashed commit may keep any part of it.
                 if removed.is_pending() && !removed.files.is_empty() && !step.added.is_empty() {
                     change.inherit(removed);
-                    // Reverting the force push would not revert that part.
-                    change.before = None;
                 }
             }
         }
@@ -147,7 +145,6 @@ impl Ledger {
         };
         let files = self.uses.own_changes(estate.paths, &changed);
         let mut change = Change {
-            before: Some(step.before.clone()),
             commit: step.after.clone(),
             push: Some(step.push.clone()),
             impact,
@@ -206,6 +203,7 @@ impl Ledger {
         for (change, distance) in earlier.iter_mut().rev().zip(1..) {
             change.number = Number(oldest.number.0 - distance);
             change.state = state;
+            change.was_applied = state == State::Undone;
             change.other_files = ChangedPaths::default();
             change.may_rewind = false;
         }
@@ -235,18 +233,10 @@ impl Ledger {
         open.supersede_if_overtaken();
         open.has_complete_plan |= usage.is_complete;
         let reach = open.reach;
-        let files = open.files.clone();
+        let listed = self.changes.len();
         self.judge_again(usage.is_complete.then_some(reach.last));
-        // A file that a push itself has stopped using is not one that a later push could drop.
-        let push = self
-            .changes
-            .iter()
-            .rfind(|change| reach.contains(change))
-            .and_then(|change| change.push.clone());
-        for change in &mut self.changes {
-            if usage.is_complete && change.push == push && reach.contains(change) {
-                change.files = change.files.without(&self.uses.dropped_by(&files, &change.files));
-            }
+        if let Some(open) = self.runs.iter_mut().find(|open| open.run == *run) {
+            open.has_ruled_out_push |= self.changes.len() < listed;
         }
     }
 

@@ -1,20 +1,22 @@
-//! The hold on an estate. While it stands, no run applies without a person.
+//! The hold that an estate's own history puts on it. While it stands, no run applies without a
+//! person. Estates before it can hold it too: see [`crate::ordering`].
 //!
 //! Every hold has the same exit: a run of the whole estate at the branch's head that is empty, or
 //! that a person has approved or requested since the hold was placed.
 
-use super::Ledger;
 use super::change::{Impact, Number};
 use super::event::{Ending, Outcome};
 use super::open_run::OpenRun;
-use crate::hold::HoldReason;
+use super::{Ledger, MAX_LIST_LENGTH};
+use crate::hold::{HoldReason, HoldReasons, Problem};
 use crate::run_facts::{RunFacts, Scope, Trigger};
 use engine_model::environment::identifiers::RunId;
 use serde::{Deserialize, Serialize};
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub(super) struct Hold {
-    pub(super) reason: HoldReason,
+    #[serde(alias = "reason")]
+    pub(super) reasons: HoldReasons,
     /// When a person last caused it. An earlier request or approval is no decision about it.
     pub(super) since: Option<i64>,
     /// The last change at that time.
@@ -28,20 +30,29 @@ impl Hold {
         run.trigger.is_request()
             && self.since <= Some(run.requested)
             && !self.earlier_runs.contains(&run.id)
+            && !self.reasons.is_by_stage()
     }
 }
 
 impl Ledger {
-    /// Why the estate is held, if it is.
-    pub fn hold(&self) -> Option<&HoldReason> {
-        self.hold.as_ref().map(|hold| &hold.reason)
+    /// Why the estate is held.
+    pub fn hold(&self) -> HoldReasons {
+        self.hold.as_ref().map(|hold| hold.reasons.clone()).unwrap_or_default()
+    }
+
+    pub fn is_destroyed(&self) -> bool {
+        self.hold().contains(&HoldReason::Destroyed)
+    }
+
+    pub(super) fn is_rolled_back_now(&self) -> bool {
+        self.hold().iter().any(|reason| matches!(reason, HoldReason::RolledBack { .. }))
     }
 
     /// Why a run's plan needs a person's approval even if the estate requires none.
-    pub fn hold_on(&self, run: &RunFacts) -> Option<HoldReason> {
+    pub fn hold_on(&self, run: &RunFacts) -> HoldReasons {
         match &self.hold {
-            Some(hold) if !hold.is_decided_by(run) => Some(hold.reason.clone()),
-            _ => self.is_unconfirmed(run).then_some(HoldReason::Unconfirmed),
+            Some(hold) if !hold.is_decided_by(run) => hold.reasons.clone(),
+            _ => self.is_unconfirmed(run).then_some(HoldReason::Unconfirmed).into_iter().collect(),
         }
     }
 
@@ -56,29 +67,30 @@ impl Ledger {
     }
 
     pub(super) fn place_hold(&mut self, reason: HoldReason, since: Option<i64>) {
-        let earlier_runs = self.runs.iter().map(|open| open.run.clone()).collect();
-        let mut hold = Hold { reason, since, last: self.last, earlier_runs };
-        if let Some(old) = self.hold.take() {
-            hold.since = hold.since.max(old.since);
-            if old.reason.rank() > hold.reason.rank() {
-                hold.reason = old.reason;
-            }
+        let mut reasons = self.hold();
+        // Only the last rollback stands, and the list of other decisions has a limit.
+        let is_full = reasons.iter().count() >= MAX_LIST_LENGTH;
+        if is_full || matches!(reason, HoldReason::RolledBack { .. }) {
+            reasons.retain(|old| std::mem::discriminant(old) != std::mem::discriminant(&reason));
         }
-        self.hold = Some(hold);
+        reasons.extend([reason]);
+        let since = since.max(self.hold.as_ref().and_then(|old| old.since));
+        let earlier_runs = self.runs.iter().map(|open| open.run.clone()).collect();
+        self.hold = Some(Hold { reasons, since, last: self.last, earlier_runs });
     }
 
     pub(super) fn hold_if_renamed(&mut self, now: i64) {
         let reason = self.predecessor.clone().map(HoldReason::Renamed);
-        if let Some(reason) = reason.filter(|reason| self.hold() != Some(reason)) {
+        if let Some(reason) = reason.filter(|reason| !self.hold().contains(reason)) {
             self.place_hold(reason, Some(now));
         }
     }
 
     /// Holds the estate if an automatic run would make the changes that a person has declined.
-    pub(super) fn hold_if_declined(&mut self, run: &RunFacts, now: i64) {
+    pub(super) fn decline(&mut self, run: &RunFacts, now: i64) {
         let reason = HoldReason::Declined { run: run.id.clone() };
-        let brings_changes = self.included(run).next().is_some();
-        let is_new = self.hold() != Some(&reason);
+        let brings_changes = self.brings_changes(run);
+        let is_new = !self.hold().contains(&reason);
         let applies_branch = match self.runs.iter_mut().find(|open| open.run == run.id) {
             Some(open) if open.is_declined => false,
             Some(open) => {
@@ -89,15 +101,18 @@ impl Ledger {
             // It is not known yet which commit a person has requested.
             None => is_new && run.scope == Scope::Full && run.trigger != Trigger::Request,
         };
-        if applies_branch {
-            // Runs in flight lack a commit that the ledger has not reached, so none is the exit.
-            if run.commit.as_deref().is_some_and(|commit| self.reach_of_commit(commit).is_none()) {
-                for open in &mut self.runs {
-                    open.is_behind = true;
-                }
-            }
-            self.place_hold(reason, Some(now));
+        if !applies_branch {
+            return;
         }
+        self.set_back_run(&self.as_open(run), Problem::Declined, now);
+        // Runs in flight lack a commit that the ledger has not reached, so none is the exit.
+        if run.commit.as_deref().is_some_and(|commit| self.reach_of_commit(commit).is_none()) {
+            for open in &mut self.runs {
+                open.is_behind = true;
+            }
+        }
+        self.blocked_by = None;
+        self.place_hold(reason, Some(now));
     }
 
     /// Lifts the hold if this successful run of the whole estate is its exit.

@@ -9,37 +9,48 @@ mod admitting;
 mod change;
 mod ending;
 mod event;
+mod follow_ups;
 mod following;
 mod holding;
 mod open_run;
 mod overtaking;
+mod progress;
 mod queries;
 pub mod released;
-mod stages;
+mod setbacks;
 mod uses;
 
 pub use change::{Contribution, Impact};
-pub use event::{Doubt, DoubtedFiles, Effect, Ending, Event, Follower, Outcome, Proposal, Skip};
+pub use event::{Effect, Ending, Event, Follower, Outcome, Proposal, Skip};
+pub use follow_ups::{Notice, OwedRun};
 pub use open_run::OpenRun;
+pub use progress::Failure;
+pub use setbacks::Setback;
 pub use uses::Configuration;
 
-use crate::hold::{HoldReason, Predecessor};
+use crate::hold::{Predecessor, Problem, Push};
 use crate::reference::EstateReference;
 use change::{Change, Input, KnownCommit, Number};
 use engine_model::environment::identifiers::RunId;
+use follow_ups::{ChangedOutputs, PendingFollowUp};
 use holding::Hold;
+use open_run::Phase;
 use overtaking::CurrentPlan;
 use serde::{Deserialize, Serialize};
-use stages::MissedPush;
 use uses::Uses;
+
+/// The most commits of runs, inputs and changes of outputs that are listed.
+const MAX_LIST_LENGTH: usize = 50;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Ledger {
     /// The position in the branch's log up to which the moves are judged.
     position: Option<String>,
-    /// The estate's `paths` setting at that time.
+    /// The estate's settings `paths` and `read_only` at that time.
     paths: Vec<String>,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    is_read_only: bool,
     uses: Uses,
     /// The moves that may affect the estate, oldest first. The first stands for all earlier ones.
     changes: Vec<Change>,
@@ -48,7 +59,21 @@ pub struct Ledger {
     inputs: Vec<Input>,
     /// The commits of recent runs, the most recent last.
     commits: Vec<KnownCommit>,
-    missed: Vec<MissedPush>,
+    /// The changes of upstream outputs that are not applied, oldest first.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    outputs: Vec<ChangedOutputs>,
+    /// The last upstream runs that have announced such changes.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    announced: Vec<RunId>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pending_follow_ups: Vec<PendingFollowUp>,
+    last_notice: Notice,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    owed: Option<OwedRun>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    setbacks: Vec<Setback>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    failure: Option<Failure>,
     applied: Option<Applied>,
     /// The last change at which the estate was not enabled. It lacks no change up to that one.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -65,8 +90,11 @@ pub struct Ledger {
     overtaken: Vec<RunId>,
     /// Commits beyond `position` whose runs have ended for good before they were admitted.
     abandoned: Vec<String>,
-    /// The estate that has blocked the last run of the head.
+    /// The estate that has blocked the last run.
     blocked_by: Option<EstateReference>,
+    /// Whether that was a run of the applied commit, while the estate is rolled back.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    is_blocked_behind: bool,
     /// Whether the head needs another run, although its changes have had one.
     owes_run: bool,
     /// The run that an outage has ended, until another ends otherwise.
@@ -93,24 +121,36 @@ impl Ledger {
             Event::AboutToPlan(run) => {
                 self.enter(run);
                 self.begin_plan(run);
+                self.set_phase(run, Phase::Waiting);
+            }
+            Event::Admitted(run) => {
+                self.begin_plan(run);
+                self.set_phase(run, Phase::Admitted);
+                self.lift_block(run);
             }
             Event::Fetched { run, configuration } => self.add_configuration(run, configuration),
             Event::Planned { run, usage } => self.add_plan(run, usage),
             Event::PredecessorFound(predecessor) => self.predecessor = Some(predecessor.clone()),
             Event::PlannedFromNothing { now } => self.hold_if_renamed(now),
-            Event::StagesRead { run, earlier } => self.judge_stages(run, earlier),
-            Event::DoubtResolved(doubt) => self.resolve(doubt),
-            Event::Blocked { run, by, stopped, now } => {
-                if self.open_run(run).is_some_and(|open| !open.is_behind) {
-                    self.blocked_by = Some(by.clone());
-                }
-                if let Some(run) = stopped.cloned() {
-                    self.place_hold(HoldReason::Stopped { run }, Some(now));
+            Event::Blocked { run, by } => self.block(run, by),
+            Event::Unblocked(cause) => self.unblock(cause),
+            Event::BlockerRemoved => self.remove_blocker(),
+            Event::OutputsChanged { cause, pushes } => self.add_outputs(cause, pushes),
+            Event::FollowedUp(run) => self.pending_follow_ups.retain(|ended| ended.run != *run),
+            Event::SetbacksOutlived(pushes) => {
+                self.setbacks.retain(|setback| !pushes.contains(&setback.push));
+            }
+            Event::FoundUndeclared => self.owes_run |= !self.has_had_run(),
+            Event::Declined { run, now } => self.decline(run, now),
+            Event::StoppedLate { run, now } => {
+                if let Some(commit) = run.commit.clone() {
+                    self.set_back(self.settled_setback(
+                        Push::Commit(commit),
+                        Problem::Stopped,
+                        now,
+                    ));
                 }
             }
-            Event::BlockerRemoved => self.owes_run |= self.blocked_by.take().is_some(),
-            Event::FoundUndeclared => self.owes_run |= !self.has_had_run(),
-            Event::Declined { run, now } => self.hold_if_declined(run, now),
             Event::Ended { run, ending } => self.end(run, ending),
         }
         None

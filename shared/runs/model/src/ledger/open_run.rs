@@ -1,6 +1,7 @@
 //! A run in flight, as its estate's ledger lists it.
 
 use super::change::Reach;
+use super::follow_ups::Notice;
 use super::uses::Files;
 use crate::run_facts::{RunFacts, Scope, Trigger};
 use engine_model::environment::identifiers::RunId;
@@ -32,6 +33,25 @@ pub struct OpenRun {
     /// What its commit uses, and whether that is all.
     pub(super) files: Files,
     pub(super) has_complete_plan: bool,
+    /// Whether its plan has shown that a push does not concern the estate.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_ruled_out_push: bool,
+    #[serde(default)]
+    pub(super) phase: Phase,
+    /// The last notice that it answers.
+    #[serde(default)]
+    pub(super) seen: Notice,
+}
+
+/// Where a run stands with the estates before it.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(super) enum Phase {
+    /// It has not begun its plan, so it will see the outputs that change now.
+    Waiting,
+    Blocked,
+    #[default]
+    Admitted,
 }
 
 impl OpenRun {
@@ -51,6 +71,9 @@ impl OpenRun {
             has_plan: false,
             files: Files::default(),
             has_complete_plan: false,
+            has_ruled_out_push: false,
+            phase: Phase::Admitted,
+            seen: Notice::default(),
         }
     }
 
@@ -61,11 +84,35 @@ impl OpenRun {
         }
     }
 
+    pub(super) fn repeats_rollback(&self) -> bool {
+        self.trigger == Trigger::RepeatedRequest && self.rollback.is_some()
+    }
+
+    /// Whether it supersedes an older run. `is_first` says that no run has included its changes.
+    pub(super) fn replaces(&self, older: &OpenRun, is_first: bool) -> bool {
+        let is_same = older.commit == self.commit && older.scope == self.scope;
+        if self.repeats_rollback() {
+            return is_same && older.trigger.is_submitted();
+        }
+        if older.scope != Scope::Full || older.trigger.is_submitted() {
+            // Only the run of another push replaces a person's run, or one with options.
+            return self.applies_branch() && self.trigger.is_move() && older.commit != self.commit;
+        }
+        match self.trigger {
+            Trigger::Upstream => self.applies_branch() || is_same,
+            trigger => self.applies_branch() && (trigger.is_move() || is_first),
+        }
+    }
+
     /// Whether it does what an automatic run of the head would do.
     pub fn applies_branch(&self) -> bool {
-        self.scope == Scope::Full
+        self.scope == Scope::Full && !self.is_behind && self.is_live()
+    }
+
+    /// Whether it may still apply a commit to the whole estate.
+    pub fn is_live(&self) -> bool {
+        self.scope.is_full()
             && self.commit.is_some()
-            && !self.is_behind
             && !self.is_declined
             && self.superseded_by.is_none()
     }

@@ -24,6 +24,11 @@ impl Ledger {
         &self.paths
     }
 
+    /// The estate's `read_only` when it last followed the log.
+    pub fn is_read_only(&self) -> bool {
+        self.is_read_only
+    }
+
     /// The last commit that was applied in full.
     pub fn applied(&self) -> Option<&Applied> {
         self.applied.as_ref()
@@ -65,7 +70,7 @@ impl Ledger {
         self.predecessor.as_ref()
     }
 
-    /// The estate that has blocked the last run of the head.
+    /// The estate that has blocked its last run.
     pub fn blocked_by(&self) -> Option<&EstateReference> {
         self.blocked_by.as_ref()
     }
@@ -77,6 +82,13 @@ impl Ledger {
 
     pub fn open_run(&self, run: &RunId) -> Option<&OpenRun> {
         self.runs.iter().find(|open| open.run == *run)
+    }
+
+    /// A run as it is listed, or as it would be if it were admitted now.
+    pub(super) fn as_open(&self, run: &RunFacts) -> OpenRun {
+        let unlisted =
+            || OpenRun { seen: self.last_notice, ..OpenRun::new(run, self.reach_of(run)) };
+        self.open_run(&run.id).cloned().unwrap_or_else(unlisted)
     }
 
     /// Whether the commit at the ledger's position needs a run. A change that has failed or was
@@ -91,12 +103,6 @@ impl Ledger {
                 Impact::Unknown => change.is_expected && !will_be_judged,
                 Impact::Unaffected => false,
             })
-    }
-
-    /// The last push that has changed the estate, if no run has been admitted for it.
-    pub fn unplanned_push(&self) -> Option<&str> {
-        let last = self.changes.iter().rfind(|change| change.impact == Impact::Affected)?;
-        if last.state == State::New { last.push.as_deref() } else { None }
     }
 
     /// Whether an outage has ended the last run. Only a scheduled check tries again.
@@ -117,42 +123,17 @@ impl Ledger {
             .flat_map(|change| change.added.iter().map(|added| &added.sha).chain([&change.commit]));
         let has_other_work = kept()
             .any(|change| !matches!(change.state, State::New | State::Applied))
-            || self.inputs.iter().any(|input| input.is_upstream);
+            || !self.outputs.is_empty();
         commits.collect::<BTreeSet<_>>().len().max(usize::from(has_other_work))
     }
 
     /// Whether a commit or its push has changed the estate, and is not applied.
     pub fn is_unapplied(&self, commit: &str) -> bool {
-        self.unapplied_changes_of(commit).any(|change| change.impact == Impact::Affected)
-    }
-
-    /// Whether it [is unapplied](Self::is_unapplied), and has changed a file that the estate is
-    /// known to use. Without `paths`, other files affect the estate too.
-    pub fn has_unapplied_files(&self, commit: &str) -> bool {
-        self.unapplied_changes_of(commit).any(|change| !change.files.is_empty())
-    }
-
-    /// The last commit of each unapplied push on the branch that may have changed the estate. Those
-    /// that have changed its known files come first, and then the newer ones.
-    pub fn unapplied_pushes(&self) -> Vec<&str> {
-        let mut kept =
-            Vec::from_iter(self.unapplied_changes().filter(|change| change.removed_by.is_none()));
-        kept.sort_by_key(|change| (change.files.is_empty(), std::cmp::Reverse(change.number)));
-        let mut pushes =
-            Vec::from_iter(kept.into_iter().filter_map(|change| change.push.as_deref()));
-        pushes.dedup();
-        pushes
-    }
-
-    fn unapplied_changes_of(&self, commit: &str) -> impl Iterator<Item = &Change> {
-        self.unapplied_changes()
-            .filter(move |change| change.has(commit) || change.push.as_deref() == Some(commit))
-    }
-
-    fn unapplied_changes(&self) -> impl Iterator<Item = &Change> {
-        let pending =
-            self.changes_if_enabled().filter(|change| change.is_pending() && change.push.is_some());
-        pending.filter(|change| change.impact != Impact::Unaffected)
+        self.changes_if_enabled().any(|change| {
+            let is_of_commit = change.has(commit) || change.push.as_deref() == Some(commit);
+            let is_pushed = change.push.is_some() && change.impact == Impact::Affected;
+            is_of_commit && is_pushed && change.is_pending()
+        })
     }
 
     /// Whether one of the commits of recent runs was applied, and a rollback has undone it.
@@ -241,6 +222,7 @@ impl Ledger {
             open.files = Files::default();
         }
         self.current_plans.clear();
+        self.announced.clear();
         self
     }
 

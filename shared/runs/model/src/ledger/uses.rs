@@ -63,15 +63,9 @@ impl Uses {
     }
 
     /// Those of the `changed` files that a commit with these `files` uses.
-    pub(super) fn used_by(&self, files: &Files, changed: &ChangedPaths) -> ChangedPaths {
+    fn used_by(&self, files: &Files, changed: &ChangedPaths) -> ChangedPaths {
         let used = files.used.among(changed).filter(|file| !self.is_foreign(file));
         used.chain(files.read.among(changed)).collect()
-    }
-
-    /// Those of the `changed` files that the estate has used, and a commit with these `files` does
-    /// not.
-    pub(super) fn dropped_by(&self, files: &Files, changed: &ChangedPaths) -> ChangedPaths {
-        self.used_by(&self.files, changed).without(&self.used_by(files, changed))
     }
 
     fn is_foreign(&self, file: &str) -> bool {

@@ -196,8 +196,6 @@ table! {
     "runs/~order/*" write [report] {
         /// The outputs that a preview would change.
         fn planned_outputs(estate: &Estate, run: &RunId) -> Key = "~order/planned/{estate}/{run}.json";
-        fn held_estates(by: &Estate) -> String = "~order/held/{by}/";
-        fn held_estate(by: &Estate, estate: &Estate) -> Key = "~order/held/{by}/{estate}.json";
         fn waiting_runs(upstream: &RunId) -> String = "~order/waiting/{upstream}/";
         fn waiting_run(upstream: &RunId, run: &RunId) -> Key = "~order/waiting/{upstream}/{run}.json";
     }

@@ -21,6 +21,12 @@ impl Branch {
         Branch { repository: commit.repository.clone(), name: commit.branch.clone() }
     }
 
+    /// The branch that an estate is deployed from, if it has a repository.
+    pub fn from_settings(deployment: &Deployment, estate: &EstateReference) -> Option<Branch> {
+        let settings = deployment.estates.get(estate.0.as_str())?;
+        Some(Branch { repository: settings.repository.clone()?, name: settings.branch.clone() })
+    }
+
     /// The branches whose pushes start runs.
     pub fn all_followed(deployment: &Deployment) -> BTreeSet<Branch> {
         deployment
@@ -76,5 +82,6 @@ pub fn follower<'d>(deployment: &'d Deployment, estate: &'d EstateReference) -> 
         name: estate.0.as_str(),
         paths: settings.map_or(&[], |table| &table.paths),
         has_authors,
+        is_read_only: settings.is_some_and(|table| table.read_only),
     }
 }

@@ -1,5 +1,6 @@
 //! Turns the status of a run that has ended into its outcome for the ledger.
 
+use engine_model::verdict::RejectCode;
 use run_model::codes::{NOT_ENABLED, SOURCE, UNAVAILABLE};
 use run_model::ledger::{Ending, Outcome};
 use run_model::run::Run;
@@ -24,5 +25,8 @@ pub(super) fn from_run(run: &Run, status: Status, code: Option<&str>, now: i64) 
         (Status::Failed, _) if run.progress.plan.is_some() => Outcome::PartlyApplied,
         _ => Outcome::Failed,
     };
-    Ending { outcome, was_stopped: run.request.stopped_by.is_some(), approved: None, now }
+    let was_stopped = run.request.stopped_by.is_some();
+    let has_follow_up =
+        !run.progress.changed_outputs.is_empty() || code == Some(RejectCode::Stale.as_str());
+    Ending { outcome, was_stopped, has_follow_up, approved: None, now }
 }

@@ -23,7 +23,7 @@ use crate::states::{RunStateError, RunStates, retry_conflicts};
 use engine_model::record_format::key::{Decoded, decode};
 use futures::stream::{StreamExt, TryStreamExt, iter};
 use records::Version;
-use run_model::ledger::released::ReleasedLedger;
+use run_model::ledger::released::{ReleasedLedger, StageNotes};
 use run_model::ledger::{self, Ending, Ledger, OpenRun};
 use run_model::reference::EstateReference;
 use run_model::run::lifecycle::{self, Effect, Event};
@@ -32,7 +32,7 @@ use run_model::status::Status;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-const FORMAT: u32 = 3;
+const FORMAT: u32 = 4;
 /// After this many seconds a ledger is written again. The bucket deletes whatever has not been
 /// written for a year, and its rule cannot exempt a folder.
 const RENEWED_AFTER: i64 = 30 * 24 * 60 * 60;
@@ -51,6 +51,12 @@ struct Stored {
 #[derive(Deserialize)]
 struct Header {
     format: u32,
+}
+
+/// What format 3 has besides today's fields.
+#[derive(Deserialize)]
+struct StoredNotes {
+    ledger: StageNotes,
 }
 
 impl Stored {
@@ -210,6 +216,18 @@ impl RunStates {
         Ok(())
     }
 
+    /// Holds the later estates if a run has ended while a person was asking to stop it. Otherwise
+    /// its end does that.
+    pub async fn stop_in_ledger(&self, run: &Run) -> Result<(), RunStateError> {
+        let now = self.clock().seconds();
+        let stop = |ledger: &mut Ledger| {
+            if run.scope().is_full() && ledger.open_run(&run.id).is_none() {
+                ledger.handle(&ledger::Event::StoppedLate { run: &run.facts(), now });
+            }
+        };
+        self.change_ledger(run, stop).await.map(drop)
+    }
+
     /// Records how a run has ended. `status` and `code` must come from the state machine, because
     /// providers can write the run's state. For `approved`, see [`Ending::approved`].
     pub async fn close_in_ledger(
@@ -296,6 +314,12 @@ impl RunStates {
         let Header { format } = serde_json::from_slice(&record.body).map_err(damaged)?;
         let stored = match format {
             FORMAT => serde_json::from_slice(&record.body).map_err(damaged)?,
+            3 => {
+                let mut stored: Stored = serde_json::from_slice(&record.body).map_err(damaged)?;
+                let notes: StoredNotes = serde_json::from_slice(&record.body).map_err(damaged)?;
+                notes.ledger.upgrade(&mut stored.ledger);
+                stored
+            }
             1 | 2 => {
                 let old: ReleasedLedger = serde_json::from_slice(&record.body).map_err(damaged)?;
                 let ledger = Box::pin(self.upgrade_ledger(estate, &old)).await?;

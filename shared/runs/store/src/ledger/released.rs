@@ -58,7 +58,9 @@ impl RunStates {
         let origins = try_join_all(origins).await?.into_iter().flatten();
         related.origins = origins.map(|origin| (origin.run.clone(), origin)).collect();
         let order: Option<Value> = self.read_unless_damaged(&keys::estate_order(estate)?).await?;
-        related.is_destroyed = order.is_some_and(|record| record["hold"] == "destroyed");
+        let hold = order.map(|record| record["hold"].clone()).unwrap_or_default();
+        related.is_destroyed = hold == "destroyed";
+        related.blocked_by = EstateReference::deserialize(&hold["blocked_by"]).ok();
         let usage = match self.read_unless_damaged(&keys::used_paths(estate)?).await? {
             None => self.read_unless_damaged(&keys::legacy_used_paths(estate)?).await?,
             result => result,

@@ -59,6 +59,7 @@ impl RunStates {
             if run.status().is_final() {
                 let ending = ending::from_run(&run, run.status(), None, run.progress.updated);
                 ledger.handle(&Event::Ended { run: &run.facts(), ending });
+                ledger.handle(&Event::FollowedUp(&run.id));
             }
         }
         Ok(ledger)

@@ -32,9 +32,6 @@ pub enum EventKind {
     Failed,
     /// It was declined, cancelled or superseded.
     Stopped,
-    /// A person asked to stop the run during its last provider calls, and it succeeded anyway.
-    #[serde(rename = "stoppedlate")]
-    StoppedLate,
     /// Every follow-up run that this run causes has been recorded with a `Joined` event.
     Closed,
     /// The run's section of a pull request's comment is stored.

@@ -284,7 +284,7 @@ async fn a_stop_records_the_call_in_flight_and_starts_no_other() {
     let ledger = states.ledger(&state).await.unwrap();
     assert_eq!(ledger.applied(), None);
     assert_eq!(ledger.behind(), 1);
-    assert_eq!(ledger.hold(), Some(&HoldReason::Stopped { run: run.run.clone() }));
+    assert_eq!(ledger.hold(), [HoldReason::Stopped { run: run.run.clone() }].into_iter().collect());
 
     // No claim is left, and the next plan has only the rest.
     let next = scene.ready_to_apply("r2", &configuration).await;

@@ -72,6 +72,7 @@ pub(super) async fn plan(
         return Ok(Break(Answer::Continue { run: step.run.clone() }));
     }
     let mut outcome = outcome?;
+    dependencies::record_postponed_read(step, outcome.plan()).await?;
     if kind == RunKind::EventCheck && Box::pin(overlaps_apply(context, &outcome.saved)).await? {
         let text = "An apply ran during this check, so the check will be repeated.";
         return step.failed(SUPERSEDED, StepOutput::default().line(text)).await.map(Break);

@@ -2,9 +2,9 @@
 //! so this is the only way between them.
 
 use super::ProposedOrder;
+use super::entry::{Entry, Phase};
 use crate::order::PARALLELISM;
 use crate::order::graph::Graph;
-use crate::order::rollout::{Entry, Phase};
 use backends::planned_outputs::{PlannedOutput, PlannedOutputs};
 use engine_model::environment::identifiers::RunId;
 use futures::stream::{StreamExt, TryStreamExt, iter};

@@ -1,26 +1,27 @@
 //! Orders the previews of one commit, so that each sees the planned outputs of its upstream
 //! estates.
 //!
-//! They have the entries and the waits of a [rollout](super::rollout), with two differences. A
-//! failed preview blocks nothing: its readers get the recorded outputs. And a preview begins those
+//! A failed preview blocks nothing: its readers get the recorded outputs. A preview begins those
 //! that follow from it before it is reported, so that the commit is never green in between.
 
+mod entry;
 mod handover;
 mod proposal;
+mod waiting;
 
+pub use entry::enlist;
 pub(crate) use handover::{keep_outputs, was_premature};
 pub(crate) use proposal::ProposedOrder;
 
 use super::estate_record::EstateRecord;
-use super::follow_up::follow_up_id;
 use super::graph::Graph;
-use super::rollout::{Ending, Entry, Phase};
+use super::owed::follow_up_id;
 use super::{Coordinator, OrderAnswer, PARALLELISM};
 use backends::planned_outputs::PlannedOutputs;
+use entry::{Ending, Entry, Phase};
 use futures::stream::{StreamExt, TryStreamExt, iter};
 use handover::{Handover, Reader, outputs_of};
 use run_model::codes::{BLOCKED, UNTOUCHED};
-use run_model::hold::HoldReason;
 use run_model::order::{Blocker, Cause, Rollout, UpstreamRun};
 use run_model::origin::Origin;
 use run_model::reference::{EstateReference, Mode, ReportInvocation};
@@ -131,8 +132,7 @@ impl Coordinator<'_> {
         let is_own = entry.is_some_and(|entry| entry.run == run.id && entry.ending().is_none());
         if is_own && run.progress.awaited.is_some() {
             started = self.begin_readers(&ended).await?;
-            let starts: Vec<_> = started.iter().map(|state| self.execute(state)).collect();
-            iter(starts).buffer_unordered(PARALLELISM).try_collect::<()>().await?;
+            self.execute_all(&started).await?;
         }
         if let Some(again) = self.settle_preview(&ended, status).await? {
             self.execute(&again).await?;
@@ -203,7 +203,7 @@ impl Coordinator<'_> {
     ) -> Result<bool, RunStateError> {
         let Some(outputs) = outputs else { return Ok(false) };
         let ledger = self.states.stored_ledger(reader).await?;
-        if ledger.is_some_and(|ledger| ledger.hold() == Some(&HoldReason::Destroyed)) {
+        if ledger.is_some_and(|ledger| ledger.is_destroyed()) {
             return Ok(false);
         }
         let Some(changed) = outputs.names() else { return Ok(true) };
@@ -250,7 +250,7 @@ impl Coordinator<'_> {
     ) -> Result<Option<StoredRun>, RunStateError> {
         let Ended { run, rollout, now, .. } = ended;
         let code = run.progress.code.clone();
-        let ending = Ending { status, code, at: *now, successor: None, is_behind: false };
+        let ending = Ending { code };
         let may_repeat = status.is_success() && !self.is_replaced(ended).await?;
         let settle = |entry: &mut Option<Entry>| {
             let Some(entry) = entry else { return };

@@ -29,10 +29,10 @@ async fn deployed(db: Option<&str>) -> Service {
 impl Service {
     /// Whether a run of `db` waits because no push has caused it.
     async fn is_db_unconfirmed(&self) -> bool {
-        assert_eq!(self.ledger("db").await.hold(), None);
+        assert!(self.ledger("db").await.hold().is_empty());
         self.waiting("db")
             .await
-            .is_some_and(|run| run.request.hold == Some(HoldReason::Unconfirmed))
+            .is_some_and(|run| run.request.hold.iter().eq([&HoldReason::Unconfirmed]))
     }
 
     async fn assert_check_plans_db_once(&mut self) {

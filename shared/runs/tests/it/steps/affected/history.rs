@@ -113,7 +113,10 @@ async fn a_revert_plans_the_applied_commit_and_keeps_the_hold() {
     let mut service = rolled_back().await;
     let run = revert(&mut service).await;
     assert!(run["commit"]["sha"] == sha(1) && run["status"] == "nothing_to_do", "{run}");
-    assert_eq!(service.ledger("e0").await.hold(), Some(&HoldReason::RolledBack { to: sha(1) }));
+    assert_eq!(
+        service.ledger("e0").await.hold(),
+        [HoldReason::RolledBack { to: sha(1) }].into_iter().collect()
+    );
     for mut body in [json!({}), json!({"ref": "main", "targets": ["terraform_data.a"]})] {
         body["at_applied_commit"] = json!(true);
         assert_eq!(service.response_to(&submission(body)).await.status, 400);

@@ -229,7 +229,7 @@ async fn assert_first_push_after_upgrade_is_held(mut service: Service) {
     }
     assert_eq!(service.push(&[("README.md", "Words")]).await.planned, ["app"]);
     assert_eq!(service.ledger("app").await.applied_commit(), before.applied_commit());
-    assert!(service.waiting("app").await.unwrap().request.hold.is_some());
+    assert!(!service.waiting("app").await.unwrap().request.hold.is_empty());
 }
 
 #[tokio::test]

@@ -1,14 +1,15 @@
 //! Converts the ledgers of formats 1 and 2, which listed commits instead of moves.
 
-use super::change::{Change, Converted, Impact, Input, KnownCommit, Reach, StageVerdict, State};
-use super::open_run::OpenRun;
-use super::stages::MissedPush;
-use super::{Applied, Ledger};
+use super::order::{add_setbacks, hold_for_stage};
 use crate::branch_log::LoggedCommit;
 use crate::changed_paths::ChangedPaths;
-use crate::hold::{HoldReason, Predecessor};
+use crate::hold::{HoldReason, Predecessor, Problem, Push};
+use crate::ledger::change::{Change, Converted, Impact, Input, KnownCommit, Reach, State};
+use crate::ledger::open_run::OpenRun;
+use crate::ledger::{Applied, Ledger};
 use crate::origin::Origin;
 use crate::promotion::GapReason;
+use crate::reference::EstateReference;
 use crate::run_facts::{RunFacts, Scope, Trigger};
 use crate::used_paths::UsedPaths;
 use engine_model::environment::identifiers::RunId;
@@ -45,6 +46,8 @@ pub struct Related {
     pub origins: BTreeMap<RunId, Origin>,
     /// Whether the estate's order record says that it was destroyed.
     pub is_destroyed: bool,
+    /// The estate that its order record names as having blocked it.
+    pub blocked_by: Option<EstateReference>,
     pub used: UsedPaths,
     /// Whether the newest commit that has had a run had a complete plan. `None` if that release
     /// did not record plans.
@@ -73,12 +76,7 @@ struct ReleasedChange {
     source: Source,
     authors: BTreeSet<String>,
     setback: Option<CommitOutcome>,
-    landing: Option<Landing>,
-}
-
-#[derive(Deserialize)]
-struct Landing {
-    before: String,
+    landing: Option<serde::de::IgnoredAny>,
 }
 
 #[derive(Deserialize)]
@@ -180,6 +178,7 @@ impl ReleasedLedger {
             abandoned: self.abandoned.iter().chain(failed).cloned().collect(),
             owes_run: self.interrupted.iter().any(|interrupted| interrupted.was_admitted),
             interrupted: self.interrupted.last().map(|interrupted| interrupted.run.clone()),
+            blocked_by: related.blocked_by.clone(),
             ..Ledger::default()
         };
         self.add_changes(&mut ledger, related);
@@ -199,6 +198,7 @@ impl ReleasedLedger {
             ledger.begin_plan(run);
         }
         add_overrides(&mut ledger, related);
+        add_setbacks(&mut ledger, self.unapplied.last().map(|change| change.run.clone()));
         if let Some((base, until)) = &related.unaffected
             && ledger.position.as_ref() == Some(base)
         {
@@ -258,11 +258,10 @@ impl ReleasedLedger {
                 change.push = push.commit;
                 change.pushers = push.authors;
             }
-            let before = old.landing.as_ref().map(|landing| &landing.before);
-            change.before = before.or(ledger.changes.last().map(|last| &last.commit)).cloned();
             let converted =
                 if Some(index) <= judged { Converted::Judged } else { Converted::Unjudged };
-            change.converted = change.before.is_some().then_some(converted);
+            change.converted =
+                (old.landing.is_some() || !ledger.changes.is_empty()).then_some(converted);
             // The first plan after an upgrade from format 1 must not apply what has failed before.
             change.is_expected = related.is_complete.is_some() || !self.runs.is_empty();
             ledger.append(change);
@@ -281,12 +280,10 @@ impl ReleasedLedger {
                     ledger.commits.push(known_commit(State::Applied));
                 }
                 CommitOutcome::Undone => ledger.commits.push(known_commit(State::Undone)),
-                CommitOutcome::Reverted => ledger.missed.push(MissedPush {
-                    push: commit.clone(),
-                    files: ChangedPaths::everything(),
-                    is_dropped: true,
-                    ..MissedPush::default()
-                }),
+                CommitOutcome::Reverted => {
+                    let push = Push::Commit(commit.clone());
+                    ledger.set_back(ledger.settled_setback(push, Problem::Superseded, 0));
+                }
                 _ => {}
             }
         }
@@ -331,7 +328,7 @@ impl ReleasedLedger {
                 .and_then(|change| related.origins.get(&change.run))
                 .filter(|origin| !origin.is_requested());
             if self.runs.iter().any(|open| open.unconfirmed)
-                || last.is_some_and(|origin| origin.hold.is_some())
+                || last.is_some_and(|origin| !origin.hold.is_empty())
             {
                 reasons.push(HoldReason::Unconfirmed);
             }
@@ -391,9 +388,9 @@ fn add_overrides(ledger: &mut Ledger, related: &Related) {
         .flat_map(|promotion| &promotion.gaps)
         .filter(|gap| gap.reason == GapReason::Reverted)
     {
-        for change in ledger.changes.iter_mut().filter(|change| change.is_pending()) {
-            if gap.commits.iter().any(|commit| change.has(&commit.sha)) {
-                change.missed_by.insert(gap.estate.clone(), StageVerdict::NeedsOverride);
+        for commit in &gap.commits {
+            if ledger.changes.iter().any(|change| change.is_pending() && change.has(&commit.sha)) {
+                hold_for_stage(ledger, gap.estate.clone(), commit.sha.clone());
             }
         }
     }

@@ -1,14 +1,12 @@
-//! A rollout is the set of runs that one commit causes: those of its push, and those that follow
-//! from them. It has at most one entry for each estate, which names the estate's newest run in it.
+//! The previews of a commit have at most one entry for each estate, which names its newest one.
 
-use super::PARALLELISM;
+use crate::order::PARALLELISM;
 use engine_model::environment::identifiers::RunId;
 use futures::stream::{StreamExt, TryStreamExt, iter};
 use records::{Key, StoreError};
-use run_model::codes::STOPPED;
 use run_model::order::{Cause, Rollout};
 use run_model::reference::EstateReference;
-use run_model::run::{Run, StoredRun};
+use run_model::run::StoredRun;
 use run_model::status::Status;
 use run_store::document::Document;
 use run_store::json_record::encode;
@@ -16,16 +14,6 @@ use run_store::keys;
 use run_store::states::{RunStateError, RunStates};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
-
-/// The most rollouts that a waiting run tracks if its upstream runs keep being superseded by runs
-/// of newer commits.
-pub(super) const MAX_ROLLOUTS: usize = 32;
-
-/// The rollouts that a run belongs to: that of its commit and, if another run caused it, that run's
-/// rollout.
-pub(super) fn own_rollouts(state: &Run) -> BTreeSet<Rollout> {
-    state.commit().map(Rollout::for_commit).into_iter().chain([state.rollout()]).collect()
-}
 
 /// An estate's newest run in a rollout.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -38,7 +26,7 @@ pub(super) struct Entry {
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub(super) notified_by: BTreeSet<RunId>,
     /// Set if an upstream run asked for this estate to be planned while `run` was still pending.
-    /// Normally `run` covers that request. If it succeeds, is superseded or ends in an outage
+    /// Normally `run` covers that request. If it succeeds
     /// without planning, a new run is started with this cause.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) owed: Option<Cause>,
@@ -58,23 +46,7 @@ pub(super) enum Phase {
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(super) struct Ending {
-    pub status: Status,
-    pub code: Option<String>,
-    pub(super) at: i64,
-    /// If a newer run has taken over this run's changes, that run's rollout. Waiting runs then wait
-    /// there instead.
-    pub(super) successor: Option<Rollout>,
-    /// Whether a person chose its commit although a later one changes the estate, as in a rollback.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub(super) is_behind: bool,
-}
-
-impl Ending {
-    /// Whether the runs that wait for this one are blocked. A stop request blocks them even if this
-    /// run still succeeded.
-    pub(super) fn blocks(&self) -> bool {
-        !self.status.is_success() || self.code.as_deref() == Some(STOPPED)
-    }
+    pub(super) code: Option<String>,
 }
 
 impl Document for Entry {}
@@ -140,74 +112,31 @@ impl Entry {
     }
 }
 
-/// Registers the runs of a push or a pull request in their rollout.
-/// Call it before any of them starts, so that each finds its upstream runs.
+/// Registers the previews among these runs. Call it before any of them starts, so that each finds
+/// those upstream.
 pub async fn enlist(states: &RunStates, runs: &[StoredRun]) -> Result<(), RunStateError> {
-    let is_new = |run: &&StoredRun| {
-        let request = run.unverified_request();
-        (request.kind().plans_and_applies() || request.proposed_commit().is_some())
-            && run.status() == Status::Requested
-    };
-    let writes: Vec<_> =
-        runs.iter().filter(is_new).map(|state| enlist_one(states, state)).collect();
+    let new = runs.iter().filter(|run| run.status() == Status::Requested);
+    let writes: Vec<_> = new.map(|state| enlist_one(states, state)).collect();
     iter(writes).buffer_unordered(PARALLELISM).try_collect().await
 }
 
 async fn enlist_one(states: &RunStates, state: &StoredRun) -> Result<(), RunStateError> {
     let request = state.unverified_request();
-    let proposed = request.proposed_commit();
+    let Some(commit) = request.proposed_commit() else { return Ok(()) };
     let requested = request.requested;
-    let rollout = proposed.map_or_else(|| request.rollout(), Rollout::for_previews);
+    let rollout = Rollout::for_previews(commit);
     let key = entry_key(&rollout, &state.estate)?;
     if states.create_record(&key, encode(&Entry::pending(&state.id, requested))).await? {
         return Ok(());
     }
-    // The commit has had a run before. Downstream runs must not take that one's end for this one's.
+    // The commit has had a preview before. Readers must not take that one's end for this one's.
     let replace = |entry: &mut Option<Entry>| {
         let Some(entry) = entry else { return };
-        // A preview also replaces one that is still running, or whose execution was lost.
-        let since = if proposed.is_some() {
-            Some(entry.requested)
-        } else {
-            entry.ending().map(|end| end.at)
-        };
-        if entry.run != state.id && since.is_some_and(|since| since <= requested) {
+        if entry.run != state.id && entry.requested <= requested {
             entry.pass_to(&state.id, requested);
         }
     };
     Entry::change(states, &rollout, &state.estate, replace).await.map(drop)
-}
-
-/// A run that waits for another one.
-#[derive(Serialize, Deserialize)]
-pub(super) struct Waiter {
-    pub(super) estate: EstateReference,
-    pub(super) run: RunId,
-}
-
-impl Waiter {
-    /// Records that this run waits for the run `upstream`. Each waiting run has its own object, so
-    /// that many of them do not contend for one record.
-    pub(super) async fn register(
-        self,
-        states: &RunStates,
-        upstream: &RunId,
-    ) -> Result<(), RunStateError> {
-        let key = keys::waiting_run(upstream, &self.run)?;
-        states.create_record(&key, encode(&self)).await?;
-        Ok(())
-    }
-
-    pub(super) async fn all_of(
-        states: &RunStates,
-        upstream: &RunId,
-    ) -> Result<Vec<Waiter>, RunStateError> {
-        let records = states.store().get_all(&keys::waiting_runs(upstream)).await?;
-        Ok(records
-            .iter()
-            .filter_map(|(_, record)| serde_json::from_slice(&record.body).ok())
-            .collect())
-    }
 }
 
 fn entry_key(rollout: &Rollout, estate: &EstateReference) -> Result<Key, StoreError> {

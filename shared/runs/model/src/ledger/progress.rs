@@ -1,0 +1,112 @@
+//! How far an estate has come with the pushes that concern it, as later estates see that.
+
+use super::Ledger;
+use super::change::{Change, Reach, State};
+use super::open_run::OpenRun;
+use crate::hold::Push;
+use crate::run_facts::RunFacts;
+use engine_model::environment::identifiers::RunId;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
+
+/// A run of the whole estate that has not succeeded.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct Failure {
+    pub run: RunId,
+    pub(super) commit: Option<String>,
+    /// When it ended.
+    pub at: i64,
+}
+
+impl Ledger {
+    /// The pushes in a run's commit that concern the estate and are not applied, and those whose
+    /// changed outputs it has not applied.
+    pub fn pushes_of(&self, run: &RunFacts) -> BTreeSet<Push> {
+        let reach = self.reach_of(run);
+        let mut pushes: BTreeSet<Push> = self.brought(reach).flat_map(Change::names).collect();
+        if !self.ignores_outputs(run) {
+            pushes.extend(self.output_pushes().cloned());
+        }
+        pushes
+    }
+
+    /// Like [`Self::pushes_of`], for a run of the head.
+    pub fn unapplied_pushes(&self) -> BTreeSet<Push> {
+        let changes = self.brought(Reach::until(self.last)).flat_map(Change::names);
+        changes.chain(self.output_pushes().cloned()).collect()
+    }
+
+    /// A person who submits an older commit does not ask for the outputs of later pushes.
+    pub(super) fn ignores_outputs(&self, run: &RunFacts) -> bool {
+        run.trigger.is_submitted() && self.is_behind(self.reach_of(run))
+    }
+
+    /// The unapplied changes up to a commit. Those that a force push has removed count too, because
+    /// an amended commit may keep any part of them.
+    pub(super) fn brought(&self, reach: Reach) -> impl Iterator<Item = &Change> {
+        self.changes_if_enabled().filter(move |change| {
+            change.is_pending() && (change.number <= reach.last || reach.touches(change))
+        })
+    }
+
+    /// Whether one of these pushes concerns the estate, and no run of it has ever succeeded.
+    pub fn lacks(&self, pushes: &BTreeSet<Push>) -> bool {
+        !self.lacked(pushes).is_empty()
+    }
+
+    /// The pushes that it [lacks](Self::lacks), oldest first.
+    pub fn lacked(&self, pushes: &BTreeSet<Push>) -> Vec<Push> {
+        let mut lacked: Vec<Push> = self.lacked_changes(pushes).map(Change::push).collect();
+        lacked.dedup();
+        for push in self.output_pushes().filter(|push| pushes.contains(push)) {
+            if !lacked.contains(push) {
+                lacked.push(push.clone());
+            }
+        }
+        lacked
+    }
+
+    fn lacked_changes(&self, pushes: &BTreeSet<Push>) -> impl Iterator<Item = &Change> {
+        self.changes_if_enabled()
+            .filter(|change| change.is_pending() && !change.was_applied && change.is_of(pushes))
+    }
+
+    fn lacks_outputs(&self, pushes: &BTreeSet<Push>) -> bool {
+        self.output_pushes().any(|push| pushes.contains(push))
+    }
+
+    /// The newest unfinished run of one of these pushes, or of `commit`. A run is unfinished
+    /// until those that follow from it are recorded.
+    pub fn unfinished_run(&self, pushes: &BTreeSet<Push>, commit: Option<&str>) -> Option<&RunId> {
+        let is_of_pushes = |open: &OpenRun| {
+            // The plan of an older commit will show whether a later push concerns the estate.
+            let includes = |change| open.applies_branch() || open.reach.touches(change);
+            self.lacks_outputs(pushes) || self.lacked_changes(pushes).any(includes)
+        };
+        let is_of_commit = |open: &OpenRun| commit.is_some() && open.commit.as_deref() == commit;
+        let mut full =
+            self.runs.iter().filter(|open| open.scope.is_full() && open.commit.is_some());
+        if let Some(open) = full.rfind(|open| is_of_pushes(open) || is_of_commit(open)) {
+            return Some(&open.run);
+        }
+        let ended = self.pending_follow_ups.iter().find(|ended| {
+            ended.pushes.iter().any(|push| pushes.contains(push))
+                || (commit.is_some() && ended.commit.as_deref() == commit)
+        });
+        ended.map(|ended| &ended.run)
+    }
+
+    /// The last failure, if a run of one of these pushes or of `commit` has failed, and the estate
+    /// has not made up for that.
+    pub fn failure_of(&self, pushes: &BTreeSet<Push>, commit: Option<&str>) -> Option<&Failure> {
+        let failure = self.failure.as_ref()?;
+        let has_tried = self.lacks_outputs(pushes)
+            || self.lacked_changes(pushes).any(|change| {
+                change.state != State::New || failure.commit.as_ref() == change.push.as_ref()
+            });
+        let is_of_commit = commit.is_some()
+            && failure.commit.as_deref() == commit
+            && self.applied_commit() != commit;
+        (has_tried || is_of_commit).then_some(failure)
+    }
+}

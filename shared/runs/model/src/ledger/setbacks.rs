@@ -1,0 +1,181 @@
+//! What has gone wrong with a push in this estate. Later estates are held for it until they have
+//! applied that push themselves.
+
+use super::Ledger;
+use super::change::{Change, Impact, Number, State};
+use super::follow_ups::Notice;
+use super::open_run::OpenRun;
+use crate::hold::{Problem, Push};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
+
+/// The most setbacks that are kept. The check of the branch drops those that no estate needs.
+const MAX_SETBACKS: usize = 500;
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct Setback {
+    pub push: Push,
+    pub problem: Problem,
+    /// When it last happened.
+    pub at: i64,
+    /// The push that has superseded it. `None` if that push had nothing to do.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) superseded_by: Option<Push>,
+    /// The last change and the last outputs of that time. A run without later ones is a retry.
+    pub(super) last: Number,
+    pub(super) seen: Notice,
+    /// Whether the estate has since applied a commit with the push. Until then, a plan may still
+    /// show that the push does not concern it.
+    pub(super) is_settled: bool,
+}
+
+impl Setback {
+    /// Whether a person has caused it. Other setbacks hold only later stages.
+    pub fn is_decision(&self) -> bool {
+        matches!(self.problem, Problem::Declined | Problem::Stopped | Problem::RolledBack)
+    }
+}
+
+impl Ledger {
+    /// The setbacks that hold a later estate whose plan has these pushes.
+    pub fn setbacks_of<'l>(&'l self, pushes: &BTreeSet<Push>) -> Vec<&'l Setback> {
+        let unapplied = self.unapplied_pushes();
+        let holds = |setback: &&Setback| {
+            pushes.contains(&setback.push)
+                && (setback.is_settled || unapplied.contains(&setback.push))
+                && setback.superseded_by.as_ref().is_none_or(|later| !pushes.contains(later))
+        };
+        self.setbacks.iter().filter(holds).collect()
+    }
+
+    /// The pushes that this estate lacks, or may still hand on to its readers.
+    pub fn open_pushes(&self) -> BTreeSet<Push> {
+        let mut pushes = self.unapplied_pushes();
+        pushes
+            .extend(self.pending_follow_ups.iter().flat_map(|ended| ended.pushes.iter().cloned()));
+        pushes
+    }
+
+    /// The pushes whose setbacks can be forgotten, if only the `open` ones are left in any estate.
+    pub fn outlived_setbacks(&self, open: &BTreeSet<Push>) -> BTreeSet<Push> {
+        let settled = self.setbacks.iter().filter(|setback| setback.is_settled);
+        settled.map(|setback| &setback.push).filter(|push| !open.contains(push)).cloned().collect()
+    }
+
+    /// Notes a problem with each push of a run.
+    pub(super) fn set_back_run(&mut self, open: &OpenRun, problem: Problem, at: i64) {
+        if !open.scope.is_full() {
+            return;
+        }
+        let mut pushes: Vec<Push> = self.pushes_in(open).into_iter().flatten().collect();
+        let mut last = open.reach.last;
+        // The run of a push can end before the ledger has followed the branch to it.
+        if let Some(commit) = &open.commit
+            && self.reach_of_commit(commit).is_none()
+        {
+            pushes.push(Push::Commit(commit.clone()));
+            last.0 += 1;
+        }
+        for push in pushes {
+            let seen = open.seen;
+            let superseded_by = None;
+            self.set_back(Setback {
+                push,
+                problem,
+                at,
+                superseded_by,
+                last,
+                seen,
+                is_settled: false,
+            });
+        }
+    }
+
+    /// Notes the pushes that a rollback leaves out. Call it before their states are updated.
+    pub(super) fn set_back_undone(&mut self, open: &OpenRun, at: i64) {
+        let is_undone = |change: &&Change| {
+            !open.reach.contains(change)
+                && change.impact != Impact::Unaffected
+                && (change.is_in_place()
+                    || (change.state != State::New && change.removed_by.is_none()))
+        };
+        let pushes: Vec<Push> = self.changes.iter().filter(is_undone).map(Change::push).collect();
+        for push in pushes {
+            self.set_back(self.settled_setback(push, Problem::RolledBack, at));
+        }
+    }
+
+    pub(super) fn settled_setback(&self, push: Push, problem: Problem, at: i64) -> Setback {
+        let last = self.last;
+        let seen = self.last_notice;
+        Setback { push, problem, at, superseded_by: None, last, seen, is_settled: true }
+    }
+
+    pub(super) fn set_back(&mut self, new: Setback) {
+        let is_same = |old: &&mut Setback| {
+            old.push == new.push
+                && old.problem == new.problem
+                && old.superseded_by == new.superseded_by
+        };
+        match self.setbacks.iter_mut().find(is_same) {
+            Some(old) => {
+                old.at = new.at;
+                old.is_settled |= new.is_settled;
+            }
+            None => self.setbacks.push(new),
+        }
+        self.setbacks.drain(..self.setbacks.len().saturating_sub(MAX_SETBACKS));
+    }
+
+    /// Updates the setbacks after a success. Call it before the changes are marked as applied.
+    pub(super) fn settle_setbacks(&mut self, open: &OpenRun, is_empty: bool, at: i64) {
+        let groups = self.pushes_in(open);
+        let applied: BTreeSet<&Push> = groups.iter().flatten().collect();
+        let unapplied = self.unapplied_pushes();
+        let mut setbacks = std::mem::take(&mut self.setbacks);
+        setbacks.retain_mut(|setback| {
+            if applied.contains(&setback.push) {
+                setback.is_settled = true;
+                return !self.is_retry(open, setback);
+            }
+            let is_same_commit =
+                open.commit.clone().map(Push::Commit).as_ref() == Some(&setback.push);
+            if applied.is_empty() && is_same_commit {
+                return false;
+            }
+            // The ledger may have yet to reach the push.
+            setback.is_settled || unapplied.contains(&setback.push) || setback.last > self.last
+        });
+        self.setbacks = setbacks;
+        for (index, group) in groups.iter().enumerate() {
+            for push in group {
+                let later = groups[index + 1..].iter().find(|later| !later.contains(push));
+                let Some(later) = later.and_then(|later| later.last()) else { continue };
+                let mut setback = self.settled_setback(push.clone(), Problem::Superseded, at);
+                setback.superseded_by = (!is_empty).then(|| later.clone());
+                // Only a run without the later push makes up for this.
+                setback.last = self.number_of(push);
+                self.set_back(setback);
+            }
+        }
+    }
+
+    fn number_of(&self, push: &Push) -> Number {
+        let change = self.changes.iter().rfind(|change| change.push() == *push);
+        change.map_or(Number(i64::MIN), |change| change.number)
+    }
+
+    /// Whether a run has nothing that came after a setback, other than more of the same push.
+    fn is_retry(&self, open: &OpenRun, setback: &Setback) -> bool {
+        let is_later = |change: &Change| {
+            change.number > setback.last
+                && change.impact != Impact::Unaffected
+                && change.push() != setback.push
+        };
+        let mut outputs = self.outputs.iter().filter(|outputs| outputs.notice <= open.seen);
+        !open.reach.contained(&self.changes).any(is_later)
+            && !outputs.any(|outputs| {
+                outputs.notice > setback.seen && !outputs.pushes.contains(&setback.push)
+            })
+    }
+}

@@ -1,0 +1,174 @@
+//! The rules that order a run behind the estates before it: whether it waits, is blocked, is held
+//! or needs an override. They are pure functions of the ledgers.
+//!
+//! All of them look only at the run's [pushes](Ledger::pushes_of): those that concern its estate,
+//! and that it has not applied.
+
+use crate::hold::{EarlierProblem, HoldReason, HoldReasons, Problem, Push};
+use crate::ledger::Ledger;
+use crate::promotion::{Gap, GapReason};
+use crate::reference::EstateReference;
+use crate::run_facts::RunFacts;
+use engine_model::environment::identifiers::RunId;
+use std::collections::BTreeSet;
+
+/// The most causes of a hold that a run lists from earlier estates.
+const MAX_CAUSES: usize = 50;
+
+/// An estate before that of a run.
+#[derive(Clone, Debug)]
+pub struct Earlier {
+    pub estate: EstateReference,
+    pub relation: Relation,
+    /// It must have followed its branch's log.
+    pub ledger: Ledger,
+}
+
+/// Why an estate comes before another.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Relation {
+    /// It is in the earlier stage with this name.
+    Stage(String),
+    /// It is in an earlier stage, but downstream of this stage or a later one. Waiting for it could
+    /// deadlock, so it only holds.
+    DependentStage,
+    /// It is upstream of an estate in an earlier stage.
+    UpstreamOfStage,
+    Upstream,
+}
+
+/// Why a run may not plan yet.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Obstacle<'e> {
+    /// The run waits for this one.
+    Unfinished(&'e RunId),
+    /// The run waits if that estate is about to get a run. Otherwise this one blocks it.
+    Failed(&'e RunId),
+    /// The run waits only if that estate is about to get a run.
+    Idle,
+}
+
+/// What stands between a plan and its apply, because of earlier estates.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Objections {
+    pub hold: HoldReasons,
+    /// The causes of a hold in spite of which a person has requested the run.
+    pub overruled: HoldReasons,
+    /// The estates of earlier stages that a submitted run goes ahead of.
+    pub gaps: Vec<Gap>,
+}
+
+impl Relation {
+    fn is_stage(&self) -> bool {
+        matches!(self, Relation::Stage(_) | Relation::DependentStage)
+    }
+}
+
+/// The obstacles of a run. The first one that holds decides, and without any the run may plan.
+pub fn obstacles<'e>(
+    run: &RunFacts,
+    own: &Ledger,
+    earlier: &'e [Earlier],
+) -> Vec<(&'e Earlier, Obstacle<'e>)> {
+    let pushes = own.pushes_of(run);
+    let mut obstacles = Vec::new();
+    for other in earlier.iter().filter(|other| other.relation != Relation::DependentStage) {
+        if let Some(obstacle) = obstacle(run, &pushes, &other.ledger) {
+            obstacles.push((other, obstacle));
+        }
+    }
+    // Stages come first, and a failure is named before the estates that it has blocked.
+    obstacles.sort_by_key(|(other, obstacle)| {
+        let rank = match obstacle {
+            Obstacle::Failed(_) if other.ledger.blocked_by().is_none() => 0,
+            Obstacle::Unfinished(_) => 1,
+            Obstacle::Failed(_) => 2,
+            Obstacle::Idle => 3,
+        };
+        (other.relation == Relation::Upstream, rank)
+    });
+    obstacles
+}
+
+fn obstacle<'e>(
+    run: &RunFacts,
+    pushes: &BTreeSet<Push>,
+    earlier: &'e Ledger,
+) -> Option<Obstacle<'e>> {
+    let is_submitted = run.trigger.is_submitted();
+    // Rollbacks and first runs bring no push, so submitted runs are also ordered by their commit.
+    let commit = if is_submitted { run.commit.as_deref() } else { None };
+    if let Some(unfinished) = earlier.unfinished_run(pushes, commit) {
+        return Some(Obstacle::Unfinished(unfinished));
+    }
+    let failure = earlier.failure_of(pushes, commit);
+    // A person goes ahead of a failure by submitting the run after it.
+    match failure.filter(|failure| !is_submitted || failure.at > run.requested) {
+        Some(failure) => Some(Obstacle::Failed(&failure.run)),
+        None if earlier.lacks(pushes) || !earlier.has_had_run() => Some(Obstacle::Idle),
+        None => None,
+    }
+}
+
+/// The objections to a run's plan. They can change until it is approved.
+pub fn objections(run: &RunFacts, own: &Ledger, earlier: &[Earlier]) -> Objections {
+    let pushes = own.pushes_of(run);
+    let mut hold = Vec::new();
+    let mut overruled = Vec::new();
+    let mut gaps = Vec::new();
+    for other in earlier {
+        let is_in_stage = other.relation.is_stage();
+        let reason = |push: &Push, problem| {
+            let estate = other.estate.clone();
+            HoldReason::Earlier(EarlierProblem { estate, is_in_stage, push: push.clone(), problem })
+        };
+        for setback in other.ledger.setbacks_of(&pushes) {
+            if is_in_stage {
+                hold.push(reason(&setback.push, setback.problem));
+            } else if setback.is_decision() {
+                let is_known = run.trigger.is_request() && setback.at <= run.requested;
+                let list = if is_known { &mut overruled } else { &mut hold };
+                list.push(reason(&setback.push, setback.problem));
+            }
+        }
+        let mut unapplied = other.ledger.lacked(&pushes);
+        if is_in_stage {
+            unapplied.extend(own.unjudged_pushes(run, &other.ledger));
+        }
+        if let Some(gap) = gap(run, own, other, &pushes) {
+            gaps.push(gap);
+        } else if is_in_stage || !run.trigger.is_submitted() {
+            hold.extend(unapplied.last().map(|push| reason(push, Problem::Unapplied)));
+        }
+    }
+    Objections {
+        hold: hold.into_iter().take(MAX_CAUSES).collect(),
+        overruled: overruled.into_iter().take(MAX_CAUSES).collect(),
+        gaps,
+    }
+}
+
+/// What a submitted run goes ahead of, if it does.
+fn gap(run: &RunFacts, own: &Ledger, other: &Earlier, pushes: &BTreeSet<Push>) -> Option<Gap> {
+    let Relation::Stage(stage) = &other.relation else { return None };
+    let Earlier { estate, ledger, .. } = other;
+    let gap = |reason, commits| Some(Gap::new(estate.clone(), stage.clone(), reason, commits));
+    let Some(commit) = &run.commit else { return gap(GapReason::Upload, Vec::new()) };
+    if !run.trigger.is_submitted() || own.applied_commit() == Some(commit) {
+        return None;
+    }
+    let mut commits = Vec::new();
+    for push in ledger.lacked(pushes) {
+        if let Push::Commit(sha) = push {
+            commits.push(sha);
+        }
+    }
+    let is_first = own.applied().is_none() && !ledger.is_not_enabled();
+    if ledger.applied().is_none() && (is_first || !commits.is_empty()) {
+        gap(GapReason::NothingApplied, Vec::new())
+    } else if commits.is_empty() {
+        None
+    } else {
+        gap(GapReason::Behind, commits)
+    }
+}
