@@ -6,8 +6,9 @@ use super::names::named;
 use super::{Api, ApiRequest, ApiResponse};
 use crate::responses::{self, Decided};
 use engine_model::environment::identifiers::{Principal, RunId};
-use run_control::order::objections::{self, Rechecked};
+use run_control::order::objections::{self, Plan};
 use run_model::deployment::Action;
+use run_model::origin::Origin;
 use run_model::promotion::Promotion;
 use run_model::run::lifecycle::Event;
 use run_model::run::{AnyRequest, Run};
@@ -217,11 +218,13 @@ impl Api<'_> {
         run: &Run,
         overrides: bool,
     ) -> Result<(), ApiError> {
-        let Rechecked { origin, has_grown } =
-            Box::pin(objections::recheck(&self.states, &self.deployment, run)).await?;
-        let run = run.id.to_string();
+        let origin =
+            Box::pin(objections::recheck(&self.states, &self.deployment, run, Plan::Shown)).await?;
         let gaps = origin.promotion.as_ref().and_then(Promotion::warning);
-        if has_grown {
+        let run = run.id.to_string();
+        if origin.has_new_objection {
+            let show = |origin: &mut Origin| origin.has_new_objection = false;
+            self.states.change_origin(&origin.estate, &origin.run, show).await?;
             let hold = (!origin.hold.is_empty()).then(|| origin.hold.warning(None));
             let warnings: Vec<String> = hold.into_iter().chain(gaps).collect();
             return Err(ApiError::StagesChanged { run, warning: warnings.join("\n") });

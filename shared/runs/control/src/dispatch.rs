@@ -248,8 +248,9 @@ impl Dispatcher<'_> {
                 failures.extend(outbox.start_executions(self.executions).await);
                 if let Some(run) = waiting
                     && can_start
+                    && let Err(error) = Box::pin(self.coordinator().await?.after_plan(&run)).await
                 {
-                    Box::pin(self.coordinator().await?.after_plan(&run)).await?;
+                    tracing::warn!(%error, run = %run.run, "later estates wait until this run ends");
                 }
                 Response::Outbox(outbox.response(Some(reported.answer)))
             }

@@ -2,7 +2,7 @@
 //! cannot write: the commit, whether that is on the estate's branch or is a rollback, and the
 //! source archive.
 
-use crate::order::objections;
+use crate::order::objections::{self, Plan};
 use run_model::deployment::Deployment;
 use run_model::earlier_commits::EarlierCommits;
 use run_model::hold::{HoldReason, HoldReasons};
@@ -96,7 +96,7 @@ pub(crate) async fn record_objections(
     step: &mut Step<'_>,
     deployment: &Deployment,
 ) -> Result<(), StepError> {
-    let origin = objections::recheck(&step.states, deployment, &step.state).await?.origin;
+    let origin = objections::recheck(&step.states, deployment, &step.state, Plan::New).await?;
     if origin != *step.origin()? {
         step.state.request = origin;
         step.note(StepOutput::default(), |_| {}).await?;

@@ -107,6 +107,10 @@ pub struct Origin {
     /// The hold in spite of which a person has requested it. It is only for display.
     #[serde(default, skip_serializing_if = "HoldReasons::is_empty")]
     pub overruled_hold: HoldReasons,
+    /// Whether an earlier estate has raised an objection since its plan was shown. The next
+    /// approval is refused, so that the approver sees it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_new_objection: bool,
     /// Whether it repeats the stale plan of a run that a person has submitted.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub repeats_request: bool,
@@ -202,6 +206,7 @@ impl Origin {
             rollback_title: None,
             hold: HoldReasons::default(),
             overruled_hold: HoldReasons::default(),
+            has_new_objection: false,
             repeats_request: false,
             planned_by: None,
             wants_latest_commit: false,

@@ -121,7 +121,8 @@ fn a_stage_that_could_not_be_kept_is_refused_with_the_reason() {
     let stage =
         |name: &str, estates: &str| format!("[[stages]]\nname = {name:?}\nestates = {estates}\n");
     let network = stage("a", "['network']");
-    let read_only = "[estates.legacy]\nrepository = 'github.com/acme/infra'\nread_only = true\n";
+    let uploaded =
+        "[estates.legacy]\n[principals.ci]\nestates = ['legacy']\nactions = ['upload']\n";
     for (stages, reason) in [
         (stage("a", "['netwrok']"), "\"netwrok\" is not defined"),
         (stage("a", "[]"), "`estates` is empty"),
@@ -132,7 +133,7 @@ fn a_stage_that_could_not_be_kept_is_refused_with_the_reason() {
         (network.clone() + &stage("b", "['service']"), "the commits of one branch"),
         (network + "own_aproval = true\n", "own_aproval"),
     ] {
-        let error = Deployment::parse(&format!("{DEPLOYMENT}{read_only}{stages}")).unwrap_err();
+        let error = Deployment::parse(&format!("{DEPLOYMENT}{uploaded}{stages}")).unwrap_err();
         assert!(error.to_string().contains(reason), "{reason}: {error}");
     }
 }

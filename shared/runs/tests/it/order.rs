@@ -10,7 +10,7 @@ use run_model::deployment::Deployment;
 use run_model::explanation::explanation;
 use run_model::options::RunOptions;
 use run_model::reference::{EstateReference, Mode};
-use run_model::source::{Commit, RunSource};
+use run_model::source::{Commit, Revision, RevisionName, RunSource};
 use run_model::state::{NewRun, RunState};
 use run_model::status::Status;
 use run_model::used_outputs::UsedOutputs;
@@ -111,13 +111,23 @@ impl Fixture {
         options: Value,
     ) -> RunState {
         self.clock.advance(1);
+        let source = if matches!(author, Author::Principal(_)) {
+            let name = RevisionName::Hash(sha.to_owned());
+            RunSource::Revision(Revision {
+                repository: REPOSITORY.into(),
+                branch: "main".into(),
+                name,
+            })
+        } else {
+            RunSource::Commit(commit(sha))
+        };
         let mut origin = self.states.new_origin(&NewRun {
             run: RunId::from_stored(
                 format!("{name}-{sha}-{}", author.principal()).replace(':', "-"),
             ),
             estate: estate(name),
             mode,
-            source: RunSource::Commit(commit(sha)),
+            source,
             before: None,
             author,
             authors: BTreeSet::new(),
@@ -184,18 +194,15 @@ impl Fixture {
     /// Ends a run, without starting or waking the runs that depend on it.
     async fn finish(&self, run: &RunState, status: Status, changed_outputs: &[&str]) {
         self.clock.advance(1);
+        let changed: BTreeSet<String> =
+            changed_outputs.iter().map(|output| (*output).to_owned()).collect();
+        self.change(run, |state| state.order.changed_outputs.clone_from(&changed)).await;
         let state = self.states.read_run(&run.estate, &run.run).await.unwrap();
         if state.kind().applies() {
             let code = state.progress.code.as_deref();
             self.states.close_in_ledger(&state, status, code, None).await.unwrap();
         }
-        let changed: BTreeSet<String> =
-            changed_outputs.iter().map(|output| (*output).to_owned()).collect();
-        self.change(run, |state| {
-            state.status = status;
-            state.order.changed_outputs.clone_from(&changed);
-        })
-        .await;
+        self.change(run, |state| state.status = status).await;
     }
 
     async fn end(&self, run: &RunState, status: Status, changed_outputs: &[&str]) {
@@ -306,8 +313,8 @@ async fn a_waiting_run_does_the_follow_up_that_was_lost() {
 
 #[tokio::test]
 async fn an_upstream_run_that_does_not_succeed_blocks_until_one_does() {
-    use Status::{Cancelled, Declined, Failed, Rejected, Superseded, TimedOut};
-    for status in [Failed, Declined, Cancelled, TimedOut, Rejected, Superseded] {
+    use Status::{Cancelled, Declined, Failed, Rejected, TimedOut};
+    for status in [Failed, Declined, Cancelled, TimedOut, Rejected] {
         let fixture = Fixture::new(CHAIN).await;
         let network = fixture.admitted("network", "c1").await;
         let service = fixture.push("service", "c1").await;
@@ -396,17 +403,16 @@ async fn only_a_used_output_plans_downstream() {
 }
 
 #[tokio::test]
-async fn a_run_that_turns_out_to_be_untouched_is_followed_by_one_that_plans() {
+async fn an_untouched_run_does_not_stand_in_for_the_run_of_changed_outputs() {
     let fixture = Fixture::new(CHAIN).await;
     let network = fixture.admitted("network", "c1").await;
     let database = fixture.push("database", "c1").await;
     let service = fixture.push("service", "c1").await;
-    fixture.check(&database).await;
     fixture.end(&network, Status::Applied, &["vpc"]).await;
-    fixture.started("c1", []).await;
-    fixture.end_with_code(&database, Status::NothingToDo, "untouched").await;
     let [planned] = fixture.started("c1", ["database"]).await;
+    fixture.end_with_code(&database, Status::NothingToDo, "untouched").await;
     assert_eq!(fixture.check(&service).await, OrderAnswer::Waiting);
+    assert_eq!(fixture.check(&planned).await, OrderAnswer::Success);
     fixture.end(&planned, Status::NothingToDo, &[]).await;
     fixture.started("c1", []).await;
     assert_eq!(fixture.check(&service).await, OrderAnswer::Success);
@@ -457,7 +463,7 @@ async fn a_stale_run_is_planned_again_once_with_its_options() {
     fixture.end_with_code(&network, Status::Rejected, "stale").await;
     let [again] = fixture.started("c1", ["network"]).await;
     assert_eq!(&again.options, &network.options);
-    assert_eq!(&again.source, &network.source);
+    assert_eq!(again.source, RunSource::Commit(commit("c1")));
     assert_eq!(fixture.check(&service).await, OrderAnswer::Waiting);
     fixture.end_with_code(&again, Status::Rejected, "stale").await;
     fixture.started("c1", []).await;

@@ -4,7 +4,7 @@
 use super::earlier::read_ledgers;
 use super::estate_record::EstateRecord;
 use super::graph::Graph;
-use super::objections::recheck;
+use super::objections::{Plan, recheck};
 use super::owed::{cause_of, repetition_id};
 use super::relations::estates_after;
 use super::{Coordinator, PARALLELISM};
@@ -135,9 +135,7 @@ impl Coordinator<'_> {
             };
             (later, ()) = self.states.change_ledger_of(&estate, Some(&branch.name), tell).await?;
         }
-        if is_complete(run) && self.deployment.earlier_estates(&estate).contains(&run.estate) {
-            self.update_overrides(&estate, &later).await?;
-        }
+        self.update_objections(ledger, &estate, &later).await?;
         if later.is_interrupted() {
             return Ok(None);
         }
@@ -162,17 +160,25 @@ impl Coordinator<'_> {
         Ok(EstateRecord::read(&self.states, estate).await?.uses.any_of(changed))
     }
 
-    /// An earlier stage has caught up, so a submitted run may no longer need an override.
-    async fn update_overrides(
+    /// Keeps the warnings of a later estate's waiting plans true: the `earlier` estate may have had
+    /// a setback, or may have made an override unnecessary.
+    async fn update_objections(
         &self,
+        earlier: &Ledger,
         estate: &EstateReference,
         ledger: &Ledger,
     ) -> Result<(), StepError> {
-        for open in ledger.runs().iter().filter(|open| open.trigger.is_submitted()) {
-            let Some(state) = self.find(estate, &open.run).await? else { continue };
+        let is_set_back = !earlier.setbacks_of(&ledger.unapplied_pushes()).is_empty();
+        let concerned =
+            ledger.runs().iter().filter(|open| is_set_back || open.trigger.is_submitted());
+        for state in self.states.runs_in_flight(estate, concerned).await? {
+            if state.status() != Status::WaitingForApproval {
+                continue;
+            }
             let run = self.states.verify(state).await?;
-            if run.status() == Status::WaitingForApproval && run.request.needs_override() {
-                Box::pin(recheck(&self.states, &self.deployment, &run)).await?;
+            // One cause is enough to warn of, and the approval lists them all.
+            if run.request.needs_override() || (is_set_back && run.request.hold.is_empty()) {
+                Box::pin(recheck(&self.states, &self.deployment, &run, Plan::Shown)).await?;
             }
         }
         Ok(())

@@ -1,5 +1,5 @@
 //! Records in a run's origin what the estates before it hold against its plan. That is checked when
-//! the plan is rendered, and again when it is approved.
+//! the plan is rendered, when an earlier run ends while it waits, and when it is approved.
 
 use super::earlier::read_earlier;
 use super::graph::Graph;
@@ -7,19 +7,20 @@ use run_model::deployment::Deployment;
 use run_model::ledger::Ledger;
 use run_model::ordering::{self, Earlier, Objections};
 use run_model::origin::Origin;
-use run_model::promotion::Promotion;
+use run_model::promotion::{Gap, Promotion};
 use run_model::run::{Run, StoredRun};
 use run_store::states::{RunStateError, RunStates};
 use std::collections::BTreeMap;
 
-/// A run's origin with the current objections.
-pub struct Rechecked {
-    pub origin: Origin,
-    /// Whether there is an objection that the run has not shown before.
-    pub has_grown: bool,
+/// Whether a person may have seen a run's plan already.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Plan {
+    New,
+    Shown,
 }
 
 /// Adds the causes of a hold that are new, and replaces the stages that the run goes ahead of.
+/// Returns the run's origin.
 ///
 /// # Errors
 /// If the store fails.
@@ -27,37 +28,36 @@ pub async fn recheck(
     states: &RunStates,
     deployment: &Deployment,
     run: &Run,
-) -> Result<Rechecked, RunStateError> {
-    let unchanged = Rechecked { origin: run.request.clone(), has_grown: false };
+    plan: Plan,
+) -> Result<Origin, RunStateError> {
+    let mut origin = run.request.clone();
     // These runs apply no commit.
-    if run.request.options.destroy || run.request.options.unresolved().is_some() {
-        return Ok(unchanged);
+    if origin.options.destroy || origin.options.unresolved().is_some() {
+        return Ok(origin);
     }
     let (objections, earlier) = current(states, deployment, run).await?;
-    let Objections { hold, overruled, .. } = &objections;
-    let shown = &run.request;
     let promotion = promotion(states, deployment, run, &objections, &earlier).await?;
-    let shown_gaps = || shown.promotion.iter().flat_map(|promotion| &promotion.gaps);
-    let has_new_gap = promotion
-        .iter()
-        .flat_map(|promotion| &promotion.gaps)
-        .any(|new| shown_gaps().all(|gap| gap.estate != new.estate));
-    // An override covers the estates that a long list leaves out.
-    let is_cut_off = shown.promotion.as_ref().is_some_and(|promotion| promotion.unlisted > 0);
-    let has_grown =
-        (has_new_gap && !is_cut_off) || hold.iter().any(|reason| !shown.hold.contains(reason));
+    let has_grown = has_new_gap(origin.promotion.as_ref(), &objections)
+        || objections.hold.iter().any(|reason| !origin.hold.contains(reason));
     let update = |origin: &mut Origin| {
-        origin.hold.extend(hold.iter().cloned());
-        origin.overruled_hold.extend(overruled.iter().cloned());
+        origin.hold.extend(objections.hold.iter().cloned());
+        origin.overruled_hold.extend(objections.overruled.iter().cloned());
+        origin.has_new_objection |= has_grown && plan == Plan::Shown;
     };
-    let mut origin = shown.clone();
     update(&mut origin);
-    if origin != *shown {
+    if origin != run.request {
         states.change_origin(&run.estate, &run.id, update).await?;
     }
     record_promotion(states, run, promotion.as_ref()).await?;
     origin.promotion = promotion;
-    Ok(Rechecked { origin, has_grown })
+    Ok(origin)
+}
+
+fn has_new_gap(shown: Option<&Promotion>, objections: &Objections) -> bool {
+    let Some(shown) = shown else { return !objections.gaps.is_empty() };
+    let is_new = |new: &Gap| shown.gaps.iter().all(|gap| gap.estate != new.estate);
+    // An override covers the estates that a long list leaves out.
+    shown.unlisted == 0 && objections.gaps.iter().any(is_new)
 }
 
 /// The objections to a run's plan, and the estates before it.

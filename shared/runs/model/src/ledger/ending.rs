@@ -3,7 +3,7 @@
 use super::change::{Impact, Reach, State};
 use super::event::{Ending, Outcome};
 use super::open_run::{OpenRun, Phase};
-use super::{Applied, Failure, Ledger};
+use super::{Applied, Failure, Ledger, Setback};
 use crate::changed_paths::ChangedPaths;
 use crate::hold::{HoldReason, Problem};
 use crate::run_facts::{RunFacts, Scope, Trigger};
@@ -85,7 +85,8 @@ impl Ledger {
         }
         if open.scope.is_full() {
             for push in stopped_pushes.into_iter().flatten() {
-                self.set_back(self.settled_setback(push, Problem::Stopped, ending.now));
+                let setback = self.settled_setback(push, Problem::Stopped, ending.now);
+                self.set_back(Setback { last: open.reach.last, seen: open.seen, ..setback });
             }
         }
     }

@@ -177,6 +177,8 @@ impl Ledger {
         }
         let run = open.run.clone();
         self.pending_follow_ups.push(PendingFollowUp { run, commit: open.commit.clone(), pushes });
+        let surplus = self.pending_follow_ups.len().saturating_sub(MAX_LIST_LENGTH);
+        self.pending_follow_ups.drain(..surplus);
     }
 
     /// The estate has applied the outputs that a run has seen.

@@ -2,7 +2,7 @@
 //! applied that push themselves.
 
 use super::Ledger;
-use super::change::{Change, Impact, Number, State};
+use super::change::{Change, Impact, Number, Reach, State};
 use super::follow_ups::Notice;
 use super::open_run::OpenRun;
 use crate::hold::{Problem, Push};
@@ -24,6 +24,9 @@ pub struct Setback {
     /// The last change and the last outputs of that time. A run without later ones is a retry.
     pub(super) last: Number,
     pub(super) seen: Notice,
+    /// The commit of its run, if that came after `last`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) unreached: Option<String>,
     /// Whether the estate has since applied a commit with the push. Until then, a plan may still
     /// show that the push does not concern it.
     pub(super) is_settled: bool,
@@ -58,8 +61,8 @@ impl Ledger {
 
     /// The pushes whose setbacks can be forgotten, if only the `open` ones are left in any estate.
     pub fn outlived_setbacks(&self, open: &BTreeSet<Push>) -> BTreeSet<Push> {
-        let settled = self.setbacks.iter().filter(|setback| setback.is_settled);
-        settled.map(|setback| &setback.push).filter(|push| !open.contains(push)).cloned().collect()
+        let pushes = self.setbacks.iter().map(|setback| &setback.push);
+        pushes.filter(|push| !open.contains(push)).cloned().collect()
     }
 
     /// Notes a problem with each push of a run.
@@ -68,25 +71,16 @@ impl Ledger {
             return;
         }
         let mut pushes: Vec<Push> = self.pushes_in(open).into_iter().flatten().collect();
-        let mut last = open.reach.last;
         // The run of a push can end before the ledger has followed the branch to it.
-        if let Some(commit) = &open.commit
-            && self.reach_of_commit(commit).is_none()
-        {
-            pushes.push(Push::Commit(commit.clone()));
-            last.0 += 1;
-        }
+        let unreached = open.commit.clone().filter(|commit| self.reach_of_commit(commit).is_none());
+        pushes.extend(unreached.clone().map(Push::Commit));
         for push in pushes {
-            let seen = open.seen;
-            let superseded_by = None;
             self.set_back(Setback {
-                push,
-                problem,
-                at,
-                superseded_by,
-                last,
-                seen,
+                last: open.reach.last,
+                unreached: unreached.clone(),
+                seen: open.seen,
                 is_settled: false,
+                ..self.settled_setback(push, problem, at)
             });
         }
     }
@@ -99,16 +93,29 @@ impl Ledger {
                 && (change.is_in_place()
                     || (change.state != State::New && change.removed_by.is_none()))
         };
-        let pushes: Vec<Push> = self.changes.iter().filter(is_undone).map(Change::push).collect();
+        let undone: Vec<&Change> = self.changes.iter().filter(is_undone).collect();
+        let in_place = undone.iter().rfind(|change| change.is_in_place());
+        let last = in_place.map_or(Reach::NOTHING.last, |change| change.number);
+        let pushes: Vec<Push> = undone.into_iter().map(Change::push).collect();
         for push in pushes {
-            self.set_back(self.settled_setback(push, Problem::RolledBack, at));
+            self.set_back(Setback { last, ..self.settled_setback(push, Problem::RolledBack, at) });
         }
     }
 
+    /// A setback that only a run of this very push makes up for.
     pub(super) fn settled_setback(&self, push: Push, problem: Problem, at: i64) -> Setback {
-        let last = self.last;
+        let last = self.number_of(&push);
         let seen = self.last_notice;
-        Setback { push, problem, at, superseded_by: None, last, seen, is_settled: true }
+        Setback {
+            push,
+            problem,
+            at,
+            superseded_by: None,
+            last,
+            seen,
+            unreached: None,
+            is_settled: true,
+        }
     }
 
     pub(super) fn set_back(&mut self, new: Setback) {
@@ -131,7 +138,6 @@ impl Ledger {
     pub(super) fn settle_setbacks(&mut self, open: &OpenRun, is_empty: bool, at: i64) {
         let groups = self.pushes_in(open);
         let applied: BTreeSet<&Push> = groups.iter().flatten().collect();
-        let unapplied = self.unapplied_pushes();
         let mut setbacks = std::mem::take(&mut self.setbacks);
         setbacks.retain_mut(|setback| {
             if applied.contains(&setback.push) {
@@ -139,12 +145,8 @@ impl Ledger {
                 return !self.is_retry(open, setback);
             }
             let is_same_commit =
-                open.commit.clone().map(Push::Commit).as_ref() == Some(&setback.push);
-            if applied.is_empty() && is_same_commit {
-                return false;
-            }
-            // The ledger may have yet to reach the push.
-            setback.is_settled || unapplied.contains(&setback.push) || setback.last > self.last
+                matches!(&setback.push, Push::Commit(sha) if open.commit.as_ref() == Some(sha));
+            !(applied.is_empty() && is_same_commit)
         });
         self.setbacks = setbacks;
         for (index, group) in groups.iter().enumerate() {
@@ -153,8 +155,6 @@ impl Ledger {
                 let Some(later) = later.and_then(|later| later.last()) else { continue };
                 let mut setback = self.settled_setback(push.clone(), Problem::Superseded, at);
                 setback.superseded_by = (!is_empty).then(|| later.clone());
-                // Only a run without the later push makes up for this.
-                setback.last = self.number_of(push);
                 self.set_back(setback);
             }
         }
@@ -162,16 +162,16 @@ impl Ledger {
 
     fn number_of(&self, push: &Push) -> Number {
         let change = self.changes.iter().rfind(|change| change.push() == *push);
-        change.map_or(Number(i64::MIN), |change| change.number)
+        change.map_or(Reach::NOTHING.last, |change| change.number)
     }
 
     /// Whether a run has nothing that came after a setback, other than more of the same push.
     fn is_retry(&self, open: &OpenRun, setback: &Setback) -> bool {
-        let is_later = |change: &Change| {
-            change.number > setback.last
-                && change.impact != Impact::Unaffected
-                && change.push() != setback.push
-        };
+        let tried = setback.unreached.as_deref().and_then(|commit| self.reach_of_commit(commit));
+        let last =
+            tried.map_or(setback.last, |reach| reach.last).max(self.number_of(&setback.push));
+        let is_later =
+            |change: &Change| change.number > last && change.impact != Impact::Unaffected;
         let mut outputs = self.outputs.iter().filter(|outputs| outputs.notice <= open.seen);
         !open.reach.contained(&self.changes).any(is_later)
             && !outputs.any(|outputs| {

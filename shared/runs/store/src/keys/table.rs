@@ -186,7 +186,7 @@ table! {
         fn pull_request(id: &str) -> Key = "~ledger/pulls/{id}.json";
     }
     "runs/~ledger/caches/*" write [api report] {
-        fn ledgers_cache() -> Key = "~ledger/caches/ledgers-3.json";
+        fn ledgers_cache() -> Key = "~ledger/caches/ledgers-4.json";
         /// The turn to update the cached ledgers of one list of estates.
         fn ledgers_cache_turn(id: &str) -> Key = "~ledger/caches/turns/{id}.json";
         fn standings_cache() -> Key = "~ledger/caches/estates.json";

@@ -113,7 +113,9 @@ async fn ledgers_of_format_2_keep_their_holds_and_authors() {
             let ledger = states.ledger(&run).await.unwrap();
             assert_eq!(ledger.position(), Some(sha('d').as_str()), "{story}, {form}");
             let hold = serde_json::to_value(ledger.hold_on(&run.facts())).unwrap();
-            assert_eq!(hold["kind"].as_str(), kind, "{story}, {form}");
+            let reasons = hold.as_array().unwrap().iter();
+            let kinds: Vec<&str> = reasons.map(|reason| reason["kind"].as_str().unwrap()).collect();
+            assert_eq!(kinds, kind.as_slice(), "{story}, {form}");
             let recorded_authors = approval::authors(&states, &run).await.unwrap();
             let author_names: Vec<&str> = recorded_authors.iter().map(String::as_str).collect();
             assert_eq!(author_names, authors, "{story}, {form}");
