@@ -347,7 +347,7 @@ impl Team {
         let is_of_branch = mode == Mode::Deploy && commit.is_some();
         let is_planned = matches!(outcome, Outcome::Waiting | Outcome::Planned | Outcome::Applied);
         if is_of_branch && !is_planned {
-            self.observe(run, Oracle::failed);
+            self.observe(run, |oracle, run| oracle.failed(run, outcome, code.as_deref()));
         }
         let waits = outcome == Outcome::Waiting;
         let payload = json!({

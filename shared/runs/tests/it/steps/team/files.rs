@@ -133,21 +133,6 @@ impl Git {
         files
     }
 
-    /// The files of these estates that differ between two commits.
-    pub(super) fn changed_files(
-        &self,
-        estates: &[usize],
-        one: usize,
-        other: usize,
-    ) -> BTreeSet<String> {
-        estates
-            .iter()
-            .filter(|estate| self.differs(**estate, one, other))
-            .flat_map(|estate| &self.files_of(*estate, one) ^ &self.files_of(*estate, other))
-            .map(|(path, _)| path)
-            .collect()
-    }
-
     /// The content of `plumb.toml`.
     fn project(&self, Layout { names, comment, sandbox, .. }: Layout) -> String {
         let mut project = format!("# Version {comment}\n");

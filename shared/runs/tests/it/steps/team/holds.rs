@@ -23,7 +23,7 @@ pub(super) fn scenario(script: impl FnOnce(&mut Team)) {
 
 impl Team {
     /// Applies a change of the output that `open` reads.
-    fn change_upstream(&mut self, input: u64) {
+    pub(super) fn change_upstream(&mut self, input: u64) {
         self.change("bob", &[GUARDED], input);
         assert!(self.approve(&self.waiting_of(GUARDED), APPROVER));
         self.work();

@@ -7,6 +7,7 @@ mod convergence;
 mod executions;
 mod expiry;
 mod files;
+mod four_rules;
 mod git;
 mod holds;
 mod host;
@@ -453,10 +454,10 @@ impl Team {
         while let Some(run) = self.waiting().pop() {
             // A rejection that was interrupted has to be repeated.
             let is_decided = self.approve(&run, BYSTANDER) || self.approve(&run, MERGER)
-                || self.approve(&run, APPROVER)
-                // The second attempt follows a refusal that has reported a rollback in an earlier
-                // stage.
-                || (0..2).any(|_| self.approve_overriding(&run, APPROVER))
+                // The second attempt follows a refusal that has reported a new cause of a hold.
+                || (0..2).any(|_| self.approve(&run, APPROVER))
+                || (self.oracle.may_need_override(&self.describe(&run))
+                    && self.approve_overriding(&run, APPROVER))
                 || (self.oracle.may_be_rejected(&run.run.to_string())
                     && self.reject(&run, APPROVER));
             assert!(is_decided, "{} cannot be approved", run.run);
@@ -471,8 +472,7 @@ impl Team {
             before.push(GUARDED);
         }
         let is_behind = |other: usize| self.get("/runs", other)["behind"] != 0;
-        let may_be_blocked =
-            before.iter().any(|other| is_behind(*other) || self.oracle.was_stopped(*other));
+        let may_be_blocked = before.iter().any(|other| is_behind(*other));
         let may_wait = self.waiting().iter().any(|run| {
             // An earlier stage may itself wait for the estate upstream of it.
             !before.is_empty() && estate_named(run.estate.0.as_str()) != estate

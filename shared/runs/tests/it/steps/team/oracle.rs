@@ -2,12 +2,12 @@
 //! documentation in those terms.
 //!
 //! It reads no ledger, authorship or approval of the deployment. From a run it takes only the
-//! subject: see [`Run`]. Further rules are in [`contents`], [`holds`], [`stages`] and
+//! subject: see [`Run`]. Further rules are in [`contents`], [`earlier`], [`holds`] and
 //! [`unrelated`].
 
 mod contents;
+mod earlier;
 mod holds;
-mod stages;
 mod unrelated;
 
 pub(super) use contents::Upstream;
@@ -17,6 +17,7 @@ use super::git::{ESTATES, Git, Person, REVIEWED, sha};
 use super::host::{Command, Host, Hosted, Review, Verdict};
 use super::{APPROVER, MERGER, PLANNER, Setup};
 use contents::Contents;
+use earlier::{Problem, Setbacks};
 use holds::Holds;
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
@@ -67,16 +68,16 @@ struct RunHistory {
     started: Moment,
     /// When it was last allowed to plan.
     admitted: Moment,
-    /// When a person last approved it or its early plan.
+    /// When its last plan was first checked for holds.
+    rendered: Moment,
+    /// When a person last approved its final plan.
     approved: Moment,
     /// The last commit that was reported as applied when it was fetched.
     fetched_after: usize,
-    /// Whether an earlier stage had skipped one of its changes when it was admitted or approved.
-    has_skipped_change: bool,
-    /// Whether anything could justify an override when it was admitted.
-    may_need_override: bool,
     /// The estate's applied commit when the plan was made.
     base: usize,
+    /// The commit that it has rolled back.
+    undone: Option<usize>,
     /// When the plan was first shown for approval.
     presented: Option<i64>,
     planned_early: Option<i64>,
@@ -88,8 +89,6 @@ struct RunHistory {
     may_be_rejected: bool,
     /// Whether a person has cancelled it, or stopped it before its apply.
     is_cancelled: bool,
-    /// Whether an earlier stage had not applied its commit when it was allowed to plan.
-    is_ahead: bool,
     is_overridden: bool,
     /// The person who has approved its early plan, or has tried to when `api` died.
     early_approver: Option<Person>,
@@ -108,13 +107,12 @@ struct EstateHistory {
     is_submitted: bool,
     /// The runs that people have stopped since the last full apply.
     stopped: Vec<Run>,
-    /// A stop blocks the rest of its rollout even if its run succeeds.
-    was_stopped: bool,
     /// Whether it was ever rolled back, destroyed, stopped, renamed or force-pushed.
     has_left_branch: bool,
     contents: Contents,
     holds: Holds,
     knowledge: Knowledge,
+    setbacks: Setbacks,
 }
 
 pub(super) struct Oracle {
@@ -235,7 +233,9 @@ impl Oracle {
         history.rejected.clear();
         history.contents.renamed();
         history.holds = Holds::default();
+        history.setbacks = Setbacks::default();
         self.left_branch(estate);
+        self.allow_later_holds(estate, Problem::Declined);
     }
 
     /// The authors of a commit of the branch.
@@ -298,29 +298,12 @@ impl Oracle {
             .map(|commit| format!("{person} is an author of commit {commit}"))
     }
 
-    /// Whether an estate of an earlier stage has never had the run's commit, a later one, or the
-    /// same inputs.
-    fn is_ahead(&self, run: &Run) -> bool {
-        let git = &self.host.lock().git;
-        let has_had = |estate: usize| {
-            self.estates[estate].settled.iter().any(|settled| {
-                git.history(*settled).contains(&run.commit)
-                    || git.tree(*settled)[estate] == git.tree(run.commit)[estate]
-            })
-        };
-        !self.estates[run.estate].settled.contains(&run.commit)
-            && !self.setup.earlier(run.estate).into_iter().all(has_had)
-    }
-
     fn has_own_approval(&self, run: &Run) -> bool {
         self.setup.stages.own_approval && !self.setup.stages.earlier(run.estate).is_empty()
     }
 
     pub(super) fn admitted(&mut self, run: &Run) {
-        self.history(&run.id).is_ahead = run.is_full && self.is_ahead(run);
         self.history(&run.id).admitted = self.tick();
-        self.history(&run.id).has_skipped_change = self.skipped_change(run).is_some();
-        self.history(&run.id).may_need_override |= self.may_need_override(run);
     }
 
     pub(super) fn overridden(&mut self, run: &Run) {
@@ -335,10 +318,7 @@ impl Oracle {
         let objection =
             self.objection(run, person).or(is_premature.then(|| "its stage is not due".into()));
         match objection {
-            None => {
-                self.history(&run.id).early_approver = Some(person);
-                self.history(&run.id).approved = self.tick();
-            }
+            None => self.history(&run.id).early_approver = Some(person),
             Some(reason) => {
                 assert!(!is_accepted, "an early approval was accepted although {reason}: {run:?}")
             }
@@ -368,7 +348,12 @@ impl Oracle {
     pub(super) fn rendering(&mut self, run: &Run) {
         let accepts_reviews = run.estate == REVIEWED && self.setup.has_approvals;
         let is_reviewed = accepts_reviews && run.is_full && self.is_reviewed(run);
-        self.history(&run.id).is_reviewed |= is_reviewed;
+        let now = self.tick();
+        let history = self.history(&run.id);
+        history.is_reviewed |= is_reviewed;
+        if history.rendered < history.admitted {
+            history.rendered = now;
+        }
     }
 
     /// Asserts that a run waits for an approval only if it has a reason.
@@ -377,8 +362,9 @@ impl Oracle {
             || !run.is_full
             || run.is_requested
             || self.may_be_held(run.estate)
+            || self.may_inherit_hold(run.estate)
             || self.has_own_approval(run)
-            || self.may_need_override(run);
+            || self.has_dependent_stage(run);
         assert!(is_expected, "a run waits for an approval that it does not need: {run:?}");
         self.history(&run.id).presented.get_or_insert(now);
     }
@@ -449,7 +435,6 @@ impl Oracle {
             panic!("an approval was accepted although {objection}: {run:?}");
         }
         self.history(&run.id).is_approved = true;
-        self.history(&run.id).has_skipped_change |= self.skipped_change(run).is_some();
         self.history(&run.id).approved = self.tick();
     }
 
@@ -536,6 +521,7 @@ impl Oracle {
     pub(super) fn may_have_rejected(&mut self, run: &Run) {
         self.history(&run.id).may_be_rejected = true;
         self.allow_hold(run.estate);
+        self.allow_later_holds(run.estate, Problem::Declined);
         self.estates[run.estate].rejected.push(run.clone());
     }
 
@@ -546,18 +532,10 @@ impl Oracle {
     pub(super) fn stopped(&mut self, run: &Run, was_applying: bool) {
         self.count(if was_applying { "stopped applies" } else { "cancelled runs" });
         self.history(&run.id).is_cancelled = !was_applying;
-        // A stop also holds the estates whose runs it blocks.
-        for estate in 0..ESTATES.len() {
-            self.left_branch(estate);
-        }
+        self.left_branch(run.estate);
         self.declined(run, "stopped");
         self.estates[run.estate].contents.is_destroyed |= run.is_destroy && was_applying;
         self.estates[run.estate].stopped.push(run.clone());
-        self.estates[run.estate].was_stopped |= was_applying;
-    }
-
-    pub(super) fn was_stopped(&self, estate: usize) -> bool {
-        self.estates[estate].was_stopped
     }
 
     /// Whether a run's commit lacks a change to the estate that was applied.
@@ -573,19 +551,10 @@ impl Oracle {
     /// commit was labelled as a rollback.
     pub(super) fn applied(&mut self, run: &Run, is_labelled: bool) {
         let is_rollback = run.is_full && self.is_rollback(run);
-        let RunHistory {
-            mut is_approved,
-            is_reviewed,
-            is_rejected,
-            is_ahead,
-            is_overridden,
-            early_approver,
-            ..
-        } = self.runs[&run.id];
-        assert!(is_overridden || !is_ahead, "a run is applied ahead of an earlier stage: {run:?}");
-        if is_ahead {
-            self.count("overrides");
-        }
+        let RunHistory { mut is_approved, is_reviewed, is_rejected, early_approver, .. } =
+            self.runs[&run.id];
+        // Neither an early approval nor a review approves a held run.
+        let is_finally_approved = is_approved;
         if !is_approved
             && early_approver.is_some_and(|person| self.objection(run, person).is_none())
         {
@@ -617,6 +586,7 @@ impl Oracle {
         }
         if is_labelled || run.is_destroy {
             self.left_branch(run.estate);
+            self.allow_later_holds(run.estate, Problem::RolledBack);
         }
         if run.is_destroy {
             self.count("destroys");
@@ -624,13 +594,15 @@ impl Oracle {
             self.undone_by(run, "destroyed");
         }
         if run.is_full {
-            self.check_stages(run, is_overridden);
-            self.check_renamed(run, is_approved || run.is_requested);
-            self.check_hold(run, is_approved);
+            self.check_stages(run, is_finally_approved);
+            self.check_setbacks(run, is_finally_approved);
+            self.check_renamed(run, is_finally_approved || run.is_requested);
+            self.check_hold(run, is_finally_approved);
             self.end_hold(run);
+            self.settle_setbacks(run, false);
             // The rollback that follows a force push is at the head, and so ends its own hold.
             if is_rollback && run.is_requested && !self.rewritten.contains(&run.commit) {
-                self.undone_by(run, "rolled back");
+                self.rolled_back(run);
             }
             self.record_apply(run, is_rollback);
             let estate = &mut self.estates[run.estate];
@@ -639,6 +611,11 @@ impl Oracle {
             estate.stopped.clear();
             estate.settled.insert(run.commit);
         }
+    }
+
+    fn rolled_back(&mut self, run: &Run) {
+        self.undone_by(run, "rolled back");
+        self.history(&run.id).undone = Some(self.estates[run.estate].applied);
     }
 
     /// Lets the commit turn green. Only scenarios apply another run's plan, and they judge it.
@@ -651,17 +628,33 @@ impl Oracle {
     /// Records a plan without changes. If it covers the whole estate, its commit counts as applied.
     pub(super) fn unchanged(&mut self, run: &Run) {
         self.check_related(run);
-        let is_older = self.host.lock().git.contains(self.estates[run.estate].applied, run.commit);
-        if is_older && run.commit != self.estates[run.estate].applied {
+        let applied = self.estates[run.estate].applied;
+        let hosted = self.host.lock();
+        let git = &hosted.git;
+        let is_older = git.contains(applied, run.commit);
+        let stays_behind = run.is_requested && run.commit != git.head;
+        let is_rollback =
+            stays_behind && is_older && !git.edits(run.estate, run.commit, applied).is_empty();
+        drop(hosted);
+        if stays_behind || (is_older && run.commit != applied) {
             self.left_branch(run.estate);
+            self.allow_later_holds(run.estate, Problem::RolledBack);
         }
-        if run.is_full {
-            self.end_hold(run);
-            self.record_inputs(run);
-            let estate = &mut self.estates[run.estate];
-            estate.settled.insert(run.commit);
-            estate.stopped.clear();
-            estate.applied = if is_older { estate.applied } else { run.commit };
+        if !run.is_full {
+            return;
+        }
+        self.end_hold(run);
+        self.settle_setbacks(run, true);
+        if is_rollback && !self.rewritten.contains(&applied) {
+            self.count("empty rollbacks");
+            self.rolled_back(run);
+        }
+        self.record_inputs(run);
+        let estate = &mut self.estates[run.estate];
+        estate.settled.insert(run.commit);
+        estate.stopped.clear();
+        if is_rollback || !is_older {
+            estate.applied = run.commit;
         }
     }
 
@@ -683,6 +676,8 @@ impl Oracle {
                 hosted.pull_requests.iter().any(|request| request.commits.contains(&commit));
             let is_applied = match context.strip_prefix("plumbline/").map(estate_named) {
                 _ if context.ends_with("/operation") => true,
+                // A frozen estate only has to be planned.
+                Some(estate) if !self.setup.estates.contains(&estate) => true,
                 Some(estate) => {
                     self.estates[estate].settled.contains(&commit)
                         || !hosted.git.changes(commit, estate)

@@ -97,7 +97,8 @@ fn an_output_that_has_changed_during_the_outage_is_still_applied() {
         let run = push(team, &[GUARDED], 3, "open");
         team.settle();
         assert_eq!(team.inputs(GUARDED), [3, 2]);
-        assert_eq!(applies(team), before);
+        // The output does not wait for the run that hangs.
+        assert_eq!(applies(team), before + 1);
         use_up_retries(team, &run);
         assert_eq!(applies(team), before + 1);
     });
@@ -107,12 +108,11 @@ fn an_output_that_has_changed_during_the_outage_is_still_applied() {
 fn an_upstream_run_for_a_changed_output_blocks() {
     scenario(Some(REVIEWED), |team| {
         let run = push(team, &[GUARDED, OPEN], 3, "reviewed");
-        team.work();
-        give_up(team, &run);
         while team.machine.at(&Stage::Fetch).is_empty() {
             assert!(team.step(), "no run has started for the changed output");
         }
         let follow_up = stall(team, "reviewed");
+        give_up(team, &run);
         use_up_retries(team, &follow_up);
         assert_eq!([GUARDED, OPEN].map(|estate| team.inputs(estate)), [[3, 2], [2, 2]]);
         team.clock.advance(60 * 60);

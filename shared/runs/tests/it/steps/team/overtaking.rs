@@ -106,7 +106,7 @@ fn a_run_of_the_applied_commit_overtakes_the_plan_of_a_later_change() {
 }
 
 #[test]
-fn after_a_late_stop_of_an_overtaken_run_its_downstream_estate_needs_a_person() {
+fn a_stopped_overtaken_run_blocks_until_it_is_repeated() {
     scenario(|team| {
         let old = overtake(team);
         assert!(team.approve(&old, APPROVER));
@@ -116,11 +116,12 @@ fn after_a_late_stop_of_an_overtaken_run_its_downstream_estate_needs_a_person() 
         team.stop(&old, PLANNER);
         team.work();
         assert_overtaken(team, old.run.as_str());
+        team.check_blocked(OPEN);
+        assert_eq!(team.waiting(), []);
         team.submit(PLANNER, GUARDED, json!({"ref": "main"}));
         team.work();
         team.approve_only();
-        assert_eq!([GUARDED, OPEN].map(|estate| team.inputs(estate)), [[3, 4], [2, 2]]);
-        assert!(team.text(&team.only_waiting()).contains("was stopped"));
+        assert_eq!([GUARDED, OPEN].map(|estate| team.inputs(estate)), [[3, 4], [2, 4]]);
     });
 }
 

@@ -1,5 +1,6 @@
 //! Rollouts that are approved once, and commits that are promoted through stages.
 
+use super::four_rules::{DECLINED, FAILED, ROLLED_BACK};
 use super::git::{BROKEN, Commit, ESTATES, GUARDED, OPEN, Person, REVIEWED, Tree, sha};
 use super::machine::Stage;
 use super::people::Method;
@@ -306,7 +307,7 @@ fn an_early_approval_does_not_continue_an_apply_that_was_stopped_later() {
         team.work();
         assert_eq!(team.first_inputs(), [4, 2, 2]);
         let text = team.text(&team.only_waiting());
-        assert!(text.contains("the estate was put on hold since"), "{text}");
+        assert!(text.contains("the estate is on hold"), "{text}");
     });
 }
 
@@ -364,7 +365,7 @@ fn a_stage_with_its_own_approval_is_approved_once_and_only_after_the_earlier_one
 }
 
 #[test]
-fn a_later_commit_takes_a_blocked_change_past_a_stage_only_with_an_override() {
+fn only_an_override_goes_past_a_stage() {
     scenario(TWO_STAGES, |team| {
         let blocked = team.change("ada", &[GUARDED, OPEN], 3);
         assert!(team.reject(&team.only_waiting(), APPROVER));
@@ -373,6 +374,8 @@ fn a_later_commit_takes_a_blocked_change_past_a_stage_only_with_an_override() {
 
         team.push_own("bob", team.with(OPEN, 1, 4));
         let commit = team.head();
+        team.check_blocked(OPEN);
+        team.submit_head(OPEN);
         let run = team.only_waiting();
         let text = team.text(&run);
         assert!(
@@ -408,7 +411,7 @@ fn a_targeted_run_needs_an_override_too() {
 }
 
 #[test]
-fn a_later_stage_continues_by_itself_when_the_earlier_one_is_fixed() {
+fn a_failure_in_a_stage_costs_one_approval() {
     scenario(TWO_STAGES, |team| {
         for (input, waits_for_override) in [(3, false), (5, true)] {
             let mut tree = team.changing(&[OPEN], input);
@@ -420,21 +423,27 @@ fn a_later_stage_continues_by_itself_when_the_earlier_one_is_fixed() {
                 team.work();
             }
             assert_eq!(team.waiting().len(), usize::from(waits_for_override));
-            // A fix of the same file for the earlier stage alone would need an override.
             team.change("ada", &[GUARDED, OPEN], input + 10);
             assert_eq!(team.inputs(OPEN)[0], before);
             assert!(team.approve(&team.waiting_of(GUARDED), APPROVER));
             team.work();
+            assert_eq!(team.inputs(OPEN)[0], before);
+            team.approve_held(OPEN, &[FAILED]);
             assert_eq!((team.waiting(), team.inputs(OPEN)), (vec![], team.tree()[OPEN]));
         }
     });
 }
 
 #[test]
-fn a_stage_waits_for_an_earlier_commit_but_not_for_a_later_one() {
+fn a_stage_waits_only_for_its_own_pushes() {
     scenario(TWO_STAGES, |team| {
-        team.change("ada", &[GUARDED], 3);
-        let commit = team.change("ada", &[OPEN], 3);
+        team.change("ada", &[GUARDED], 7);
+        team.change("ada", &[OPEN], 7);
+        assert_eq!(team.first_inputs(), [2, 2, 7]);
+        team.settle();
+
+        team.change("ada", &[GUARDED, OPEN], 3);
+        let commit = team.change("ada", &[OPEN], 4);
         assert_eq!(team.member(commit, OPEN)["waits_for"], "stage s0");
         team.settle();
 
@@ -476,10 +485,8 @@ fn an_approver_learns_that_the_earlier_stage_has_rolled_the_commit_back() {
         assert!(team.approve(&team.waiting_of(OPEN), APPROVER));
         team.work();
         let run = team.only_waiting();
-        assert!(!team.approve_overriding(&run, APPROVER), "the override was given without knowing");
-        assert!(team.text(&run).contains("open (stage s0) has rolled back"));
-        assert!(!team.approve(&run, APPROVER));
-        assert!(team.approve_overriding(&run, APPROVER));
+        assert!(!team.approve_overriding(&run, APPROVER), "the approval was given without knowing");
+        team.approve_held(GUARDED, &[ROLLED_BACK]);
     });
 }
 
@@ -487,46 +494,43 @@ fn an_approver_learns_that_the_earlier_stage_has_rolled_the_commit_back() {
 fn an_earlier_stage_that_depends_on_a_later_one_does_not_deadlock() {
     scenario(Stages { estates: &[&[REVIEWED], &[GUARDED]], own_approval: false }, |team| {
         team.change("ada", &[GUARDED, REVIEWED], 3);
-        assert!(!team.approve(&team.only_waiting(), APPROVER));
+        team.approve_held(GUARDED, &["In reviewed, in an earlier stage, it has not been applied"]);
         team.settle();
         assert_eq!(team.first_inputs(), [3, 3, 2]);
     });
 }
 
 #[test]
-fn a_change_that_the_earlier_stage_has_only_reverted_needs_an_override() {
+fn a_rejected_and_reverted_change_is_held() {
     scenario(TWO_STAGES, |team| {
         team.change("ada", &[GUARDED, OPEN], 3);
-        assert!(team.reject(&team.only_waiting(), APPROVER));
-        team.work();
+        team.reject_only();
         team.change(MERGER, &[GUARDED], 2);
-        let run = team.only_waiting();
-        assert!(
-            team.text(&run).contains("guarded (stage s0) has never applied"),
-            "{}",
-            team.text(&run)
-        );
-        assert!(!team.approve(&run, APPROVER));
-        assert!(team.approve_overriding(&run, MERGER), "fixing a stage makes no one an author");
+        let run = team.check_held(OPEN, &[DECLINED]);
+        assert!(!team.approve(&run, "ada"));
+        assert!(team.approve(&run, MERGER), "fixing a stage makes no one an author");
     });
 }
 
 #[test]
 fn a_rollback_in_the_earlier_stage_counts_until_it_is_undone() {
-    scenario(OWN_APPROVAL, |team| {
-        let before = team.head();
-        team.change("ada", &[OPEN], 3);
-        team.change("ada", &[GUARDED], 3);
-        let run = team.only_waiting();
-        team.submit(PLANNER, OPEN, json!({"commit": sha(before)}));
-        team.work();
-        assert!(team.approve(&team.waiting_of(OPEN), APPROVER));
-        team.work();
-        assert!(!team.approve(&run, APPROVER), "the commits differ, and the change is the same");
-        team.submit(PLANNER, OPEN, json!({"ref": "main"}));
-        team.work();
-        assert!(team.approve(&run, APPROVER));
-    });
+    for is_undone in [false, true] {
+        scenario(OWN_APPROVAL, |team| {
+            let before = team.head();
+            team.change("ada", &[GUARDED, OPEN], 3);
+            team.push_own("ada", team.with(GUARDED, 1, 4));
+            let run = team.only_waiting();
+            team.submit(PLANNER, OPEN, json!({"commit": sha(before)}));
+            team.work();
+            assert!(team.approve(&team.waiting_of(OPEN), APPROVER));
+            team.work();
+            if is_undone {
+                team.submit_head(OPEN);
+            }
+            assert_eq!(team.approve(&run, APPROVER), is_undone);
+            assert_eq!(team.text(&run).contains(ROLLED_BACK), !is_undone);
+        });
+    }
 }
 
 #[test]
@@ -549,12 +553,12 @@ fn a_rollback_during_the_final_plan_ends_an_early_approval() {
         team.work();
         team.slow = None;
         team.work();
-        assert!(team.text(&team.only_waiting()).contains("open (stage s0) has rolled back"));
+        assert!(team.text(&team.only_waiting()).contains(ROLLED_BACK));
     });
 }
 
 #[test]
-fn a_refresh_that_would_publish_a_blocked_commit_needs_an_override() {
+fn an_empty_refresh_does_not_pass_a_stage() {
     scenario(TWO_STAGES, |team| {
         team.change("ada", &[GUARDED, OPEN], 3);
         let path = "/runs";
@@ -562,7 +566,11 @@ fn a_refresh_that_would_publish_a_blocked_commit_needs_an_override() {
         let run = team.post(PLANNER, path, &body).unwrap().unwrap()["run"].clone();
         team.work();
         let run = team.get(&format!("{path}/{}", run.as_str().unwrap()), OPEN);
-        assert_eq!(run["promotion"]["gaps"][0]["estate"], "guarded", "{run}");
+        assert_eq!(run["status"], "nothing_to_do", "{run}");
+        let list = team.get(path, OPEN);
+        assert_eq!(list["applied_commit"], sha(team.head() - 1));
+        assert_eq!(list["behind"], 1);
+        assert_eq!(team.inputs(OPEN), [2, 2]);
     });
 }
 

@@ -1,6 +1,7 @@
-//! When a push that an earlier stage has missed needs an override, and what ends that need.
+//! When a push that an earlier stage has missed holds a later one, and what ends that hold.
 
 use super::files::{InputLocation, Layout};
+use super::four_rules::{DECLINED, FAILED, ROLLED_BACK, SUPERSEDED};
 use super::git::{BROKEN, Commit, GUARDED, OPEN, REVIEWED, Tree, sha};
 use super::rollouts::{TWO_STAGES, scenario};
 use super::{APPROVER, MERGER, PLANNER, Stages, Team};
@@ -20,33 +21,28 @@ impl Team {
     fn skip_change(&mut self) {
         self.change("ada", &[GUARDED, OPEN], 3);
         self.change("ada", &[GUARDED], 2);
-        assert!(!self.approve(&self.only_waiting(), APPROVER));
+        self.check_held(OPEN, &[SUPERSEDED]);
     }
 
     /// Checks that the later stage has applied its branch, and that no run waits.
-    fn check_continued(&self) {
+    pub(super) fn check_continued(&self) {
         assert_eq!((self.waiting(), self.inputs(OPEN)), (vec![], self.tree()[OPEN]));
     }
 
-    /// Checks that the later stage has not applied its branch, and does so only with an override.
-    fn override_skipped(&mut self) {
-        assert_ne!(self.inputs(OPEN), self.tree()[OPEN]);
-        let run = self.only_waiting();
-        assert!(self.text(&run).contains("has never applied"), "{}", self.text(&run));
-        assert!(!self.approve(&run, APPROVER));
-        assert!(self.approve_overriding(&run, APPROVER));
-        self.work();
-        assert_eq!(self.inputs(OPEN), self.tree()[OPEN]);
+    /// Checks that the later stage has not applied its branch, and does so after an approval.
+    fn approve_skipped(&mut self) {
+        self.approve_held(OPEN, &[SUPERSEDED]);
+        self.check_continued();
     }
 }
 
 #[test]
-fn a_superseded_change_that_is_taken_back_in_the_earlier_stage_needs_an_override() {
+fn a_change_that_one_stage_takes_back_is_held() {
     scenario(TWO_STAGES, |team| {
         // The earlier stage's plan has no changes.
         team.change("ada", &[GUARDED, OPEN], 3);
         team.change("ada", &[GUARDED], 2);
-        team.override_skipped();
+        team.approve_skipped();
         // It has another change.
         team.change("ada", &[GUARDED, OPEN], 4);
         let mut tree = team.tree();
@@ -54,12 +50,12 @@ fn a_superseded_change_that_is_taken_back_in_the_earlier_stage_needs_an_override
         team.push_own("ada", tree);
         assert!(team.approve(&team.only_waiting(), APPROVER));
         team.work();
-        team.override_skipped();
+        team.approve_skipped();
     });
 }
 
 #[test]
-fn a_change_that_its_own_push_takes_back_in_the_earlier_stage_needs_no_override() {
+fn a_change_that_its_own_push_takes_back_passes() {
     scenario(TWO_STAGES, |team| {
         let shared_commit =
             team.commit(Commit::new(team.head(), team.changing(&[GUARDED, OPEN], 3), "ada"));
@@ -74,8 +70,6 @@ fn a_change_that_its_own_push_takes_back_in_the_earlier_stage_needs_no_override(
 fn a_skipped_commit_passes_with_a_later_one_for_both_stages() {
     scenario(TWO_STAGES, |team| {
         team.change("ada", &[GUARDED, OPEN], 3);
-        assert!(team.reject(&team.only_waiting(), APPROVER));
-        team.work();
         team.change("ada", &[GUARDED, OPEN], 4);
         assert!(team.approve(&team.only_waiting(), APPROVER));
         team.work();
@@ -85,6 +79,13 @@ fn a_skipped_commit_passes_with_a_later_one_for_both_stages() {
         team.change("ada", &[OPEN], 5);
         team.change("ada", &[GUARDED], 4);
         assert_eq!((team.waiting(), team.inputs(OPEN)), (vec![], [5, 2]));
+        // A rejected commit does not pass.
+        team.change("ada", &[GUARDED, OPEN], 6);
+        team.reject_only();
+        team.change("ada", &[GUARDED, OPEN], 7);
+        team.approve_only();
+        team.approve_held(OPEN, &[DECLINED]);
+        team.check_continued();
     });
 }
 
@@ -103,7 +104,7 @@ fn a_push_passes_if_the_earlier_stage_has_nothing_to_do_or_applies_it_on_a_retry
 }
 
 #[test]
-fn a_missed_push_passes_with_a_later_commit_that_leaves_its_files_unchanged() {
+fn a_missed_push_is_held_whatever_files_follow() {
     scenario(TWO_STAGES, |team| {
         team.push_with_location(team.tree(), InputLocation::SecondFile);
         for (input, is_rejected) in [(3, true), (4, false)] {
@@ -113,25 +114,27 @@ fn a_missed_push_passes_with_a_later_commit_that_leaves_its_files_unchanged() {
             }
             team.push_own("bob", team.with(GUARDED, 1, input));
             team.approve_only();
+            team.approve_held(OPEN, &[if is_rejected { DECLINED } else { SUPERSEDED }]);
             team.check_continued();
         }
     });
 }
 
 #[test]
-fn a_failed_push_that_is_fixed_for_the_earlier_stage_alone_needs_an_override() {
+fn a_push_that_one_stage_fixes_is_held() {
     scenario(TWO_STAGES, |team| {
         let mut tree = team.changing(&[OPEN], 3);
         tree[GUARDED][0] = BROKEN;
         team.push_own("ada", tree);
         team.change("ada", &[GUARDED], 3);
         team.approve_only();
-        team.override_skipped();
+        team.approve_held(OPEN, &[FAILED]);
+        team.check_continued();
     });
 }
 
 #[test]
-fn a_missed_push_needs_an_override_if_the_earlier_stage_stops_using_its_file() {
+fn a_missed_push_is_held_after_its_file_is_dropped() {
     scenario(TWO_STAGES, |team| {
         let mut layout = Layout::default();
         layout.locations[GUARDED] = InputLocation::SharedFile;
@@ -149,12 +152,12 @@ fn a_missed_push_needs_an_override_if_the_earlier_stage_stops_using_its_file() {
             team.handle(push);
         }
         team.approve_only();
-        team.override_skipped();
+        team.approve_skipped();
     });
 }
 
 #[test]
-fn a_push_that_the_earlier_stage_has_rolled_back_and_reverted_needs_an_override() {
+fn a_rolled_back_and_reverted_push_is_held() {
     scenario(Stages { own_approval: true, ..TWO_STAGES }, |team| {
         let before = team.head();
         team.change("ada", &[GUARDED, OPEN], 3);
@@ -165,25 +168,24 @@ fn a_push_that_the_earlier_stage_has_rolled_back_and_reverted_needs_an_override(
         team.work();
         team.change("ada", &[GUARDED], 2);
         team.push_own("bob", team.with(OPEN, 1, 4));
-        assert!(!team.approve(&team.only_waiting(), APPROVER));
-        team.settle();
+        team.approve_held(OPEN, &[ROLLED_BACK]);
         team.check_continued();
     });
 }
 
 #[test]
-fn the_need_for_an_override_outlasts_later_pushes_and_ends_with_an_override() {
+fn the_hold_outlasts_pushes_until_an_approval() {
     scenario(TWO_STAGES, |team| {
         team.skip_change();
         team.push_own("bob", team.with(OPEN, 1, 4));
-        team.override_skipped();
+        team.approve_skipped();
         team.change("ada", &[OPEN], 5);
         team.check_continued();
     });
 }
 
 #[test]
-fn the_need_for_an_override_ends_with_the_later_estate_s_own_empty_plan() {
+fn the_hold_ends_with_an_empty_plan() {
     scenario(TWO_STAGES, |team| {
         team.skip_change();
         team.change("ada", &[OPEN], 2);
@@ -193,34 +195,34 @@ fn the_need_for_an_override_ends_with_the_later_estate_s_own_empty_plan() {
 }
 
 #[test]
-fn the_need_for_an_override_ends_when_the_earlier_stage_applies_the_change_after_all() {
+fn the_hold_outlasts_a_push_that_restores_the_change() {
     scenario(TWO_STAGES, |team| {
         team.skip_change();
         team.change("ada", &[GUARDED], 3);
         assert!(team.approve(&team.waiting_of(GUARDED), APPROVER));
         team.work();
-        team.check_continued();
+        team.approve_skipped();
     });
 }
 
 #[test]
-fn a_removed_estate_no_longer_blocks_a_later_stage() {
+fn a_removed_blocker_leaves_a_held_run() {
     scenario(Stages { estates: &[&[GUARDED, REVIEWED], &[OPEN]], own_approval: false }, |team| {
         let blocked = team.change("ada", &[REVIEWED, OPEN], 3);
         team.reject_only();
         assert_eq!(team.member(blocked, OPEN)["run"]["code"], "blocked");
         team.oracle.setup.estates.retain(|estate| *estate != REVIEWED);
         team.oracle.setup.stages = TWO_STAGES;
+        team.oracle.allow_hold(OPEN);
         team.upload_settings();
-        team.clock.advance(5 * 60);
-        team.schedule();
-        team.work();
+        team.check_branch();
+        team.approve_held(OPEN, &["It was blocked by reviewed"]);
         team.check_continued();
     });
 }
 
 #[test]
-fn the_need_for_an_override_and_the_authors_outlast_a_rebase_and_a_squash() {
+fn the_hold_and_the_authors_outlast_a_rebase_and_a_squash() {
     for (is_squashed, second_input) in [(false, 2), (true, 2), (true, 4)] {
         scenario(TWO_STAGES, |team| {
             let mut parent = team.head();
@@ -232,8 +234,8 @@ fn the_need_for_an_override_and_the_authors_outlast_a_rebase_and_a_squash() {
             let head = team.commit(Commit::new(parent, team.with(OPEN, 1, second_input), "bob"));
             let push = team.move_branch("bob", head);
             team.handle(push);
-            assert!(!team.approve_overriding(&team.only_waiting(), "ada"));
-            team.override_skipped();
+            assert!(!team.approve(&team.only_waiting(), "ada"));
+            team.approve_skipped();
         });
     }
 }
@@ -253,15 +255,15 @@ fn a_push_that_is_reverted_in_both_stages_does_not_hold_up_an_earlier_one() {
 }
 
 #[test]
-fn the_need_for_an_override_returns_if_a_force_push_removes_the_revert() {
+fn the_hold_outlasts_a_revert_and_its_removal() {
     scenario(Stages { own_approval: true, ..TWO_STAGES }, |team| {
         team.push_own("bob", team.with(OPEN, 1, 4));
         team.change("ada", &[GUARDED, OPEN], 3);
         let skipped = team.change("ada", &[GUARDED], 2);
         team.change("ada", &[OPEN], 2);
-        assert!(!team.text(&team.only_waiting()).contains("override"));
+        team.check_held(OPEN, &[SUPERSEDED]);
         let reset = team.move_branch("ada", skipped);
         team.handle(reset);
-        team.override_skipped();
+        team.approve_skipped();
     });
 }

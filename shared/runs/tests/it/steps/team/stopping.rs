@@ -135,11 +135,10 @@ fn a_stop_that_comes_too_late_for_its_run_still_holds_the_rest_of_the_rollout() 
         team.stop(&run, PLANNER);
         team.work();
         assert_eq!(team.first_inputs(), [3, 2, 2]);
-        for estate in [REVIEWED, OPEN] {
-            assert_eq!(team.member(commit, estate)["run"]["code"], "blocked");
-        }
         team.push_own("bob", team.with(OPEN, 1, 4));
-        assert_eq!(team.waiting().len(), 1);
+        for estate in [REVIEWED, OPEN] {
+            team.check_held(estate, &["a person stopped its run"]);
+        }
         assert_eq!(team.inputs(OPEN), [2, 2]);
     });
 }

@@ -1,6 +1,7 @@
 //! An upstream estate applies another commit than the one that a downstream estate waits for.
 
 use super::files::{InputLocation, Layout};
+use super::four_rules::DECLINED_UPSTREAM;
 use super::git::{Commit, GUARDED, OPEN, REVIEWED, sha};
 use super::holds::scenario;
 use super::{APPROVER, HostKind, PLANNER, STACK, Setup, Stages, Team};
@@ -104,7 +105,7 @@ fn an_estate_without_a_plan_also_waits_for_later_pushes_to_its_upstream_estate()
 }
 
 #[test]
-fn a_block_outlasts_an_unrelated_push_and_a_run_of_an_older_commit() {
+fn a_run_of_an_older_commit_turns_a_block_into_a_hold() {
     scenario(|team| {
         let good = team.head();
         let mut tree = team.with(GUARDED, 1, 4);
@@ -117,7 +118,10 @@ fn a_block_outlasts_an_unrelated_push_and_a_run_of_an_older_commit() {
         team.submit(PLANNER, OPEN, json!({"commit": sha(good)}));
         team.work();
         apply_upstream(team, team.head());
-        assert_eq!(team.inputs(OPEN), [2, 4]);
+        assert_eq!(team.inputs(OPEN), [2, 2]);
+        team.change("ada", &[OPEN], 6);
+        team.approve_held(OPEN, &["It was rolled back"]);
+        assert_eq!(team.inputs(OPEN), [6, 4]);
     });
 }
 
@@ -169,11 +173,12 @@ fn check_two_upstream_estates(host: HostKind, order: &[usize]) {
         }
         team.work();
     }
+    team.approve_held(OPEN, &[DECLINED_UPSTREAM]);
     assert_eq!(team.inputs(OPEN), [2, 3], "{order:?}");
 }
 
 #[test]
-fn a_commit_is_applied_as_soon_as_both_upstream_estates_have_it() {
+fn a_block_ends_once_both_upstream_estates_succeed() {
     // GitLab's webhooks start a run for every estate.
     for (host, a, b) in
         [(HostKind::GitLab, GUARDED, REVIEWED), (HostKind::GitHub, REVIEWED, GUARDED)]
@@ -206,7 +211,10 @@ fn the_state_of_an_upstream_estate_counts_and_not_its_last_run_of_the_commit() {
             team.clock.advance(60);
             team.push_own("ada", team.with(REVIEWED, 1, 4));
             team.approve_only();
-            assert_eq!(team.inputs(OPEN), [2, if is_rolled_back { 2 } else { 3 }]);
+            let run = team.check_held(OPEN, &["In reviewed, upstream, a person rejected"]);
+            assert_eq!(team.text(&run).contains("In guarded, upstream"), is_rolled_back);
+            team.approve_only();
+            assert_eq!(team.inputs(OPEN), [2, 3]);
         });
     }
 }
@@ -231,26 +239,26 @@ fn a_change_of_a_file_that_no_plan_has_read_yet_waits_for_its_upstream_estate() 
             team.push_own("ada", team.with(estate, 1, 5));
             team.approve_only();
         }
+        team.approve_held(OPEN, &[DECLINED_UPSTREAM]);
         assert_eq!(team.inputs(OPEN), [2, 4]);
     });
 }
 
 #[test]
-fn without_paths_only_a_push_to_its_own_files_overrules_the_block_of_an_estate() {
-    for released_by in [GUARDED, OPEN] {
-        scenario(|team| {
-            let settings = team.oracle.setup.settings(team.names);
-            team.upload(&settings.replace("paths = ['open']", ""));
-            team.change("ada", &[OPEN], 3);
-            reject_change(team, &[GUARDED, OPEN], 4);
-            team.push_own("bob", team.with(REVIEWED, 1, 5));
-            assert_eq!(team.inputs(OPEN), [3, 2]);
-            team.push_own("ada", team.with(released_by, 1, 6));
-            if released_by == GUARDED {
-                assert!(team.approve(&team.waiting_of(GUARDED), APPROVER));
-                team.work();
-            }
-            assert_eq!(team.inputs(OPEN), team.tree()[OPEN]);
-        });
-    }
+fn without_paths_no_push_lifts_a_block() {
+    scenario(|team| {
+        let settings = team.oracle.setup.settings(team.names);
+        team.upload(&settings.replace("paths = ['open']", ""));
+        team.change("ada", &[OPEN], 3);
+        reject_change(team, &[GUARDED, OPEN], 4);
+        for estate in [REVIEWED, OPEN] {
+            team.push_own("bob", team.with(estate, 1, 5));
+            team.check_blocked(OPEN);
+        }
+        team.push_own("ada", team.with(GUARDED, 1, 6));
+        assert!(team.approve(&team.waiting_of(GUARDED), APPROVER));
+        team.work();
+        team.approve_held(OPEN, &[DECLINED_UPSTREAM]);
+        assert_eq!(team.inputs(OPEN), [4, 5]);
+    });
 }

@@ -14,24 +14,18 @@ pub(super) type Input = (usize, u64);
 pub(super) struct Contents {
     /// Every input that a full apply has set.
     pub(super) applied_inputs: BTreeSet<Input>,
-    /// The commits that were applied by a plan with changes.
-    pub(super) applied_commits: BTreeSet<usize>,
-    /// The inputs that a rollback has undone, until they are applied again.
-    pub(super) undone: BTreeSet<Input>,
     /// Whether it was destroyed, even in part, and has applied nothing since.
     pub(super) is_destroyed: bool,
-    /// If the last apply was a rollback, the inputs that the branch had then.
+    /// If a rollback has led to its applied commit, the inputs that the branch had then.
     rolled_back_from: Option<Inputs>,
     /// Whether it was renamed, and has applied nothing since.
     pub(super) is_renamed: bool,
-    /// The commit of its first apply after a rename, which has created everything anew.
-    pub(super) recreated_at: usize,
 }
 
 /// What the estates upstream and in earlier stages can explain.
 #[derive(Clone, Copy)]
 pub(in super::super) struct Upstream {
-    /// One of them is behind, or was stopped.
+    /// One of them is behind.
     pub(in super::super) may_be_blocked: bool,
     /// One of them waits for an approval.
     pub(in super::super) may_wait: bool,
@@ -63,7 +57,6 @@ impl Oracle {
     pub(super) fn record_inputs(&mut self, run: &Run) {
         let new = inputs(&self.host.lock().git, run.commit, run.estate);
         let contents = &mut self.estates[run.estate].contents;
-        contents.undone = &contents.undone - &new;
         contents.applied_inputs.extend(new);
         contents.is_destroyed = false;
     }
@@ -74,15 +67,12 @@ impl Oracle {
         let git = &self.host.lock().git;
         let history = &mut self.estates[run.estate];
         let contents = &mut history.contents;
-        let new = inputs(git, run.commit, run.estate);
         if is_rollback {
-            contents.undone.extend(&inputs(git, history.applied, run.estate) - &new);
+            contents.rolled_back_from = Some(git.tree(git.head)[run.estate]);
+        } else if run.commit != history.applied {
+            contents.rolled_back_from = None;
         }
-        contents.rolled_back_from = is_rollback.then(|| git.tree(git.head)[run.estate]);
-        contents.applied_commits.insert(run.commit);
-        if std::mem::take(&mut contents.is_renamed) {
-            contents.recreated_at = run.commit;
-        }
+        contents.is_renamed = false;
     }
 
     /// Asserts that only a person lets a renamed estate create its objects again.
@@ -96,11 +86,15 @@ impl Oracle {
     }
 
     /// Asserts, when all is quiet, that a run waits for an approval only with the content of the
-    /// head, unless a person has asked for it.
+    /// head, unless a person has asked for it, or it brings outputs to a rolled-back estate.
     pub(in super::super) fn check_waiting(&self, run: &Run) {
         let git = &self.host.lock().git;
         let is_current = git.tree(run.commit)[run.estate] == git.tree(git.head)[run.estate];
-        assert!(is_current || run.is_requested, "an outdated run still waits: {run:?}");
+        let is_for_outputs = self.is_at_applied_commit(run) && self.may_be_held(run.estate);
+        assert!(
+            is_current || run.is_requested || is_for_outputs,
+            "an outdated run still waits: {run:?}"
+        );
     }
 
     /// Asserts that the estate has the content of the head, or is shown as behind with a run that

@@ -1,6 +1,7 @@
 //! Only a person ends what a person has decided, and an estate is not held without a reason.
 
 use super::super::git::Inputs;
+use super::earlier::Problem;
 use super::{Moment, Oracle, Run};
 use std::collections::BTreeSet;
 
@@ -20,6 +21,8 @@ pub(super) struct Holds {
     decision: Option<Decision>,
     /// The last event that may have placed a hold, unless that hold is sure to have ended.
     possible_since: Option<Moment>,
+    /// The same for a hold that an estate before this one may have caused.
+    inherited_since: Option<Moment>,
     /// The start of the last run that has applied the head, or has found nothing to do there.
     head_settled: Moment,
 }
@@ -42,17 +45,33 @@ impl Oracle {
         self.estates[estate].holds.possible_since.is_some()
     }
 
+    pub(super) fn allow_inherited_hold(&mut self, estate: usize) {
+        self.estates[estate].holds.inherited_since = Some(self.tick());
+    }
+
+    pub(super) fn may_inherit_hold(&self, estate: usize) -> bool {
+        self.estates[estate].holds.inherited_since.is_some()
+    }
+
+    /// Whether another run has caused one of the commit that its estate already has.
+    pub(super) fn is_at_applied_commit(&self, run: &Run) -> bool {
+        run.has_cause && run.commit == self.estates[run.estate].applied
+    }
+
     /// Every execution waits or has ended, so the deployment has recorded the end of each hold.
     pub(in super::super) fn rested(&mut self) {
         for holds in self.estates.iter_mut().map(|history| &mut history.holds) {
             let settled = holds.head_settled;
             holds.possible_since.take_if(|since| *since < settled);
+            holds.inherited_since.take_if(|since| *since < settled);
         }
     }
 
     /// A person has rejected, cancelled or stopped a run.
     pub(super) fn declined(&mut self, run: &Run, verb: &'static str) {
         self.allow_hold(run.estate);
+        let made = self.now;
+        self.set_back(run, Problem::Declined);
         let git = &self.host.lock().git;
         let history = &mut self.estates[run.estate];
         let applies_branch = run.is_full
@@ -61,8 +80,7 @@ impl Oracle {
             && !git.contains(history.applied, run.commit);
         if applies_branch {
             let heads = [run.commit, git.head].map(|commit| git.tree(commit)[run.estate]).into();
-            history.holds.decision =
-                Some(Decision { verb, made: self.now, effective: self.now, heads });
+            history.holds.decision = Some(Decision { verb, made, effective: made, heads });
         }
     }
 
@@ -98,11 +116,12 @@ impl Oracle {
     pub(super) fn end_hold(&mut self, run: &Run) {
         let git = &self.host.lock().git;
         let history = &self.runs[&run.id];
+        let follows_branch = !run.is_requested && !self.is_at_applied_commit(run);
         let holds = &mut self.estates[run.estate].holds;
         holds.decision.take_if(|decision| {
-            // An automatic run is at the last head that the deployment knows.
+            // A run that follows the branch is at the last head that the deployment knows.
             let is_later = history.admitted.max(history.approved) > decision.effective;
-            (is_later && !run.is_requested)
+            (is_later && follows_branch)
                 || decision.heads.contains(&git.tree(run.commit)[run.estate])
         });
         if run.commit == git.head {

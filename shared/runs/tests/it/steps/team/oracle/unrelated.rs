@@ -2,7 +2,10 @@
 
 use super::super::git::{GUARDED, Git, Person};
 use super::super::host::Hosted;
+use super::earlier::Problem;
 use super::{Oracle, Run};
+use run_model::codes::{BLOCKED, SUPERSEDED};
+use run_model::reference::Outcome;
 use std::collections::BTreeSet;
 
 /// In a longer stretch of commits, the deployment tells only the newest apart.
@@ -22,7 +25,7 @@ pub(super) struct Knowledge {
 }
 
 impl Knowledge {
-    fn may_affect(&self, git: &Git, estate: usize, commit: usize) -> bool {
+    pub(super) fn may_affect(&self, git: &Git, estate: usize, commit: usize) -> bool {
         git.changes(commit, estate) || self.doubtful.contains(&commit)
     }
 
@@ -35,10 +38,6 @@ impl Knowledge {
             self.doubtful.extend(git.added(before, git.head));
         }
     }
-
-    pub(super) fn is_up_to_date(&self, git: &Git, estate: usize, commit: usize) -> bool {
-        self.failed.is_none() && git.edits(estate, self.applied, commit).is_empty()
-    }
 }
 
 impl Oracle {
@@ -46,6 +45,9 @@ impl Oracle {
     pub(in super::super) fn reported(&mut self, run: &Run) {
         if !run.is_full || self.history(&run.id).admitted == 0 {
             return;
+        }
+        if let Some(undone) = self.history(&run.id).undone.take() {
+            self.set_back_undone(run, undone);
         }
         let history = &mut self.estates[run.estate];
         let knowledge = &mut history.knowledge;
@@ -57,7 +59,15 @@ impl Oracle {
     }
 
     /// A run has ended without success.
-    pub(in super::super) fn failed(&mut self, run: &Run) {
+    pub(in super::super) fn failed(&mut self, run: &Run, outcome: Outcome, code: Option<&str>) {
+        match outcome {
+            Outcome::Failed if matches!(code, Some(BLOCKED | SUPERSEDED)) => {}
+            Outcome::Failed => self.set_back(run, Problem::Failed),
+            Outcome::Rejected | Outcome::TimedOut => {
+                self.allow_later_holds(run.estate, Problem::Failed)
+            }
+            _ => {}
+        }
         let git = &self.host.lock().git;
         let knowledge = &mut self.estates[run.estate].knowledge;
         knowledge.failed = knowledge.failed.max(Some(run.commit));

@@ -19,6 +19,8 @@ impl Team {
                 self.upload_settings();
                 Some(Team::add_estate)
             }
+            7 => Some(Team::go_past_first_stage),
+            8 if has_approvals => Some(Team::reject_in_first_stage),
             10 | 11 if has_approvals => Some(Team::land_approved),
             12 => Some(Team::break_first_stage),
             13 | 18 if has_approvals => Some(Team::approve_early),
@@ -63,6 +65,18 @@ impl Team {
         let mut tree = self.with_new_inputs(&[OPEN]);
         tree[GUARDED][0] = BROKEN;
         self.push_own("ada", tree);
+    }
+
+    fn go_past_first_stage(&mut self) {
+        self.break_first_stage();
+        self.submit_head(OPEN);
+    }
+
+    /// Rejects a change of every estate in the first stage, which then applies another one.
+    fn reject_in_first_stage(&mut self) {
+        self.push_own("ada", self.with_new_inputs(&[GUARDED, REVIEWED, OPEN]));
+        self.reject(&self.waiting_of(GUARDED), APPROVER);
+        self.push_own("bob", self.with_new_input(GUARDED, 1));
     }
 
     /// Approves two stages at once. The first stage's change is one that no other estate reads from
