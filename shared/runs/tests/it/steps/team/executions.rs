@@ -1,10 +1,10 @@
 //! Invokes the functions in the order of `run.asl.json`. A function that dies or has a transient
 //! failure is invoked again, unless the host is down for longer than the state machine retries.
 
-use super::Team;
-use super::git::{position, sha};
+use super::git::position;
+use super::host::Downtime;
 use super::machine::{Next, Stage};
-use super::oracle::{Oracle, Run};
+use super::service::Service;
 use aws_config::SdkConfig;
 use engine_model::environment::clock::Clock;
 use engine_model::environment::stop::Deadline;
@@ -51,9 +51,9 @@ fn undelivered(response: Response) -> Option<Delivery> {
     response.delivery
 }
 
-impl Team {
-    /// Takes the next step of an execution that is ready. Returns whether there was one.
-    pub(super) fn step(&mut self) -> bool {
+impl Service {
+    /// Chooses an execution that is ready. Returns its name and its next step.
+    pub(super) fn choose_step(&self) -> Option<(String, Next)> {
         let mut ready = self.machine.ready();
         ready.retain(|(name, _)| self.slow.as_ref() != Some(name));
         // Time passes for a delayed message only if nothing else is left to do.
@@ -61,39 +61,42 @@ impl Team {
             Next::Deliver(delivery) => delivery.at.parse::<Timestamp>().unwrap().as_second(),
             _ => 0,
         };
-        let Some(first) = ready.iter().map(|(_, next)| due(next)).min() else { return false };
+        let first = ready.iter().map(|(_, next)| due(next)).min()?;
         self.clock.advance((first - self.clock.seconds()).max(0));
         ready.retain(|(_, next)| due(next) <= self.clock.seconds());
-        let (name, next) = ready.swap_remove(self.pick(ready.len()));
+        Some(ready.swap_remove(self.pick(ready.len())))
+    }
+
+    /// Takes an execution's step, during which the host may fail. Returns the step that follows.
+    pub(super) fn take_step(&self, name: &str, next: &Next) -> Result<Next, Failure> {
         self.clock.advance(i64::from(self.pick(4) == 0));
         let failures = if self.fails(6) { [1, LONG_OUTAGE][self.pick(2)] } else { 0 };
         let first = self.host.lock().requests + 1 + self.pick(4);
         self.host.lock().outage = first..first + failures;
-        let unfetched = self.machine.unfetched();
-        match (self.take(&name, next.clone()), next) {
-            (Ok(()), _) => {}
-            (Err(Failure::Unavailable), next) => {
+        let result = self.take(name, next.clone());
+        match &result {
+            Ok(_) => {}
+            Err(Failure::Unavailable) => {
                 self.log_event(format!("{name} has used up its retries"));
-                self.oracle.count("steps that outlast their retries");
-                self.machine.set(&name, after_catch(next));
+                self.machine.set(name, after_catch(next.clone()));
             }
-            (Err(_), next) => self.machine.set(&name, next),
+            Err(Failure::Retried) => self.machine.set(name, next.clone()),
         }
-        self.oracle.stepped(&name, &unfetched, &self.machine.unfetched());
         if failures > 0 && self.host.lock().requests >= first {
             self.log_event(format!("the host has failed up to {failures} requests of {name}"));
         }
-        self.oracle.check_statuses();
-        true
+        result
     }
 
     /// Takes a step, and sets the execution's next one.
-    fn take(&mut self, name: &str, next: Next) -> Result<(), Failure> {
+    fn take(&self, name: &str, next: Next) -> Result<Next, Failure> {
         let next = match next {
             Next::Run(run, Stage::Wait) => {
                 // The function may wake the execution before it returns.
-                self.machine.set(name, Next::Run(run.clone(), Stage::WaitingForRun));
-                return self.order("wait", &run).map(drop);
+                let waiting = Next::Run(run.clone(), Stage::WaitingForRun);
+                self.machine.set(name, waiting.clone());
+                self.order("wait", &run)?;
+                return Ok(waiting);
             }
             Next::Run(run, Stage::FollowUp) => {
                 if run.mode != Mode::Plan {
@@ -116,8 +119,8 @@ impl Team {
             }
             Next::Nothing => Next::Nothing,
         };
-        self.machine.set(name, next);
-        Ok(())
+        self.machine.set(name, next.clone());
+        Ok(next)
     }
 
     fn attempt<T>(
@@ -138,11 +141,12 @@ impl Team {
             function(&hosts).await
         };
         let result = self.invoke(name, subject, function).ok_or(Failure::Retried)?;
-        let is_down = self.host.lock().downtime.is_some();
-        result.map_err(|error| match error {
-            error if !error.is_retryable() => panic!("{name} of {subject}: {error}"),
-            _ if is_down => Failure::Unavailable,
-            _ => Failure::Retried,
+        let downtime = self.host.lock().downtime;
+        result.map_err(|error| match downtime {
+            Some(Downtime::BadCredentials) => Failure::Unavailable,
+            _ if !error.is_retryable() => panic!("{name} of {subject}: {error}"),
+            Some(_) => Failure::Unavailable,
+            None => Failure::Retried,
         })
     }
 
@@ -169,14 +173,7 @@ impl Team {
     }
 
     /// Runs one step of a run. Returns the next stage.
-    fn run_step(
-        &mut self,
-        run: RunReference,
-        stage: Stage,
-    ) -> Result<(RunReference, Stage), Failure> {
-        if matches!(stage, Stage::Render(_)) && run.mode == Mode::Deploy {
-            self.observe(&run, Oracle::rendering);
-        }
+    fn run_step(&self, run: RunReference, stage: Stage) -> Result<(RunReference, Stage), Failure> {
         let name = run.run.to_string();
         let next = match stage {
             Stage::Check => match self.order("check", &run)? {
@@ -186,18 +183,13 @@ impl Team {
                     Stage::Report(Outcome::Failed, Some(code))
                 }
                 _ if run.mode == Mode::Plan => Stage::Preview,
-                _ => {
-                    self.observe(&run, Oracle::admitted);
-                    Stage::Plan
-                }
+                _ => Stage::Plan,
             },
             Stage::PlanEarly => {
                 let invocation = PlanInvocation { run: run.clone(), early: true };
                 let runner = self.runner();
                 let plan = plan_early_or_finally(&self.scene.environment, invocation, &runner);
                 let response = json!(self.attempt("early plan", &name, async |_| plan.await)?);
-                let now = self.clock.seconds();
-                self.observe(&run, |oracle, run| oracle.planned_early(run, now));
                 Stage::RenderEarly(response)
             }
             Stage::RenderEarly(response) => {
@@ -219,14 +211,6 @@ impl Team {
             }
         };
         Ok((run, next))
-    }
-
-    /// Reports an event of a run to the oracle, unless the run's estate was removed.
-    fn observe(&mut self, run: &RunReference, event: impl FnOnce(&mut Oracle, &Run)) {
-        if self.is_deployed(run) {
-            let run = self.describe(run);
-            event(&mut self.oracle, &run);
-        }
     }
 
     pub(super) fn runner(&self) -> Runner {
@@ -268,42 +252,17 @@ impl Team {
     }
 
     /// The stage that follows from a step's response.
-    fn after(
-        &mut self,
-        run: &RunReference,
-        stage: &Stage,
-        answer: &Answer,
-    ) -> (RunReference, Stage) {
+    fn after(&self, run: &RunReference, stage: &Stage, answer: &Answer) -> (RunReference, Stage) {
         let next = match (stage, answer) {
-            (Stage::Fetch, Answer::Success { .. }) if run.mode == Mode::Plan => Stage::Check,
-            (Stage::Fetch, Answer::Success { .. }) => {
-                self.observe(run, Oracle::fetched);
-                Stage::Check
-            }
+            (Stage::Fetch, Answer::Success { .. }) => Stage::Check,
             (Stage::Plan, Answer::Success { .. } | Answer::ApprovalRequired { .. }) => {
-                self.observe(run, Oracle::planned);
                 return (run.clone(), Stage::Render(json!(answer)));
-            }
-            (Stage::Plan, Answer::NothingToDo { .. }) => {
-                self.observe(run, Oracle::unchanged);
-                Stage::Report(Outcome::Planned, None)
             }
             (Stage::Plan | Stage::Render(_), Answer::Continue { .. }) => Stage::Check,
             (Stage::Render(_), Answer::Success { .. }) => Stage::Validate,
             (Stage::Validate, Answer::Success { .. }) => Stage::Apply,
-            (Stage::Apply, Answer::Success { .. }) => {
-                if run.mode == Mode::Apply {
-                    self.oracle.applied_saved_plan(&self.describe(run));
-                } else if self.is_deployed(run) && run.mode == Mode::Deploy {
-                    self.check_applied(run);
-                }
-                Stage::Report(Outcome::Applied, None)
-            }
-            (_, Answer::ApprovalRequired { .. }) => {
-                let now = self.clock.seconds();
-                self.observe(run, |oracle, run| oracle.presenting(run, now));
-                Stage::Report(Outcome::Waiting, None)
-            }
+            (Stage::Apply, Answer::Success { .. }) => Stage::Report(Outcome::Applied, None),
+            (_, Answer::ApprovalRequired { .. }) => Stage::Report(Outcome::Waiting, None),
             (_, Answer::NothingToDo { .. }) => Stage::Report(Outcome::Planned, None),
             (_, Answer::Rejected { code, .. }) => {
                 Stage::Report(Outcome::Rejected, Some(code.clone()))
@@ -319,22 +278,8 @@ impl Team {
         (answer.run().clone(), next)
     }
 
-    fn check_applied(&mut self, run: &RunReference) {
-        let applied = self.describe(run);
-        let list = self.get("/runs", applied.estate);
-        let shown = list["runs"]
-            .as_array()
-            .unwrap()
-            .iter()
-            .find(|listed| listed["run"] == *applied.id)
-            .unwrap();
-        let commit = &shown["commit"]["sha"];
-        assert_eq!(*commit, sha(applied.commit), "the list lacks the commit of {applied:?}");
-        self.oracle.applied(&applied, !shown["rollback_of"].is_null());
-    }
-
     fn report(
-        &mut self,
+        &self,
         run: &RunReference,
         outcome: Outcome,
         code: Option<String>,
@@ -344,11 +289,6 @@ impl Team {
         let mode = run.mode;
         let estate = &run.estate.0;
         self.log_event(format!("{name}, {mode} of {estate} at {commit:?}: {outcome:?} {code:?}"));
-        let is_of_branch = mode == Mode::Deploy && commit.is_some();
-        let is_planned = matches!(outcome, Outcome::Waiting | Outcome::Planned | Outcome::Applied);
-        if is_of_branch && !is_planned {
-            self.observe(run, |oracle, run| oracle.failed(run, outcome, code.as_deref()));
-        }
         let waits = outcome == Outcome::Waiting;
         let payload = json!({
             "run": run, "machine": "", "outcome": outcome, "code": code,
@@ -362,14 +302,6 @@ impl Team {
             self.machine.outcome(name).filter(|stopped| waits && *stopped != outcome)
         {
             return Ok(Stage::Report(stopped, None));
-        }
-        if is_of_branch && is_planned {
-            self.observe(run, Oracle::reported);
-        }
-        let has_failed =
-            matches!(outcome, Outcome::Failed | Outcome::Declined | Outcome::Cancelled);
-        if has_failed && is_of_branch {
-            self.unsuccessful.push(run.clone());
         }
         Ok(if waits { Stage::WaitingForApproval } else { Stage::FollowUp })
     }

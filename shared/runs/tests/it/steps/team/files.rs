@@ -116,8 +116,11 @@ impl Git {
             .unwrap()
     }
 
-    /// Every commit changes the README.
+    /// Every commit changes the README, unless it has its own list of files.
     pub(super) fn files(&self, commit: usize) -> BTreeMap<String, String> {
+        if let Some(files) = &self.commits[commit].files {
+            return files.clone();
+        }
         let layout = self.layout(commit);
         let mut files = BTreeMap::from([
             ("README.md".to_owned(), commit.to_string()),

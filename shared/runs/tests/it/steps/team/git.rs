@@ -2,6 +2,7 @@
 //! are applied.
 
 use super::files::Layout;
+use std::collections::BTreeMap;
 
 pub(super) const ESTATES: [&str; 3] = ["guarded", "reviewed", "open"];
 /// The estate that needs approvals.
@@ -31,6 +32,8 @@ pub(super) struct Commit {
     pub(super) pull_request: Option<usize>,
     /// Its files, if they are not arranged like its parent's.
     pub(super) layout: Option<Layout>,
+    /// The path and content of each file, if they do not follow from `tree` and `layout`.
+    pub(super) files: Option<BTreeMap<String, String>>,
 }
 
 /// Commits are named by their positions.
@@ -69,6 +72,7 @@ impl Commit {
             co_author: None,
             pull_request: None,
             layout: None,
+            files: None,
         }
     }
 

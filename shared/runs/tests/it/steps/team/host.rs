@@ -90,6 +90,8 @@ pub(super) enum Event {
 pub(super) enum Downtime {
     ServerError,
     RateLimit,
+    /// The token has expired.
+    BadCredentials,
 }
 
 pub(super) struct Hosted {
@@ -298,6 +300,7 @@ impl Https for Host {
         Ok(match (hosted.downtime, hosted.kind) {
             (Some(Downtime::RateLimit), _) => response(429, &[("retry-after", "120")], &json!({})),
             (Some(Downtime::ServerError), _) => status(502),
+            (Some(Downtime::BadCredentials), _) => status(401),
             _ if fails => status(502),
             _ if hosted.lacks_commit_in(&request.uri().to_string()) => status(404),
             (None, HostKind::GitHub) => github::respond(&mut hosted, &request, now),

@@ -12,6 +12,7 @@ mod git;
 mod holds;
 mod host;
 mod machine;
+mod observation;
 mod oracle;
 mod outages;
 mod overtaking;
@@ -20,35 +21,28 @@ mod process;
 mod rollout_page;
 mod rollouts;
 mod scenarios;
+mod service;
 mod simulation;
 mod skipped_commits;
 mod stopping;
 mod unblocking;
 
-use super::live::LOG_INTERVAL;
-use super::{Scene, scene};
-use engine_model::environment::clock::Clock;
 use engine_model::environment::identifiers::Principal;
 use files::{Names, SHARED_DIRECTORY, estate_named};
 use git::{ESTATES, GUARDED, Inputs, OPEN, Person, REVIEWED, position};
-use host::{Event, Host, address, repository};
-use jiff::Timestamp;
-use machine::{Machine, Stage};
+use host::{Event, address, repository};
+use machine::Stage;
 use oracle::{Oracle, Run, Upstream};
-use process::Crash;
-use run_api::{Api, ApiError, ApiRequest};
+use run_api::ApiRequest;
 use run_model::author::Author;
 use run_model::deployment::HostKind;
 use run_model::order::Reason;
 use run_model::reference::RunReference;
 use run_model::state::RunState;
 use serde_json::Value;
-use std::cell::{Cell, RefCell};
+use service::{Faults, Service};
 use std::collections::BTreeMap;
-use std::pin::Pin;
-use std::sync::Arc;
-use std::time::Duration;
-use test_environment::SetClock;
+use std::ops::{Deref, DerefMut};
 
 /// The people who write, push, merge, review and approve.
 const DEVELOPERS: [Person; 3] = ["ada", "bob", "carol"];
@@ -63,16 +57,6 @@ const BYSTANDER: Person = "dan";
 const PEOPLE: [Person; 7] = ["ada", "bob", "carol", BYSTANDER, MERGER, APPROVER, PLANNER];
 /// In an unoptimized build, a step needs more stack than a test thread has.
 const STACK: usize = 16 << 20;
-
-#[derive(Clone, Copy, PartialEq)]
-enum Faults {
-    None,
-    /// Webhooks are lost, the host fails and functions die, at random.
-    Random,
-    /// Every function dies after its first write, its retry after the second, and so on until it
-    /// finishes.
-    EveryWrite,
-}
 
 /// The stages of a rollout. `own_approval` says whether each stage after the first needs its own
 /// approval.
@@ -159,42 +143,10 @@ impl Setup {
     }
 }
 
-/// A clock that skips pauses, and on which no time limit is reached.
-struct PatientClock(Arc<SetClock>);
-
-impl Clock for PatientClock {
-    fn now(&self) -> Timestamp {
-        self.0.now()
-    }
-    fn elapsed(&self) -> Duration {
-        self.0.elapsed()
-    }
-    fn sleep(&self, duration: Duration) -> Pin<Box<dyn Future<Output = ()> + Send>> {
-        let clock = self.0.clone();
-        Box::pin(async move {
-            if duration > Duration::from_mins(5) {
-                std::future::pending::<()>().await;
-            }
-            // A step's live log would otherwise read and write in every turn.
-            let turns = if duration == LOG_INTERVAL { 200 } else { 1 };
-            for _ in 0..turns {
-                tokio::task::yield_now().await;
-            }
-            clock.advance(duration.as_secs().try_into().unwrap());
-        })
-    }
-}
-
+/// A service with three estates, the people who use it, and the oracle that watches both.
 struct Team {
-    scene: Scene,
-    clock: Arc<SetClock>,
-    host: Arc<Host>,
-    machine: Arc<Machine>,
+    service: Service,
     oracle: Oracle,
-    random: Cell<u64>,
-    faults: Faults,
-    /// An execution that takes no step for now.
-    slow: Option<String>,
     /// The host's events, each of which can be delivered any number of times.
     events: Vec<(Event, ApiRequest)>,
     /// The names of the estates in the deployment's settings.
@@ -204,10 +156,20 @@ struct Team {
     /// The runs that people have started as retries, each with the requester of the run that it
     /// repeats.
     retries: BTreeMap<String, Option<Person>>,
-    /// How often each function has died, by its name and subject.
-    crashes: RefCell<BTreeMap<(&'static str, String), usize>>,
-    /// The events so far, which are printed if the test fails.
-    log: RefCell<Vec<String>>,
+}
+
+impl Deref for Team {
+    type Target = Service;
+
+    fn deref(&self) -> &Service {
+        &self.service
+    }
+}
+
+impl DerefMut for Team {
+    fn deref_mut(&mut self) -> &mut Service {
+        &mut self.service
+    }
 }
 
 impl Team {
@@ -234,26 +196,15 @@ impl Team {
     }
 
     fn with_setup(seed: u64, setup: Setup) -> Team {
-        let mut scene = scene("");
-        let clock = Arc::new(SetClock::at(1_000_000));
-        scene.environment.clock = Arc::new(PatientClock(clock.clone()));
-        let host = Arc::new(Host::new(setup.host, clock.clone()));
-        host.lock().git.has_shared_directory = setup.has_shared_directory;
+        let service = Service::new(seed, setup.host);
+        service.host.lock().git.has_shared_directory = setup.has_shared_directory;
         let team = Team {
-            scene,
-            clock,
-            oracle: Oracle::new(host.clone(), setup),
-            host,
-            machine: Arc::default(),
-            random: Cell::new(seed),
-            faults: Faults::None,
-            slow: None,
+            oracle: Oracle::new(service.host.clone(), setup),
+            service,
             events: Vec::new(),
             names: Names::default(),
             unsuccessful: Vec::new(),
             retries: BTreeMap::new(),
-            crashes: RefCell::default(),
-            log: RefCell::default(),
         };
         team.upload_settings();
         team
@@ -263,77 +214,11 @@ impl Team {
         self.upload(&self.oracle.setup.settings(self.names));
     }
 
-    fn upload(&self, settings: &str) {
-        std::fs::write(self.scene.folder.path().join("deployment"), settings).unwrap();
-        process::run(self.scene.settle_in());
-    }
-
     /// Pushes and applies the inputs `[2, 2]`.
     fn deploy(&mut self) {
         let push = self.push("ada", "ada", [[2; 2]; 3]);
         self.deliver(push);
         self.settle();
-    }
-
-    /// A number below `end`, from a linear congruential generator.
-    fn pick(&self, end: usize) -> usize {
-        let next = self.random.get().wrapping_mul(6_364_136_223_846_793_005);
-        self.random.set(next.wrapping_add(1_442_695_040_888_963_407));
-        usize::try_from(self.random.get() >> 33).unwrap() % end
-    }
-
-    fn fails(&self, one_in: usize) -> bool {
-        self.faults == Faults::Random && self.pick(one_in) == 0
-    }
-
-    fn log_event(&self, line: String) {
-        self.log.borrow_mut().push(format!("{} {line}", self.clock.seconds()));
-    }
-
-    /// Invokes a function. `None` if it dies.
-    fn invoke<T>(
-        &self,
-        name: &'static str,
-        subject: &str,
-        function: impl Future<Output = T>,
-    ) -> Option<T> {
-        let key = (name, subject.to_owned());
-        let crash = match self.faults {
-            Faults::EveryWrite => {
-                Crash { writes: 1 + self.crashes.borrow().get(&key).unwrap_or(&0), turns: 0 }
-            }
-            _ if self.fails(3) => {
-                let most = if name == "apply" { 32 } else { 16 };
-                Crash { writes: 1 + self.pick(1 + self.pick(most)), turns: self.pick(3) }
-            }
-            _ => return Some(process::run(function)),
-        };
-        let output = process::run_until(crash, self.scene.folder.path(), function);
-        if output.is_none() {
-            self.log_event(format!("{name} of {subject} dies: {crash:?}"));
-            *self.crashes.borrow_mut().entry(key).or_default() += 1;
-        }
-        output
-    }
-
-    async fn api(&self) -> Api<'_> {
-        Api::open(&self.scene.environment, &*self.machine, &*self.machine).await.unwrap()
-    }
-
-    async fn answer(&self, request: &ApiRequest) -> Result<Value, ApiError> {
-        Ok(serde_json::from_str(&self.api().await.handle(request).await?.body).unwrap())
-    }
-
-    /// Sends a POST request to the API. Returns `None` if the `api` function dies.
-    fn post(&self, person: Person, path: &str, body: &Value) -> Option<Result<Value, ApiError>> {
-        let request = ApiRequest {
-            method: "POST".into(),
-            path: path.into(),
-            body: body.to_string().into(),
-            principal: Some(Principal::from_stored(person)),
-            ..ApiRequest::default()
-        };
-        self.invoke("api", path, self.answer(&request))
     }
 
     fn get(&self, path: &str, estate: usize) -> Value {
@@ -367,14 +252,6 @@ impl Team {
         let shown =
             self.get(&format!("/estates/{}/outputs", self.names.for_estate(estate)), estate);
         [0, 1].map(|output| shown["outputs"][output]["value"].as_u64().unwrap())
-    }
-
-    fn state(&self, run: &RunReference) -> RunState {
-        let read = async {
-            let states = self.scene.environment.run_states().await.unwrap();
-            states.read_verified(&run.estate, &run.run).await
-        };
-        process::run(read).unwrap()
     }
 
     /// Whether the deployment's settings still have a run's estate.
@@ -417,23 +294,6 @@ impl Team {
                 (principal.and(requester), is_requested && cause.reason == Reason::Stale)
             }
         }
-    }
-
-    fn waiting(&self) -> Vec<RunReference> {
-        self.machine.at(&Stage::WaitingForApproval)
-    }
-
-    /// Triggers the scheduled comparison of each branch with its estates' applied commits.
-    fn schedule(&self) {
-        self.clock.advance(1);
-        let occasion = self.clock.seconds().to_string();
-        process::run(async { self.api().await.reconcile(&occasion).await }).unwrap();
-    }
-
-    /// Completes the interrupted requests, as a server does when it starts.
-    fn restart(&self) {
-        process::run(async { self.api().await.finish_all().await }).unwrap();
-        self.schedule();
     }
 
     /// Runs every execution until it waits or ends.

@@ -38,7 +38,7 @@ impl Team {
     }
 
     pub(super) fn commit(&self, commit: Commit) -> usize {
-        let Commit { parent, tree, author, co_author, pull_request, layout } = commit;
+        let Commit { parent, tree, author, co_author, pull_request, layout, .. } = commit;
         let added = self.host.lock().git.add(commit);
         self.log_event(format!(
             "commit {added} after {parent:?}: {tree:?} by {author}, {co_author:?}, #{pull_request:?}, {layout:?}"
