@@ -1,0 +1,68 @@
+//! When a person must not be asked.
+
+use super::super::content::Push;
+use super::super::variant::{PRODUCTION, STAGING};
+use super::{Ending, Oracle, Run, Violation};
+
+/// What could justify an approval in an estate that requires none.
+#[derive(Default)]
+pub(super) struct Excuses {
+    /// Whether a person has declined a run, rolled back or frozen an estate.
+    pub(super) has_intervention: bool,
+    /// Whether a run in staging has not succeeded, and its pushes may concern production.
+    has_trouble_in_staging: bool,
+    /// Whether one has failed whose pushes do not.
+    has_failure_of_staging_alone: bool,
+    /// The head when every estate was last seen to be up to date.
+    pub(super) settled: Push,
+}
+
+impl Oracle {
+    pub(super) fn changes_production(&self, commit: Push) -> bool {
+        self.estates
+            .keys()
+            .any(|estate| estate.stage == PRODUCTION && self.differs(*estate, commit - 1, commit))
+    }
+
+    pub(super) fn note_trouble_in_staging(&mut self, ending: Ending) {
+        let mut unsettled = self.excuses.settled + 1..=self.head();
+        if ending == Ending::NotFetched || unsettled.any(|commit| self.changes_production(commit)) {
+            self.excuses.has_trouble_in_staging = true;
+        } else if ending == Ending::Failed {
+            self.excuses.has_failure_of_staging_alone = true;
+        }
+    }
+
+    /// An outage counts as a failure in staging, even if it ends no run.
+    pub(in super::super) fn host_failed(&mut self) {
+        self.excuses.has_trouble_in_staging = true;
+    }
+
+    /// A run has planned, and waits for an approval or applies without one.
+    pub(in super::super) fn check_gate(&mut self, run: &Run, waits: bool) {
+        if self.variant.with_approvals.contains(&run.estate) || self.excuses.has_intervention {
+            return;
+        }
+        if run.estate.stage != STAGING {
+            // A request may be ahead of staging.
+            if self.excuses.has_trouble_in_staging || self.is_requested(run) {
+                return;
+            }
+            if self.excuses.has_failure_of_staging_alone {
+                self.count("runs in production after a failure of staging alone");
+            }
+        }
+        if self.setback(run.estate) == Some(Ending::Blocked) {
+            self.count("blocked estates that need no person");
+        }
+        if waits {
+            self.report(Violation::NeedlessApproval, format!("{run:?} waits for an approval"));
+        }
+    }
+
+    pub(in super::super) fn needs_override(&mut self, run: &Run, warning: &str) {
+        if !self.is_requested(run) && !self.is_rollback(run) {
+            self.report(Violation::NeedlessOverride, format!("{run:?} is automatic: {warning:?}"));
+        }
+    }
+}
