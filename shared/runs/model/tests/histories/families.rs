@@ -1,7 +1,8 @@
-//! The histories that are searched. A family with fewer actions goes deeper.
+//! The histories of two stages with one estate each. A family with fewer actions goes deeper.
 
+use crate::layout::{Estate::*, TWO_STAGES};
 use crate::oracle::Violation;
-use crate::repository::{Edit::*, File::*, Stage::*};
+use crate::repository::{Edit::*, File::*};
 use crate::search::Family;
 use crate::service::{Action, Action::*, Fault, Mishap::*, Phase::*};
 
@@ -15,6 +16,7 @@ const README: Action = Push(Change(&[Readme]));
 const REVERT: Action = Push(Revert(&[]));
 
 const EVERYTHING: Family = Family {
+    layout: TWO_STAGES,
     approvals: &[],
     opening: &[SHARED],
     actions: &[
@@ -40,6 +42,7 @@ const EVERYTHING: Family = Family {
         With(&SHARED, Staging, FailedApply),
         With(&SHARED, Production, FailedApply),
         With(&SHARED, Staging, OutageIn(Plan)),
+        With(&SHARED, Staging, FailedFetch),
         With(&SHARED, Staging, Slow(Fetch)),
         With(&SHARED, Staging, Slow(Apply)),
         With(&SHARED, Production, Slow(Plan)),
@@ -48,6 +51,7 @@ const EVERYTHING: Family = Family {
         Approve(Staging),
         Approve(Production),
         Reject(Staging),
+        Expire(Staging),
         Cancel(Staging),
         Cancel(Production),
         Stop(Staging),
@@ -55,6 +59,7 @@ const EVERYTHING: Family = Family {
         Retry(Production),
         Submit(Staging),
         Submit(Production),
+        SubmitCommit(Staging, 1),
         RollBack(Staging),
         RollBack(Production),
         Destroy(Staging),
@@ -64,6 +69,7 @@ const EVERYTHING: Family = Family {
 };
 
 const DECISIONS: Family = Family {
+    layout: TWO_STAGES,
     approvals: &[],
     opening: &[STAGING],
     actions: &[
@@ -84,6 +90,7 @@ const DECISIONS: Family = Family {
 };
 
 const IN_FLIGHT: Family = Family {
+    layout: TWO_STAGES,
     approvals: &[],
     opening: &[],
     actions: &[
@@ -103,6 +110,7 @@ const IN_FLIGHT: Family = Family {
 
 /// Plans that change different objects do not make each other stale.
 const WAITING_PLANS: Family = Family {
+    layout: TWO_STAGES,
     approvals: &[Staging],
     opening: &[SHARED, Approve(Staging), STAGING],
     actions: &[
@@ -121,6 +129,7 @@ const WAITING_PLANS: Family = Family {
 };
 
 const MISSED_PUSHES: Family = Family {
+    layout: TWO_STAGES,
     approvals: &[],
     opening: &[],
     actions: &[
@@ -138,7 +147,47 @@ const MISSED_PUSHES: Family = Family {
     depth: 3,
 };
 
+/// Staging's first run still waits when the next push arrives.
+const SUPERSEDED_PUSHES: Family = Family {
+    layout: TWO_STAGES,
+    approvals: &[Staging],
+    opening: &[BOTH],
+    actions: &[
+        SHARED,
+        STAGING,
+        PRODUCTION,
+        Push(RevertOnly(StagingVars, &[])),
+        Push(RevertOnly(StagingVars, &[Comment])),
+        Approve(Staging),
+        Approve(Production),
+        Expire(Staging),
+        Submit(Production),
+        SubmitCommit(Staging, 1),
+    ],
+    depth: 3,
+};
+
+const HOST_ERRORS: Family = Family {
+    layout: TWO_STAGES,
+    approvals: &[],
+    opening: &[],
+    actions: &[
+        With(&BOTH, Staging, FailedFetch),
+        With(&BOTH, Staging, OutageIn(Fetch)),
+        With(&BOTH, Production, FailedFetch),
+        With(&STAGING, Staging, FailedFetch),
+        STAGING,
+        PRODUCTION,
+        README,
+        Check,
+        Retry(Staging),
+        Submit(Production),
+    ],
+    depth: 3,
+};
+
 const ROLLBACKS: Family = Family {
+    layout: TWO_STAGES,
     approvals: &[Production],
     opening: &[BOTH, RollBack(Staging)],
     actions: &[
@@ -157,6 +206,7 @@ const ROLLBACKS: Family = Family {
 };
 
 const APPROVALS: Family = Family {
+    layout: TWO_STAGES,
     approvals: &[Staging, Production],
     opening: &[BOTH],
     actions: &[
@@ -173,6 +223,7 @@ const APPROVALS: Family = Family {
 };
 
 const USED_FILES: Family = Family {
+    layout: TWO_STAGES,
     approvals: &[],
     opening: &[],
     actions: &[
@@ -191,6 +242,7 @@ const USED_FILES: Family = Family {
 };
 
 const DELIVERIES: Family = Family {
+    layout: TWO_STAGES,
     approvals: &[],
     opening: &[],
     actions: &[
@@ -208,6 +260,7 @@ const DELIVERIES: Family = Family {
 };
 
 const FORCE_PUSHES: Family = Family {
+    layout: TWO_STAGES,
     approvals: &[],
     opening: &[SHARED],
     actions: &[
@@ -296,20 +349,36 @@ fn force_pushes_with_approvals() {
 }
 
 #[test]
+fn superseded_pushes() {
+    SUPERSEDED_PUSHES.check();
+}
+
+/// A reset to the fix for staging does not make it a fix for production.
+#[test]
+fn superseded_pushes_after_a_reset() {
+    let opening = &[BOTH, STAGING, SHARED, Push(Reset)];
+    Family { opening, depth: 1, ..SUPERSEDED_PUSHES }.check();
+}
+
+#[test]
+fn host_errors() {
+    HOST_ERRORS.check();
+}
+
+#[test]
 fn planted_faults_are_found() {
-    for (fault, family, violation) in [
-        (Fault::CancellationIsFailure, Family { depth: 3, ..IN_FLIGHT }, Violation::UndoesDecision),
-        (Fault::EmptyPlanIsApply, Family { depth: 2, ..MISSED_PUSHES }, Violation::SkipsStage),
-        (
-            Fault::FailedPlanIsComplete,
-            Family { depth: 2, opening: &[SWITCH], ..USED_FILES },
-            Violation::SilentlyBehind,
-        ),
-        (Fault::EachCommitIsPush, Family { depth: 1, ..DELIVERIES }, Violation::NeedlessOverride),
-    ] {
-        let violations = family.search(Some(fault));
-        assert!(violations.contains_key(&violation), "{fault:?}: {violations:?}");
+    Family { depth: 3, ..IN_FLIGHT }.finds(Fault::CancellationIsFailure, Violation::UndoesDecision);
+    Family { depth: 1, ..SUPERSEDED_PUSHES }.finds(Fault::EmptyPlanIsApply, Violation::SkipsStage);
+    Family { depth: 2, opening: &[Push(Change(&[StagingSwitch, ProductionSwitch]))], ..USED_FILES }
+        .finds(Fault::FailedPlanIsComplete, Violation::SilentlyBehind);
+    Family { depth: 1, ..DELIVERIES }.finds(Fault::EachCommitIsPush, Violation::NeedlessHold);
+    Family {
+        opening: &[With(&STAGING, Staging, FailedPlan)],
+        actions: &[SubmitCommit(Staging, 0), SHARED],
+        depth: 2,
+        ..DECISIONS
     }
+    .finds(Fault::EmptyRollbackHoldsNothing, Violation::UndoesDecision);
 }
 
 /// Each of these has shown a fault in a deeper search.
@@ -317,6 +386,7 @@ fn planted_faults_are_found() {
 fn histories_beyond_the_depth_of_the_gate() {
     const SLOW_SUBMIT: Action = With(&Submit(Staging), Staging, Slow(Plan));
     const SLOW_PUSH: Action = With(&SHARED, Staging, Slow(Fetch));
+    const LOST_PUSH: Action = Unreported(Change(&[StagingVars, ProductionVars]));
     const HISTORIES: &[&[Action]] = &[
         &[SHARED, SLOW_PUSH, Unreported(Reset), Resume(Staging), Approve(Production)],
         &[SLOW_SUBMIT, SLOW_PUSH, Cancel(Staging), Resume(Staging), SHARED],
@@ -328,6 +398,10 @@ fn histories_beyond_the_depth_of_the_gate() {
             Unreported(Revert(&[])),
             Deliver,
         ],
+        &[SHARED, With(&BOTH, Staging, FailedPlan), RollBack(Staging)],
+        &[LOST_PUSH, LOST_PUSH, With(&SHARED, Staging, OutageIn(Fetch))],
+        &[With(&SHARED, Staging, Slow(Plan)), LOST_PUSH, With(&SHARED, Staging, FailedFetch)],
+        &[With(&SHARED, Staging, OutageIn(Plan)), With(&SHARED, Staging, FailedFetch), Push(Reset)],
     ];
     for opening in HISTORIES {
         Family { approvals: &[Production], opening, depth: 1, ..EVERYTHING }.check();
@@ -338,6 +412,7 @@ fn histories_beyond_the_depth_of_the_gate() {
 #[test]
 fn force_pushes_after_a_restored_push() {
     Family {
+        layout: TWO_STAGES,
         approvals: &[Production],
         opening: &[
             Unreported(Change(&[StagingVars, ProductionVars])),
@@ -363,6 +438,7 @@ fn force_pushes_after_a_restored_push() {
 #[test]
 fn force_pushes_after_a_file_is_used_again() {
     Family {
+        layout: TWO_STAGES,
         approvals: &[Production],
         opening: &[With(&DATA, Staging, FailedPlan), SWITCH, SWITCH],
         actions: &[

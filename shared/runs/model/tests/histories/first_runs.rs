@@ -2,7 +2,7 @@
 
 use engine_model::environment::identifiers::RunId;
 use run_model::branch_log::{BranchLog, CommitPosition, Move};
-use run_model::hold::HoldReason;
+use run_model::hold::{HoldReason, HoldReasons};
 use run_model::ledger::{Event, Follower, Ledger, Proposal};
 use run_model::run_facts::{RunFacts, Scope, Trigger};
 use run_model::used_paths::PlanUsage;
@@ -18,11 +18,16 @@ fn step(before: &str, after: &str, files: impl IntoIterator<Item = String>) -> M
 }
 
 /// The hold and the rollback of the first plan, after these moves from the commit `a`.
-fn first_plan(moves: Vec<Move>) -> (Option<HoldReason>, Option<String>) {
+fn first_plan(moves: Vec<Move>) -> (HoldReasons, Option<String>) {
     let mut log = BranchLog::starting_at("a");
     let mut ledger = Ledger::default();
     log.append(moves);
-    let estate = Follower { name: "pay", paths: &[DIRECTORY.to_owned()], has_authors: true };
+    let estate = Follower {
+        name: "pay",
+        paths: &[DIRECTORY.to_owned()],
+        has_authors: true,
+        is_read_only: false,
+    };
     let run = RunFacts {
         id: RunId::from_stored("r"),
         commit: Some(log.head().to_owned()),
@@ -48,7 +53,10 @@ fn first_plan(moves: Vec<Move>) -> (Option<HoldReason>, Option<String>) {
 fn files_beside_the_estate_do_not_confirm_its_run_however_many_they_are() {
     for count in [3, 1_000] {
         let files = (0..count).map(|number| format!("services/pay/{number}.js"));
-        assert_eq!(first_plan(vec![step("a", "b", files)]).0, Some(HoldReason::Unconfirmed));
+        assert_eq!(
+            first_plan(vec![step("a", "b", files)]).0,
+            HoldReasons::from_iter([HoldReason::Unconfirmed])
+        );
     }
 }
 
@@ -60,7 +68,7 @@ fn only_a_force_push_of_its_own_files_holds_an_estate() {
         let forced = Move { removed: Some(["b".to_owned()].into()), ..step("b", "c", files()) };
         let (hold, rollback) =
             first_plan(vec![step("a", "b", files()), forced, step("c", "d", [own_file.clone()])]);
-        assert_eq!(hold.is_some(), is_held, "{amended}");
+        assert_eq!(!hold.is_empty(), is_held, "{amended}");
         assert_eq!(rollback.is_some(), is_held, "{amended}");
     }
 }

@@ -1,7 +1,9 @@
-//! Searches all short histories of a branch with two stages. See `docs/internals/testing.md`.
+//! Searches all short histories of a branch and its estates. See `docs/internals/testing.md`.
 
 mod families;
 mod first_runs;
+mod layers;
+mod layout;
 mod merges;
 mod oracle;
 mod repository;
@@ -10,5 +12,4 @@ mod search;
 mod service;
 mod settings;
 mod shortening;
-mod stage_table;
 mod upgrade;

@@ -3,7 +3,9 @@
 use engine_model::environment::identifiers::RunId;
 use engine_model::record_format::key::EstateName;
 use run_model::branch_log::{BranchLog, CommitPosition, Move};
+use run_model::hold::{EarlierProblem, HoldReason, Problem, Push};
 use run_model::ledger::{Ending, Event, Follower, Ledger, Outcome, Proposal};
+use run_model::ordering::{self, Earlier, Objections, Relation};
 use run_model::reference::EstateReference;
 use run_model::run_facts::{RunFacts, Scope, Trigger};
 use run_model::used_paths::PlanUsage;
@@ -31,7 +33,8 @@ pub(crate) fn plan(ledger: &mut Ledger, name: &str, log: &BranchLog, commit: &st
     let position = CommitPosition { later: within.iter().cloned().collect(), within };
     let paths = [name.into()].into_iter().collect();
     let usage = &PlanUsage { paths, read: None, is_complete: true };
-    let estate = Follower { name, paths: &[name.to_owned()], has_authors: true };
+    let estate =
+        Follower { name, paths: &[name.to_owned()], has_authors: true, is_read_only: false };
     ledger.handle(&Event::BranchMoved { estate, log });
     ledger.handle(&Event::Proposed(&Proposal { run: run.clone(), place: position }));
     ledger.handle(&Event::Planned { run: &run.id, usage });
@@ -40,14 +43,40 @@ pub(crate) fn plan(ledger: &mut Ledger, name: &str, log: &BranchLog, commit: &st
 
 pub(crate) fn apply(ledger: &mut Ledger, name: &str, log: &BranchLog, commit: &str) {
     let run = &plan(ledger, name, log, commit);
-    let ending = Ending { outcome: Outcome::Applied, was_stopped: false, approved: None, now: 0 };
+    let ending = Ending {
+        outcome: Outcome::Applied,
+        was_stopped: false,
+        has_follow_up: false,
+        approved: None,
+        now: 0,
+    };
     ledger.handle(&Event::Ended { run, ending });
+}
+
+/// The pushes for which staging holds a run of production, each with its problem.
+pub(crate) fn held_for(
+    run: &RunFacts,
+    production: &Ledger,
+    staging: Ledger,
+) -> Vec<(String, Problem)> {
+    let estate = EstateReference(EstateName::new("staging").expect("a valid name"));
+    let relation = Relation::Stage("staging".to_owned());
+    let earlier = [Earlier { estate, relation, ledger: staging }];
+    let Objections { hold, gaps, .. } = ordering::objections(run, production, &earlier);
+    assert_eq!(gaps, []);
+    let cause = |reason: &HoldReason| match reason {
+        HoldReason::Earlier(EarlierProblem { push: Push::Commit(commit), problem, .. }) => {
+            (commit.clone(), *problem)
+        }
+        other => panic!("{other:?}"),
+    };
+    hold.iter().map(cause).collect()
 }
 
 #[test]
 fn a_part_of_a_fix_for_staging_alone_does_not_pass_the_missed_push() {
     let histories: [&[&str]; 3] = [&["merge"], &["merge", "part"], &["part"]];
-    let missed = histories.map(|applied| {
+    for applied in histories {
         let log = &mut BranchLog::starting_at("start");
         let mut staging = Ledger::default();
         let mut production = Ledger::default();
@@ -62,9 +91,7 @@ fn a_part_of_a_fix_for_staging_alone_does_not_pass_the_missed_push() {
         apply(&mut staging, "staging", log, "last");
 
         let run = &plan(&mut production, "production", log, "last");
-        let name = EstateReference(EstateName::new("staging").unwrap());
-        production.handle(&Event::StagesRead { run, earlier: &[(name.clone(), staging)].into() });
-        production.missed_by(run, &name)
-    });
-    assert_eq!(missed, [["both"]; 3]);
+        let causes = held_for(run, &production, staging);
+        assert_eq!(causes, [("both".to_owned(), Problem::Superseded)], "{applied:?}");
+    }
 }

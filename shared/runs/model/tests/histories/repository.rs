@@ -1,15 +1,11 @@
-//! A Git repository with one branch, and what its files mean for two estates.
+//! A Git repository with one branch, and what its files mean for the estates.
 
+use crate::layout::Estate;
 use File::*;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub(crate) enum Stage {
-    Staging,
-    Production,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum File {
+    /// The application of both stages.
     Shared,
     StagingVars,
     ProductionVars,
@@ -18,19 +14,42 @@ pub(crate) enum File {
     /// Each edit makes staging stop or start reading `Data`.
     StagingSwitch,
     ProductionSwitch,
-    /// Both estates use it, but it changes no plan.
+    /// Both applications use it, but it changes no plan.
     Comment,
     Readme,
+    /// Changes both networks, but not their outputs.
+    Network,
+    /// Changes both networks, and their outputs.
+    Subnets,
+    /// Changes staging's network, and its output.
+    StagingNetworkVars,
+    Cluster,
+    /// Changes the estate `dns`, and its output.
+    Zone,
 }
 
-pub(crate) const STAGES: [Stage; 2] = [Stage::Staging, Stage::Production];
-const FILES: [File; 8] =
-    [Shared, StagingVars, ProductionVars, Data, StagingSwitch, ProductionSwitch, Comment, Readme];
+const FILES: [File; 13] = [
+    Shared,
+    StagingVars,
+    ProductionVars,
+    Data,
+    StagingSwitch,
+    ProductionSwitch,
+    Comment,
+    Readme,
+    Network,
+    Subnets,
+    StagingNetworkVars,
+    Cluster,
+    Zone,
+];
 
 /// Commits are numbered in the order of their creation.
 pub(crate) type Commit = usize;
-/// For each of an estate's [sources](Stage::sources), the content of its object, if that exists.
-pub(crate) type Objects = [Option<Commit>; 3];
+/// The contents of an estate's objects, if they exist: one for each of its
+/// [sources](Estate::sources), and from [`FIRST_INPUT`] on, one for each output that it reads.
+pub(crate) type Objects = [Option<Commit>; FIRST_INPUT + 2];
+pub(crate) const FIRST_INPUT: usize = 3;
 
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Edit {
@@ -39,6 +58,8 @@ pub(crate) enum Edit {
     Commits(&'static [File]),
     /// Reverts the last commit, and changes these files too.
     Revert(&'static [File]),
+    /// Reverts the last commit in one file, and changes these others.
+    RevertOnly(File, &'static [File]),
     /// A force push that drops the last commit.
     Reset,
     /// A force push that replaces the last commit by a change of these files.
@@ -53,7 +74,7 @@ pub(crate) enum Edit {
 struct Node {
     parent: Option<Commit>,
     /// A file's content is the commit that first wrote it. A switch is on if that is zero.
-    tree: [Commit; 8],
+    tree: [Commit; FILES.len()],
 }
 
 #[derive(Clone, Hash)]
@@ -62,28 +83,6 @@ pub(crate) struct Repository {
     pub(crate) head: Commit,
     /// The head before the last force push.
     pub(crate) lost: Option<Commit>,
-}
-
-impl Stage {
-    pub(crate) fn name(self) -> &'static str {
-        ["staging", "production"][self as usize]
-    }
-
-    pub(crate) fn vars(self) -> File {
-        [StagingVars, ProductionVars][self as usize]
-    }
-
-    pub(crate) fn switch(self) -> File {
-        [StagingSwitch, ProductionSwitch][self as usize]
-    }
-
-    pub(crate) fn sources(self) -> [File; 3] {
-        [Shared, self.vars(), Data]
-    }
-
-    pub(crate) fn may_use(self, file: File) -> bool {
-        self.sources().contains(&file) || file == self.switch() || file == Comment
-    }
 }
 
 impl File {
@@ -97,6 +96,11 @@ impl File {
             ProductionSwitch => "production/data.tf",
             Comment => "app/comment.tf",
             Readme => "README.md",
+            Network => "network/main.tf",
+            Subnets => "network/subnets.tf",
+            StagingNetworkVars => "network/staging.tfvars",
+            Cluster => "cluster/main.tf",
+            Zone => "zone/main.tf",
         }
     }
 }
@@ -118,6 +122,11 @@ impl Repository {
                 }
             }
             Edit::Revert(files) => self.commit(head, parent?, files),
+            Edit::RevertOnly(file, others) => {
+                let content = self.content(parent?, file);
+                self.commit(head, head, others);
+                self.nodes[self.head].tree[file as usize] = content;
+            }
             Edit::Reset => self.head = parent?,
             Edit::Replace(files) => self.commit(parent?, parent?, files),
             Edit::Amend(files) => self.commit(parent?, head, files),
@@ -176,13 +185,17 @@ impl Repository {
         self.diff(self.parent(commit).unwrap_or(commit), commit)
     }
 
-    pub(crate) fn uses(&self, stage: Stage, commit: Commit, file: File) -> bool {
-        stage.may_use(file) && (file != Data || self.content(commit, stage.switch()) == 0)
+    pub(crate) fn uses(&self, estate: Estate, commit: Commit, file: File) -> bool {
+        let is_on = |switch| self.content(commit, switch) == 0;
+        estate.may_use(file) && (file != Data || estate.switch().is_some_and(is_on))
     }
 
-    pub(crate) fn objects(&self, stage: Stage, commit: Commit) -> Objects {
-        stage
-            .sources()
-            .map(|file| self.uses(stage, commit, file).then(|| self.content(commit, file)))
+    /// The objects that a commit's files define, without those that come from outputs.
+    pub(crate) fn objects(&self, estate: Estate, commit: Commit) -> Objects {
+        let mut objects = Objects::default();
+        for (object, &file) in objects.iter_mut().zip(estate.sources()) {
+            *object = self.uses(estate, commit, file).then(|| self.content(commit, file));
+        }
+        objects
     }
 }

@@ -1,33 +1,31 @@
-//! Staging restores a missed push, and loses it again without a complete rollback.
+//! Staging applies a push, and loses it again without a complete rollback.
 
-use crate::merges::{apply, plan, push};
-use engine_model::record_format::key::EstateName;
+use crate::merges::{apply, held_for, plan, push};
 use run_model::branch_log::BranchLog;
+use run_model::hold::Problem;
 use run_model::ledger::{Ending, Event, Ledger, Outcome};
-use run_model::reference::EstateReference;
 
 #[test]
-fn an_empty_or_half_failed_rollback_takes_back_the_restoring_commit() {
-    let counts = [Outcome::Failed, Outcome::Unchanged, Outcome::PartlyApplied].map(|outcome| {
+fn an_empty_or_half_failed_rollback_holds_the_next_stage() {
+    for (outcome, is_held) in
+        [(Outcome::Failed, false), (Outcome::Unchanged, true), (Outcome::PartlyApplied, true)]
+    {
         let log = &mut BranchLog::starting_at("start");
         let mut staging = Ledger::default();
         let mut production = Ledger::default();
         apply(&mut staging, "staging", log, "start");
         apply(&mut production, "production", log, "start");
-        push(log, "both", &["staging", "production"]);
-        for commit in ["revert", "restore"] {
-            push(log, commit, &["staging"]);
+        for commit in ["first", "second"] {
+            push(log, commit, &["staging", "production"]);
             apply(&mut staging, "staging", log, commit);
         }
-        let run = &plan(&mut staging, "staging", log, "revert");
-        let ending = Ending { outcome, was_stopped: false, approved: None, now: 0 };
+        let run = &plan(&mut staging, "staging", log, "first");
+        let ending =
+            Ending { outcome, was_stopped: false, has_follow_up: false, approved: None, now: 0 };
         staging.handle(&Event::Ended { run, ending });
 
-        let run = &plan(&mut production, "production", log, "restore");
-        let name = EstateReference(EstateName::new("staging").unwrap());
-        let earlier = &[(name.clone(), staging.clone())].into();
-        production.handle(&Event::StagesRead { run, earlier });
-        production.doubts(run, &name, &staging).iter().any(|doubt| doubt.head == "restore")
-    });
-    assert_eq!(counts, [true, false, false]);
+        let run = &plan(&mut production, "production", log, "second");
+        let expected = Vec::from_iter(is_held.then(|| ("second".to_owned(), Problem::RolledBack)));
+        assert_eq!(held_for(run, &production, staging), expected, "{outcome:?}");
+    }
 }

@@ -1,19 +1,27 @@
 //! Webhooks, the check and the examination of the branch, as in `run_control`'s `examining` and
-//! `order::catch_up`.
+//! `order::{catch_up, upkeep}`.
 
 use super::{Fault, Phase, Push, Run, Service, number};
+use crate::layout::{ESTATES, Estate};
 use crate::oracle::Violation;
-use crate::repository::{Commit, STAGES, Stage};
+use crate::repository::Commit;
+use engine_model::environment::identifiers::RunId;
 use run_model::branch_log::{BranchLog, CommitPosition, Delivery, LoggedCommit, Move};
 use run_model::ledger::{Event, Follower, Impact, Ledger};
 use run_model::run_facts::Trigger;
+use std::collections::BTreeSet;
 use std::rc::Rc;
 use std::sync::LazyLock;
 
-pub(super) fn follower(stage: Stage) -> Follower<'static> {
-    static PATHS: LazyLock<[[String; 1]; 2]> =
-        LazyLock::new(|| STAGES.map(|stage| [stage.name().into()]));
-    Follower { name: stage.name(), paths: &PATHS[stage as usize], has_authors: true }
+pub(super) fn follower(estate: Estate) -> Follower<'static> {
+    static PATHS: LazyLock<[[String; 1]; ESTATES.len()]> =
+        LazyLock::new(|| ESTATES.map(|estate| [estate.name().into()]));
+    Follower {
+        name: estate.name(),
+        paths: &PATHS[estate as usize],
+        has_authors: true,
+        is_read_only: false,
+    }
 }
 
 impl Service {
@@ -38,17 +46,17 @@ impl Service {
             pusher: "pusher".to_owned(),
             authors: added.iter().map(Commit::to_string).collect(),
         };
-        self.oracle.table.delivered(before, after);
+        self.oracle.delivered(before, after);
         self.change_log(|log| log.deliver(&delivery));
-        for stage in STAGES {
-            let is_first = !self.estate(stage).pushes.contains(&push);
-            let ledger = self.ledger(stage);
+        for estate in self.oracle.layout.estates() {
+            let is_first = !self.records(estate).pushes.contains(&push);
+            let ledger = self.ledger(estate);
             let is_again =
                 number(self.log.head()) == before && !ledger.has_abandoned(&delivery.after);
-            let may_affect = ledger.impact_of(follower(stage), &listed) != Impact::Unaffected;
+            let may_affect = ledger.impact_of(follower(estate), &listed) != Impact::Unaffected;
             if (is_first || is_again) && (is_forced || may_affect) {
-                self.estate(stage).pushes.push(push);
-                self.start(stage, after, Trigger::Push);
+                self.records(estate).pushes.push(push);
+                self.start(estate, after, Trigger::Push);
             }
         }
         if self.log.has_gap_before(&delivery) {
@@ -63,7 +71,6 @@ impl Service {
             return;
         }
         let mut stops = git.added(before, git.head);
-        self.oracle.table.examined(&stops, git.head);
         if stops.is_empty() {
             stops.push(git.head);
         }
@@ -91,55 +98,83 @@ impl Service {
             });
             before = after;
         }
+        self.oracle.examined(number(self.log.head()));
         self.change_log(|log| log.append(moves.clone()));
     }
 
     /// A copy of a ledger that has followed the log. Only a run's `fetch` stores that.
-    pub(super) fn followed(&self, stage: Stage) -> Ledger {
-        let mut ledger = self.ledger(stage).clone().abridged();
-        ledger.handle(&Event::BranchMoved { estate: follower(stage), log: &self.log });
+    pub(super) fn followed(&self, estate: Estate) -> Ledger {
+        let mut ledger = self.ledger(estate).clone().abridged();
+        ledger.handle(&Event::BranchMoved { estate: follower(estate), log: &self.log });
         ledger
     }
 
     pub(super) fn check(&mut self) {
         self.examine();
+        let mut open = BTreeSet::new();
+        for estate in self.oracle.layout.estates() {
+            let ledger = self.followed(estate);
+            self.begin_owed(estate, &ledger);
+            open.extend(ledger.open_pushes());
+        }
         self.start_due(|_| true);
-    }
-
-    pub(super) fn catch_up(&mut self, stage: Stage) {
-        let ledger = self.followed(stage);
-        if self.lacks_run(stage, &ledger) && !ledger.is_interrupted() {
-            self.start_due(|ledger| !ledger.is_interrupted());
+        for estate in self.oracle.layout.estates() {
+            let outlived = self.ledger(estate).outlived_setbacks(&open);
+            if !outlived.is_empty() {
+                self.record(estate, Event::SetbacksOutlived(&outlived));
+            }
         }
     }
 
-    fn lacks_run(&self, stage: Stage, ledger: &Ledger) -> bool {
-        let commits = [ledger.position(), ledger.unplanned_push()];
-        let is_coming = |run: &Run| {
-            run.stage == stage
-                && run.phase == Phase::Fetch
-                && commits.contains(&run.facts.commit.as_deref())
-        };
-        ledger.is_due() && !self.runs.iter().any(is_coming)
+    /// After a run has ended, makes sure that later pushes have a run.
+    pub(super) fn catch_up(&mut self, estate: Estate) {
+        if self.log.is_outdated() {
+            self.examine();
+        }
+        let ledger = self.followed(estate);
+        if ledger.is_due() {
+            self.coming_run(estate, &ledger);
+        }
+    }
+
+    /// The run that an estate is about to get. This starts it if necessary.
+    pub(super) fn coming_run(&mut self, estate: Estate, ledger: &Ledger) -> Option<RunId> {
+        let unfetched = self.unfetched_run(estate);
+        if unfetched.is_some() || ledger.is_interrupted() {
+            return unfetched;
+        }
+        if let Some(owed) = self.begin_owed(estate, ledger) {
+            return Some(owed);
+        }
+        if ledger.is_due() {
+            self.start_due(|ledger| !ledger.is_interrupted());
+        }
+        self.unfetched_run(estate)
+    }
+
+    fn unfetched_run(&self, estate: Estate) -> Option<RunId> {
+        let is_unfetched =
+            |run: &&Run| run.estate == estate && run.phase == Phase::Fetch && !run.shown.destroys;
+        self.runs.iter().rfind(is_unfetched).map(|run| run.facts.id.clone())
     }
 
     fn start_due(&mut self, may_start: impl Fn(&Ledger) -> bool) {
-        for stage in STAGES {
-            let ledger = self.followed(stage);
-            if self.lacks_run(stage, &ledger) && may_start(&ledger) {
+        for estate in self.oracle.layout.estates() {
+            let ledger = self.followed(estate);
+            if ledger.is_due() && self.unfetched_run(estate).is_none() && may_start(&ledger) {
                 let after = number(self.log.head());
                 let before =
                     self.log.pushes().next_back().map_or(after, |push| number(&push[0].before));
-                self.estate(stage).pushes.push(Push { before, after });
-                self.start(stage, after, Trigger::Check);
+                self.records(estate).pushes.push(Push { before, after });
+                self.start(estate, after, Trigger::Check);
             }
         }
     }
 
     /// `None` if the commit is not on the branch.
-    pub(super) fn place(&self, stage: Stage, commit: Commit) -> Option<CommitPosition> {
+    pub(super) fn place(&self, estate: Estate, commit: Commit) -> Option<CommitPosition> {
         let git = &self.oracle.git;
-        let ledger = self.ledger(stage);
+        let ledger = self.ledger(estate);
         let hash = commit.to_string();
         self.log.place(&hash).or_else(|| {
             let lacks = |other: &&str| !git.contains(commit, number(other));

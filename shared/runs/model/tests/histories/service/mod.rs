@@ -2,21 +2,31 @@
 
 mod actions;
 mod branch;
+mod follow_up;
+mod gate;
+mod rest;
 mod runs;
-mod stages;
 
 pub(crate) use actions::Action;
 
-use crate::oracle::{Oracle, Shown, Violation};
-use crate::repository::{Commit, STAGES, Stage};
+use crate::layout::{ESTATES, Estate, Layout};
+use crate::oracle::{Inputs, Oracle, Shown, Violation};
+use crate::repository::Commit;
+use engine_model::environment::identifiers::RunId;
 use run_model::branch_log::BranchLog;
+use run_model::hold::HoldReasons;
 use run_model::ledger::{Effect, Event, Ledger, Outcome};
-use run_model::run_facts::RunFacts;
+use run_model::order::Cause;
+use run_model::reference::EstateReference;
+use run_model::run_facts::{RunFacts, Trigger};
 use std::rc::Rc;
+use std::sync::LazyLock;
 
 /// What goes wrong with the next run of an estate.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum Mishap {
+    /// The host refuses its commit for good, before the run is admitted.
+    FailedFetch,
     FailedPlan,
     FailedApply,
     OutageIn(Phase),
@@ -27,6 +37,8 @@ pub(crate) enum Mishap {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum Phase {
     Fetch,
+    /// It waits for the runs before it.
+    Gate,
     Plan,
     Approval,
     Apply,
@@ -39,19 +51,35 @@ pub(crate) enum Fault {
     EmptyPlanIsApply,
     FailedPlanIsComplete,
     EachCommitIsPush,
+    /// A run sees only the earlier estates that have had a run of its own commit.
+    LaterPushLiftsBlock,
+    RejectionUpstreamHoldsNothing,
+    EmptyRollbackHoldsNothing,
+    /// The ledger is not told that a person has submitted a rollback.
+    FollowUpReplacesRollback,
+    /// The readers of an output are not told that it has changed.
+    OutputsPlanNothing,
 }
 
 #[derive(Clone, Hash)]
 struct Run {
-    stage: Stage,
+    estate: Estate,
     facts: RunFacts,
     shown: Shown,
     phase: Phase,
     mishap: Option<Mishap>,
-    /// Whether it has planned ahead of staging.
-    is_ahead: bool,
+    cause: Option<Cause>,
+    wants_applied_commit: bool,
+    /// The run whose end wakes it.
+    waiting_for: Option<RunId>,
+    is_blocked: bool,
+    hold: HoldReasons,
+    /// The estates of earlier stages that it goes ahead of.
+    gaps: Vec<Estate>,
+    is_stale: bool,
     was_stopped: bool,
-    approved: Option<i64>,
+    /// The outputs when it failed. Its failure does not explain why later ones are unapplied.
+    inputs_at_end: Inputs,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
@@ -60,8 +88,9 @@ struct Push {
     after: Commit,
 }
 
+/// What the service stores about an estate.
 #[derive(Clone, Default, Hash)]
-struct Estate {
+struct Records {
     ledger: Rc<Ledger>,
     requires_approval: bool,
     next_mishap: Option<Mishap>,
@@ -69,65 +98,84 @@ struct Estate {
     pushes: Vec<Push>,
     /// The runs that have not succeeded, since the last one that has.
     failures: Vec<Run>,
-    run_count: usize,
+    /// What has started each of its runs.
+    triggers: Vec<Trigger>,
+    /// The runs that were planned again.
+    repeated: Vec<RunId>,
 }
 
 #[derive(Clone, Hash)]
 pub(crate) struct Service {
     pub(crate) oracle: Oracle,
     log: Rc<BranchLog>,
-    estates: [Estate; 2],
+    estates: [Rc<Records>; ESTATES.len()],
     runs: Vec<Run>,
     undelivered: Vec<Push>,
-    /// Whether staging has blocked production's last run.
-    is_blocked: bool,
     fault: Option<Fault>,
+    /// Whether each event is handled twice, which doubles the cost of a step.
+    repeats_events: bool,
 }
 
 impl Service {
-    /// Both estates have applied the first commit.
-    pub(crate) fn new(approvals: &[Stage], fault: Option<Fault>) -> Service {
+    /// All estates have applied the first commit.
+    pub(crate) fn new(layout: Layout, approvals: &[Estate], fault: Option<Fault>) -> Service {
         let mut service = Service {
-            oracle: Oracle::new(),
+            oracle: Oracle::new(layout),
             log: Rc::new(BranchLog::starting_at("0")),
             estates: Default::default(),
             runs: Vec::new(),
             undelivered: Vec::new(),
-            is_blocked: false,
-            fault,
+            fault: None,
+            repeats_events: true,
         };
-        for stage in STAGES {
-            service.act(Action::Submit(stage));
-            service.estate(stage).requires_approval = approvals.contains(&stage);
-            assert_eq!(service.ledger(stage).applied_commit(), Some("0"));
+        for estate in layout.estates() {
+            // The outputs of the estates before it may have given it a first run.
+            while let Some(index) = service.find(estate, Phase::Approval) {
+                service.approve(index);
+                service.run_all();
+            }
+            service.act(Action::Submit(estate));
+            service.records(estate).requires_approval = approvals.contains(&estate);
+            assert_eq!(service.ledger(estate).applied_commit(), Some("0"));
         }
-        service
+        assert!(service.runs.is_empty());
+        assert_eq!(service.oracle.violation, None);
+        Service { fault, ..service }
     }
 
-    fn estate(&mut self, stage: Stage) -> &mut Estate {
-        &mut self.estates[stage as usize]
+    fn records(&mut self, estate: Estate) -> &mut Records {
+        Rc::make_mut(&mut self.estates[estate as usize])
     }
 
-    fn ledger(&self, stage: Stage) -> &Ledger {
-        &self.estates[stage as usize].ledger
+    fn ledger(&self, estate: Estate) -> &Ledger {
+        &self.estates[estate as usize].ledger
     }
 
     /// Hands an event to a ledger twice, as a retried step does.
-    fn record(&mut self, stage: Stage, mut event: Event<'_>) -> Option<Effect> {
+    fn record(&mut self, estate: Estate, mut event: Event<'_>) -> Option<Effect> {
         match (self.fault, &mut event) {
             (Some(Fault::CancellationIsFailure), Event::Declined { .. }) => return None,
-            (Some(fault), Event::Ended { ending, .. }) => {
+            (Some(Fault::OutputsPlanNothing), Event::OutputsChanged { .. }) => return None,
+            (Some(fault), Event::Ended { run, ending }) => {
+                let is_older =
+                    run.trigger.is_submitted() && run.commit.as_deref() != Some(self.log.head());
                 ending.outcome = match (fault, ending.outcome) {
                     (Fault::CancellationIsFailure, Outcome::Declined) => Outcome::Failed,
                     (Fault::EmptyPlanIsApply, Outcome::Unchanged) => Outcome::Applied,
+                    (Fault::EmptyRollbackHoldsNothing, Outcome::Unchanged) if is_older => {
+                        Outcome::Skipped
+                    }
                     (_, outcome) => outcome,
                 };
             }
             _ => {}
         }
-        let ledger = Rc::make_mut(&mut self.estates[stage as usize].ledger);
+        let repeats_events = self.repeats_events;
+        let ledger = Rc::make_mut(&mut self.records(estate).ledger);
         // The store does not repeat the end of a run that was admitted.
-        if matches!(event, Event::Ended { run, .. } if ledger.open_run(&run.id).is_some()) {
+        if !repeats_events
+            || matches!(event, Event::Ended { run, .. } if ledger.open_run(&run.id).is_some())
+        {
             return ledger.handle(&event);
         }
         let effect = ledger.handle(&event);
@@ -136,37 +184,18 @@ impl Service {
         self.oracle.forbid(Violation::NotIdempotent, differs);
         effect
     }
+}
 
-    /// Once slow runs have ended and the branch is checked, no estate may be silently behind.
-    pub(crate) fn violation_at_rest(&self) -> Option<Violation> {
-        if self.is_accounted_for() {
-            return None;
-        }
-        let mut rested = self.clone();
-        for run in &mut rested.runs {
-            run.mishap = None;
-        }
-        rested.run_all();
-        rested.act(Action::Check);
-        rested.oracle.forbid(Violation::SilentlyBehind, !rested.is_accounted_for());
-        rested.oracle.violation
-    }
+fn reference(estate: Estate) -> EstateReference {
+    static REFERENCES: LazyLock<[EstateReference; ESTATES.len()]> = LazyLock::new(|| {
+        ESTATES.map(|estate| estate.name().to_owned().try_into().expect("a valid name"))
+    });
+    REFERENCES[estate as usize].clone()
+}
 
-    /// Whether each estate has the head, or shows a hold, a failure or a wait for an approval.
-    fn is_accounted_for(&self) -> bool {
-        let git = &self.oracle.git;
-        let is_asking = self.runs.iter().any(|run| run.phase == Phase::Approval);
-        STAGES.into_iter().zip(&self.estates).all(|(stage, estate)| {
-            let mut visible = self
-                .runs
-                .iter()
-                .filter(|run| is_asking && run.stage == stage)
-                .chain(&estate.failures);
-            self.oracle.objects(stage) == git.objects(stage, git.head)
-                || estate.ledger.hold().is_some()
-                || visible.any(|run| self.oracle.is_like_head(stage, run.shown.commit))
-        })
-    }
+fn named(reference: &EstateReference) -> Estate {
+    let is_named = |estate: &Estate| estate.name() == reference.0.as_str();
+    ESTATES.into_iter().find(is_named).expect("a known estate")
 }
 
 /// A commit's hash, and its author's name, is its number.
