@@ -108,7 +108,8 @@ fn an_output_that_has_changed_during_the_outage_is_still_applied() {
 fn an_upstream_run_for_a_changed_output_blocks() {
     scenario(Some(REVIEWED), |team| {
         let run = push(team, &[GUARDED, OPEN], 3, "reviewed");
-        while team.machine.at(&Stage::Fetch).is_empty() {
+        let is_of_middle = |run: &RunReference| run.estate.0.as_str() == "reviewed";
+        while !team.machine.at(&Stage::Fetch).iter().any(is_of_middle) {
             assert!(team.step(), "no run has started for the changed output");
         }
         let follow_up = stall(team, "reviewed");

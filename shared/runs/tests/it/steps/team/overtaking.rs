@@ -1,5 +1,6 @@
 //! Another run applies while the plan of the head waits for its approval.
 
+use super::four_rules::ROLLED_BACK_UPSTREAM;
 use super::git::{GUARDED, OPEN, sha};
 use super::holds::scenario;
 use super::machine::Stage;
@@ -44,6 +45,7 @@ fn the_hold_and_the_downstream_estate_wait_for_a_new_plan() {
         let rest = team.text(&team.only_waiting());
         assert!(rest.contains("rolled back"), "{rest}");
         team.approve_only();
+        team.approve_held(OPEN, &[ROLLED_BACK_UPSTREAM]);
         assert_eq!([GUARDED, OPEN].map(|estate| team.inputs(estate)), [[3, 4], [2, 4]]);
     });
 }
@@ -121,6 +123,7 @@ fn a_stopped_overtaken_run_blocks_until_it_is_repeated() {
         team.submit(PLANNER, GUARDED, json!({"ref": "main"}));
         team.work();
         team.approve_only();
+        team.approve_held(OPEN, &[ROLLED_BACK_UPSTREAM]);
         assert_eq!([GUARDED, OPEN].map(|estate| team.inputs(estate)), [[3, 4], [2, 4]]);
     });
 }

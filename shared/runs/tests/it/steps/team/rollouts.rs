@@ -524,11 +524,15 @@ fn a_rollback_in_the_earlier_stage_counts_until_it_is_undone() {
             team.work();
             assert!(team.approve(&team.waiting_of(OPEN), APPROVER));
             team.work();
+            assert!(!team.approve(&run, APPROVER), "its commit includes the one that is undone");
+            team.check_held(GUARDED, &[ROLLED_BACK]);
             if is_undone {
                 team.submit_head(OPEN);
             }
-            assert_eq!(team.approve(&run, APPROVER), is_undone);
-            assert_eq!(team.text(&run).contains(ROLLED_BACK), !is_undone);
+            team.push_own("ada", team.with(GUARDED, 1, 5));
+            assert_eq!(team.text(&team.only_waiting()).contains(ROLLED_BACK), !is_undone);
+            team.approve_only();
+            assert_eq!(team.first_inputs()[GUARDED], 3);
         });
     }
 }

@@ -1,7 +1,7 @@
 //! An upstream estate applies another commit than the one that a downstream estate waits for.
 
 use super::files::{InputLocation, Layout};
-use super::four_rules::DECLINED_UPSTREAM;
+use super::four_rules::{DECLINED_UPSTREAM, ROLLED_BACK_UPSTREAM};
 use super::git::{Commit, GUARDED, OPEN, REVIEWED, sha};
 use super::holds::scenario;
 use super::{APPROVER, HostKind, PLANNER, STACK, Setup, Stages, Team};
@@ -54,6 +54,10 @@ fn check(undone: usize, changed: usize, decision: Decision) {
             apply_upstream(team, team.head());
         } else {
             team.approve_only();
+        }
+        // The push that was rolled back concerns `open` only if it has changed that output.
+        if undone == 0 {
+            team.approve_held(OPEN, &[ROLLED_BACK_UPSTREAM]);
         }
         assert_eq!(
             [GUARDED, OPEN].map(|estate| team.inputs(estate)),
