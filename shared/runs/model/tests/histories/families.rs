@@ -360,6 +360,25 @@ fn superseded_pushes_after_a_reset() {
     Family { opening, depth: 1, ..SUPERSEDED_PUSHES }.check();
 }
 
+/// A failed run of the head does not make the head a retry of an earlier commit.
+#[test]
+fn superseded_pushes_after_two_failures() {
+    let opening = &[BOTH, With(&SHARED, Staging, FailedFetch), Expire(Staging)];
+    Family { opening, depth: 1, ..SUPERSEDED_PUSHES }.check();
+}
+
+/// A force push restores a commit that could not be fetched, while another one is applied.
+#[test]
+fn force_pushes_after_a_host_error() {
+    let opening = &[
+        With(&SHARED, Staging, FailedFetch),
+        Push(Reset),
+        With(&SHARED, Staging, Slow(Apply)),
+        Push(Restore),
+    ];
+    Family { opening, depth: 1, ..FORCE_PUSHES }.check();
+}
+
 #[test]
 fn host_errors() {
     HOST_ERRORS.check();
