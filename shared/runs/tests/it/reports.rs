@@ -15,6 +15,7 @@ mod pushes;
 mod ranges;
 mod redirects;
 mod released_holds;
+mod released_order;
 mod rig;
 
 use async_trait::async_trait;

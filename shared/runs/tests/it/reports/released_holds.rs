@@ -29,7 +29,7 @@ const STORIES: &[(&str, Option<&str>, &[&str])] = &[
 ];
 
 /// Fails the named story if an execution is started or woken.
-struct NoExecutions(&'static str);
+pub(super) struct NoExecutions(pub(super) &'static str);
 
 #[async_trait]
 impl Executions for NoExecutions {
@@ -44,7 +44,7 @@ impl Executions for NoExecutions {
     }
 }
 
-async fn restore(rig: &Rig, records: &Value) {
+pub(super) async fn restore(rig: &Rig, records: &Value) {
     let store = rig.scene.runs_store().await;
     for (key, body) in records.as_object().unwrap() {
         let key = Key::new(key.clone()).unwrap();
@@ -69,7 +69,7 @@ async fn upgraded(story: &str) -> Rig {
 }
 
 /// Runs the scheduled check of the branch, which must start nothing.
-async fn check_branch(rig: &Rig, story: &'static str) {
+pub(super) async fn check_branch(rig: &Rig, story: &'static str) {
     let environment = &rig.scene.environment;
     let executions = NoExecutions(story);
     let hosts = rig.host.hosts(environment).await;
