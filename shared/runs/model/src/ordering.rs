@@ -29,7 +29,7 @@ pub struct Earlier {
 pub enum Relation {
     /// It is in the earlier stage with this name.
     Stage(String),
-    /// It is in an earlier stage, but downstream of this stage or a later one. Waiting for it could
+    /// It is in an earlier stage, but may itself wait for this estate. Waiting for it could
     /// deadlock, so it only holds.
     DependentStage,
     /// It is upstream of an estate in an earlier stage.
@@ -56,6 +56,13 @@ pub struct Objections {
     pub overruled: HoldReasons,
     /// The estates of earlier stages that a submitted run goes ahead of.
     pub gaps: Vec<Gap>,
+}
+
+impl Earlier {
+    fn problem(&self, push: &Push, problem: Problem) -> EarlierProblem {
+        let is_in_stage = self.relation.is_stage();
+        EarlierProblem { estate: self.estate.clone(), is_in_stage, push: push.clone(), problem }
+    }
 }
 
 impl Relation {
@@ -110,27 +117,50 @@ fn obstacle<'e>(
     }
 }
 
+/// What holds an estate's unapplied pushes. A problem outlasts the order of the two estates: it
+/// stays if the earlier one is frozen or removed, or the dependency is dropped.
+pub fn problems(own: &Ledger, earlier: &[Earlier]) -> Vec<EarlierProblem> {
+    let problems = problems_with(own, &own.unapplied_pushes(), earlier).into_iter();
+    problems.map(|(problem, _)| problem).take(MAX_CAUSES).collect()
+}
+
+/// The problems with these pushes, each with the time when it last happened.
+fn problems_with(
+    own: &Ledger,
+    pushes: &BTreeSet<Push>,
+    earlier: &[Earlier],
+) -> Vec<(EarlierProblem, i64)> {
+    let mut problems = Vec::new();
+    for kept in own.earlier_problems().iter().filter(|kept| pushes.contains(&kept.push)) {
+        if earlier.iter().all(|other| other.estate != kept.estate) {
+            problems.push((kept.clone(), i64::MIN));
+        }
+    }
+    for other in earlier {
+        for setback in other.ledger.setbacks_of(own, pushes) {
+            if other.relation.is_stage() || setback.is_decision() {
+                problems.push((other.problem(&setback.push, setback.problem), setback.at));
+            }
+        }
+    }
+    problems
+}
+
 /// The objections to a run's plan. They can change until it is approved.
 pub fn objections(run: &RunFacts, own: &Ledger, earlier: &[Earlier]) -> Objections {
     let pushes = own.pushes_of(run);
     let mut hold = Vec::new();
     let mut overruled = Vec::new();
     let mut gaps = Vec::new();
+    for (problem, at) in problems_with(own, &pushes, earlier) {
+        if run.trigger.is_request() && at <= run.requested && !problem.is_in_stage {
+            overruled.push(problem);
+        } else {
+            hold.push(problem);
+        }
+    }
     for other in earlier {
         let is_in_stage = other.relation.is_stage();
-        let reason = |push: &Push, problem| {
-            let estate = other.estate.clone();
-            HoldReason::Earlier(EarlierProblem { estate, is_in_stage, push: push.clone(), problem })
-        };
-        for setback in other.ledger.setbacks_of(&pushes) {
-            if is_in_stage {
-                hold.push(reason(&setback.push, setback.problem));
-            } else if setback.is_decision() {
-                let is_known = run.trigger.is_request() && setback.at <= run.requested;
-                let list = if is_known { &mut overruled } else { &mut hold };
-                list.push(reason(&setback.push, setback.problem));
-            }
-        }
         let mut unapplied = other.ledger.lacked(&pushes);
         if is_in_stage {
             unapplied.extend(own.unjudged_pushes(run, &other.ledger));
@@ -138,12 +168,12 @@ pub fn objections(run: &RunFacts, own: &Ledger, earlier: &[Earlier]) -> Objectio
         if let Some(gap) = gap(run, own, other, &pushes) {
             gaps.push(gap);
         } else if is_in_stage || !run.trigger.is_submitted() {
-            hold.extend(unapplied.last().map(|push| reason(push, Problem::Unapplied)));
+            hold.extend(unapplied.last().map(|push| other.problem(push, Problem::Unapplied)));
         }
     }
     Objections {
-        hold: hold.into_iter().take(MAX_CAUSES).collect(),
-        overruled: overruled.into_iter().take(MAX_CAUSES).collect(),
+        hold: hold.into_iter().take(MAX_CAUSES).map(HoldReason::Earlier).collect(),
+        overruled: overruled.into_iter().take(MAX_CAUSES).map(HoldReason::Earlier).collect(),
         gaps,
     }
 }

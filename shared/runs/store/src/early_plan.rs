@@ -37,7 +37,6 @@ impl Document for EarlyPlan {}
 /// ([`EarlyPlan`]), with the facts that held at the time of approval. Only the `api` function
 /// writes it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
 pub struct EarlyApproval {
     pub digest: String,
     pub principal: Principal,

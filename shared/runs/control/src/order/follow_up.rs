@@ -4,7 +4,7 @@
 use super::earlier::read_ledgers;
 use super::estate_record::EstateRecord;
 use super::graph::Graph;
-use super::objections::{Plan, recheck};
+use super::objections;
 use super::owed::{cause_of, repetition_id};
 use super::relations::estates_after;
 use super::{Coordinator, PARALLELISM};
@@ -135,7 +135,13 @@ impl Coordinator<'_> {
             };
             (later, ()) = self.states.change_ledger_of(&estate, Some(&branch.name), tell).await?;
         }
-        self.update_objections(ledger, &estate, &later).await?;
+        objections::update_after_run(
+            &self.states,
+            &self.deployment,
+            (&run.estate, ledger),
+            (&estate, &later),
+        )
+        .await?;
         if later.is_interrupted() {
             return Ok(None);
         }
@@ -158,30 +164,6 @@ impl Coordinator<'_> {
             return Ok(true);
         }
         Ok(EstateRecord::read(&self.states, estate).await?.uses.any_of(changed))
-    }
-
-    /// Keeps the warnings of a later estate's waiting plans true: the `earlier` estate may have had
-    /// a setback, or may have made an override unnecessary.
-    async fn update_objections(
-        &self,
-        earlier: &Ledger,
-        estate: &EstateReference,
-        ledger: &Ledger,
-    ) -> Result<(), StepError> {
-        let is_set_back = !earlier.setbacks_of(&ledger.unapplied_pushes()).is_empty();
-        let concerned =
-            ledger.runs().iter().filter(|open| is_set_back || open.trigger.is_submitted());
-        for state in self.states.runs_in_flight(estate, concerned).await? {
-            if state.status() != Status::WaitingForApproval {
-                continue;
-            }
-            let run = self.states.verify(state).await?;
-            // One cause is enough to warn of, and the approval lists them all.
-            if run.request.needs_override() || (is_set_back && run.request.hold.is_empty()) {
-                Box::pin(recheck(&self.states, &self.deployment, &run, Plan::Shown)).await?;
-            }
-        }
-        Ok(())
     }
 
     /// Supersedes the older runs of a commit that was just applied, if they wait for an approval.

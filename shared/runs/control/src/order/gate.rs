@@ -5,7 +5,7 @@ use super::earlier::{Reading, read_earlier};
 use super::estate_record::EstateRecord;
 use super::following::Ledgers;
 use super::graph::Graph;
-use super::objections::{promotion, record_promotion};
+use super::objections::{promotion, record_problems, record_promotion};
 use super::{Coordinator, OrderAnswer};
 use engine_model::environment::identifiers::RunId;
 use run_model::codes::{BLOCKED, SUPERSEDED};
@@ -208,6 +208,7 @@ impl Coordinator<'_> {
         judgement: Judgement,
     ) -> Result<OrderAnswer, StepError> {
         let states = &self.states;
+        record_problems(states, &run.estate, own, &judgement.earlier).await?;
         let mut passed_stages = None;
         if judgement.relation().is_none_or(|relation| *relation == Relation::Upstream) {
             let earlier = &judgement.earlier;

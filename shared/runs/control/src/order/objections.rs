@@ -4,11 +4,14 @@
 use super::earlier::read_earlier;
 use super::graph::Graph;
 use run_model::deployment::Deployment;
-use run_model::ledger::Ledger;
+use run_model::hold::{HoldReason, Push};
+use run_model::ledger::{Event, Ledger};
 use run_model::ordering::{self, Earlier, Objections};
 use run_model::origin::Origin;
 use run_model::promotion::{Gap, Promotion};
+use run_model::reference::EstateReference;
 use run_model::run::{Run, StoredRun};
+use run_model::status::Status;
 use run_store::states::{RunStateError, RunStates};
 use std::collections::BTreeMap;
 
@@ -19,8 +22,7 @@ pub enum Plan {
     Shown,
 }
 
-/// Adds the causes of a hold that are new, and replaces the stages that the run goes ahead of.
-/// Returns the run's origin.
+/// Updates the causes of a run's hold, and the stages that it goes ahead of. Returns its origin.
 ///
 /// # Errors
 /// If the store fails.
@@ -35,14 +37,24 @@ pub async fn recheck(
     if origin.options.destroy || origin.options.unresolved().is_some() {
         return Ok(origin);
     }
-    let (objections, earlier) = current(states, deployment, run).await?;
+    let own = states.ledger(run).await?;
+    let earlier = read_problems(states, deployment, &run.estate, &own).await?;
+    let objections = ordering::objections(&run.facts(), &own, &earlier);
     let promotion = promotion(states, deployment, run, &objections, &earlier).await?;
     let has_grown = has_new_gap(origin.promotion.as_ref(), &objections)
         || objections.hold.iter().any(|reason| !origin.hold.contains(reason));
+    let has_any = !objections.hold.is_empty() || !objections.gaps.is_empty();
+    let own_hold = own.hold();
+    let is_own = |reason: &HoldReason| {
+        !matches!(reason, HoldReason::Earlier(_)) || own_hold.contains(reason)
+    };
     let update = |origin: &mut Origin| {
+        origin.hold.retain(is_own);
         origin.hold.extend(objections.hold.iter().cloned());
+        origin.overruled_hold.retain(is_own);
         origin.overruled_hold.extend(objections.overruled.iter().cloned());
-        origin.has_new_objection |= has_grown && plan == Plan::Shown;
+        let is_new = origin.has_new_objection || (has_grown && plan == Plan::Shown);
+        origin.has_new_objection = is_new && has_any;
     };
     update(&mut origin);
     if origin != run.request {
@@ -60,16 +72,65 @@ fn has_new_gap(shown: Option<&Promotion>, objections: &Objections) -> bool {
     shown.unlisted == 0 && objections.gaps.iter().any(is_new)
 }
 
-/// The objections to a run's plan, and the estates before it.
-pub(crate) async fn current(
+/// Keeps a later estate's hold and the warnings of its waiting plans true, after a run of the
+/// estate `earlier`. One cause is enough to warn of: an approval looks for all.
+pub(super) async fn update_after_run(
     states: &RunStates,
     deployment: &Deployment,
-    run: &Run,
-) -> Result<(Objections, Vec<Earlier>), RunStateError> {
+    (earlier, earlier_ledger): (&EstateReference, &Ledger),
+    (estate, ledger): (&EstateReference, &Ledger),
+) -> Result<(), RunStateError> {
+    let setbacks = earlier_ledger.setbacks_of(ledger, &ledger.unapplied_pushes());
+    let known = ledger.earlier_problems();
+    let is_known = |push: &Push| known.iter().any(|problem| problem.push == *push);
+    let is_in_stage = deployment.earlier_estates(estate).contains(earlier);
+    let has_new = setbacks
+        .iter()
+        .any(|setback| (is_in_stage || setback.is_decision()) && !is_known(&setback.push));
+    let has_lost = setbacks.is_empty() && known.iter().any(|problem| problem.estate == *earlier);
+    let has_changed = has_new || has_lost;
+    if has_changed {
+        Box::pin(read_problems(states, deployment, estate, ledger)).await?;
+    }
+    let concerned = ledger.runs().iter().filter(|open| has_changed || open.trigger.is_submitted());
+    for state in states.runs_in_flight(estate, concerned).await? {
+        if state.status() != Status::WaitingForApproval {
+            continue;
+        }
+        let run = states.verify(state).await?;
+        if has_changed || run.request.needs_override() {
+            Box::pin(recheck(states, deployment, &run, Plan::Shown)).await?;
+        }
+    }
+    Ok(())
+}
+
+/// Reads the estates before one, and copies their problems into its ledger, which is `own`.
+pub(crate) async fn read_problems(
+    states: &RunStates,
+    deployment: &Deployment,
+    estate: &EstateReference,
+    own: &Ledger,
+) -> Result<Vec<Earlier>, RunStateError> {
     let graph = Graph::read(states, deployment).await?;
-    let earlier = Box::pin(read_earlier(states, deployment, &graph, &run.estate)).await?.earlier;
-    let own = if earlier.is_empty() { Ledger::default() } else { states.ledger(run).await? };
-    Ok((ordering::objections(&run.facts(), &own, &earlier), earlier))
+    let earlier = Box::pin(read_earlier(states, deployment, &graph, estate)).await?.earlier;
+    record_problems(states, estate, own, &earlier).await?;
+    Ok(earlier)
+}
+
+pub(super) async fn record_problems(
+    states: &RunStates,
+    estate: &EstateReference,
+    own: &Ledger,
+    earlier: &[Earlier],
+) -> Result<(), RunStateError> {
+    if ordering::problems(own, earlier) == own.earlier_problems() {
+        return Ok(());
+    }
+    let copy = |ledger: &mut Ledger| {
+        ledger.handle(&Event::ProblemsFound(&ordering::problems(ledger, earlier)))
+    };
+    states.change_ledger_of(estate, None, copy).await.map(drop)
 }
 
 /// The gaps of a run, with the subjects of their commits. `None` without an earlier stage.

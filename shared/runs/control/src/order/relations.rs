@@ -22,7 +22,14 @@ pub(super) fn estates_before(
     staged.sort_by_cached_key(|other| {
         (stages.position(other), derived_id(&[estate.0.as_str(), other.0.as_str()]))
     });
-    let dependent = graph.downstream_of_any(stages.same_or_later(estate));
+    // An earlier stage may depend on this one or a later one. Such estates are not waited for if
+    // they could in turn wait for this estate.
+    let downstream = graph.all_downstream(estate);
+    let dependent = if staged.iter().any(|other| downstream.contains(other)) {
+        graph.downstream_of_any(stages.same_or_later(estate))
+    } else {
+        graph.downstream_of_any(stages.later(estate))
+    };
     let feeding = graph.upstream_of_any(staged.iter().filter(|other| !dependent.contains(*other)));
     let mut before = Vec::new();
     for other in staged {

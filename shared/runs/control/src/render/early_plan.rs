@@ -2,7 +2,7 @@
 
 use super::{rendering, review};
 use crate::notify::annotations::rollback_warning;
-use crate::order::objections;
+use crate::order::objections::read_problems;
 use crate::origin::{hold_of, overruled_hold};
 use crate::review::{RenderedPlan, early};
 use crate::usage;
@@ -10,6 +10,7 @@ use engine_model::verdict::Outcome;
 use run_model::deployment::Deployment;
 use run_model::hold::{HoldReason, HoldReasons, Problem};
 use run_model::ledger::Ledger;
+use run_model::ordering;
 use run_model::reference::{Answer, Invocation, Mode, RunReference};
 use run_step::environment::function::FunctionEnvironment;
 use run_step::error::StepError;
@@ -152,8 +153,9 @@ async fn lasting_hold(
     deployment: &Deployment,
     ledger: &Ledger,
 ) -> Result<HoldReasons, StepError> {
-    let (mut objections, _) =
-        Box::pin(objections::current(&step.states, deployment, &step.state)).await?;
+    let earlier =
+        Box::pin(read_problems(&step.states, deployment, &step.run.estate, ledger)).await?;
+    let mut objections = ordering::objections(&step.state.facts(), ledger, &earlier);
     objections.hold.retain(
         |reason| !matches!(reason, HoldReason::Earlier(earlier) if earlier.problem == Problem::Unapplied),
     );

@@ -52,6 +52,7 @@ impl Ledger {
             (Scope::Partial, _) | (_, Outcome::Skipped) => {}
             (_, Outcome::NotEnabled) if self.is_behind(open.reach) => {}
             (_, Outcome::NotEnabled) => {
+                self.keep_setbacks(&open);
                 self.not_enabled_at = self.not_enabled_at.max(Some(open.reach.last));
                 self.drop_ended_inputs();
                 self.settle_outputs(&open, false);
@@ -124,8 +125,8 @@ impl Ledger {
             && let Some(commit) = &run.commit
         {
             self.interrupted = None;
-            self.owes_run = false;
             if let Some(reach) = self.reach_of_commit(commit) {
+                self.owes_run = false;
                 self.mark_tried(reach);
             }
             if self.position.as_ref() != Some(commit) && !self.abandoned.contains(commit) {
@@ -237,6 +238,8 @@ impl Ledger {
         }
         self.applied = Some(Applied { commit: commit.clone(), run: open.run.clone() });
         self.predecessor = None;
+        let unapplied = self.unapplied_pushes();
+        self.earlier_problems.retain(|earlier| unapplied.contains(&earlier.push));
         self.supersede_earlier_commits(open, older, is_empty);
         if is_rollback {
             self.supersede_follow_ups(open);

@@ -2,7 +2,7 @@
 
 use super::uses::Configuration;
 use crate::branch_log::{BranchLog, CommitPosition, Move};
-use crate::hold::{Predecessor, Push};
+use crate::hold::{EarlierProblem, Predecessor, Push};
 use crate::order::Cause;
 use crate::reference::EstateReference;
 use crate::run_facts::RunFacts;
@@ -52,6 +52,8 @@ pub enum Event<'e> {
         run: &'e RunFacts,
         by: &'e EstateReference,
     },
+    /// These are all [problems](crate::ordering::problems) of the estates before this one.
+    ProblemsFound(&'e [EarlierProblem]),
     /// The estate that has blocked this one has caught up.
     Unblocked(&'e Cause),
     /// The estate that has blocked this one no longer comes before it.

@@ -174,6 +174,7 @@ impl Ledger {
         self.position = Some(commit.to_owned());
         if self.abandoned.extract_if(.., |abandoned| abandoned == commit).count() > 0 {
             self.mark_tried(Reach::until(self.last));
+            self.owes_run = false;
         }
     }
 

@@ -8,7 +8,7 @@ use super::change::{Impact, Number};
 use super::event::{Ending, Outcome};
 use super::open_run::OpenRun;
 use super::{Ledger, MAX_LIST_LENGTH};
-use crate::hold::{HoldReason, HoldReasons, Problem};
+use crate::hold::{EarlierProblem, HoldReason, HoldReasons, Problem};
 use crate::run_facts::{RunFacts, Scope, Trigger};
 use engine_model::environment::identifiers::RunId;
 use serde::{Deserialize, Serialize};
@@ -38,6 +38,11 @@ impl Ledger {
     /// Why the estate is held.
     pub fn hold(&self) -> HoldReasons {
         self.hold.as_ref().map(|hold| hold.reasons.clone()).unwrap_or_default()
+    }
+
+    /// What has gone wrong with its unapplied pushes in the estates before it, as last seen.
+    pub fn earlier_problems(&self) -> &[EarlierProblem] {
+        &self.earlier_problems
     }
 
     pub fn is_destroyed(&self) -> bool {
@@ -111,7 +116,9 @@ impl Ledger {
                 open.is_behind = true;
             }
         }
-        self.blocked_by = None;
+        if !run.trigger.is_submitted() {
+            self.blocked_by = None;
+        }
         self.place_hold(reason, Some(now));
     }
 

@@ -28,7 +28,7 @@ pub use progress::Failure;
 pub use setbacks::Setback;
 pub use uses::Configuration;
 
-use crate::hold::{Predecessor, Problem, Push};
+use crate::hold::{EarlierProblem, Predecessor, Problem, Push};
 use crate::reference::EstateReference;
 use change::{Change, Input, KnownCommit, Number};
 use engine_model::environment::identifiers::RunId;
@@ -79,6 +79,9 @@ pub struct Ledger {
     #[serde(skip_serializing_if = "Option::is_none")]
     not_enabled_at: Option<Number>,
     hold: Option<Hold>,
+    /// A copy, so that they still hold the estate if their own no longer comes before it.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    earlier_problems: Vec<EarlierProblem>,
     /// Until its first commit is applied, the estate whose place this one seems to take.
     predecessor: Option<Predecessor>,
     /// The runs in flight that may apply, oldest first.
@@ -133,6 +136,7 @@ impl Ledger {
             Event::PredecessorFound(predecessor) => self.predecessor = Some(predecessor.clone()),
             Event::PlannedFromNothing { now } => self.hold_if_renamed(now),
             Event::Blocked { run, by } => self.block(run, by),
+            Event::ProblemsFound(problems) => self.earlier_problems = problems.to_vec(),
             Event::Unblocked(cause) => self.unblock(cause),
             Event::BlockerRemoved => self.remove_blocker(),
             Event::OutputsChanged { cause, pushes } => self.add_outputs(cause, pushes),

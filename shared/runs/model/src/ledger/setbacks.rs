@@ -40,15 +40,24 @@ impl Setback {
 }
 
 impl Ledger {
-    /// The setbacks that hold a later estate whose plan has these pushes.
-    pub fn setbacks_of<'l>(&'l self, pushes: &BTreeSet<Push>) -> Vec<&'l Setback> {
+    /// The setbacks that hold a `later` estate whose plan has these pushes.
+    pub fn setbacks_of(&self, later: &Ledger, pushes: &BTreeSet<Push>) -> Vec<&Setback> {
         let unapplied = self.unapplied_pushes();
+        // A reset has the name of the older push that it returns to, and fixes nothing.
+        let concerns_both = |push: &Push| pushes.contains(push) && !later.is_force_push(push);
         let holds = |setback: &&Setback| {
             pushes.contains(&setback.push)
                 && (setback.is_settled || unapplied.contains(&setback.push))
-                && setback.superseded_by.as_ref().is_none_or(|later| !pushes.contains(later))
+                && !setback.superseded_by.as_ref().is_some_and(concerns_both)
         };
         self.setbacks.iter().filter(holds).collect()
+    }
+
+    fn is_force_push(&self, push: &Push) -> bool {
+        let is_named = |number: Number| {
+            self.changes.iter().any(|change| change.number == number && change.push() == *push)
+        };
+        self.changes.iter().filter_map(|change| change.removed_by).any(is_named)
     }
 
     /// The pushes that this estate lacks, or may still hand on to its readers.
@@ -132,6 +141,14 @@ impl Ledger {
             None => self.setbacks.push(new),
         }
         self.setbacks.drain(..self.setbacks.len().saturating_sub(MAX_SETBACKS));
+    }
+
+    /// The estate has left `plumb.toml`, which does not make up for what has gone wrong in it.
+    pub(super) fn keep_setbacks(&mut self, open: &OpenRun) {
+        let pushes: Vec<Push> = self.pushes_in(open).into_iter().flatten().collect();
+        for setback in &mut self.setbacks {
+            setback.is_settled |= pushes.contains(&setback.push);
+        }
     }
 
     /// Updates the setbacks after a success. Call it before the changes are marked as applied.

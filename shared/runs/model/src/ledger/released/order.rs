@@ -1,7 +1,7 @@
 //! Derives setbacks and holds from what earlier releases stored about the order of estates.
 
 use crate::hold::{EarlierProblem, HoldReason, Problem, Push};
-use crate::ledger::change::{Change, Converted, Number, State};
+use crate::ledger::change::{Change, Converted, Number, Reach, State};
 use crate::ledger::follow_ups::{ChangedOutputs, Notice};
 use crate::ledger::{Failure, Ledger};
 use crate::reference::EstateReference;
@@ -82,6 +82,11 @@ pub(super) fn hold_for_stage(ledger: &mut Ledger, estate: EstateReference, commi
 /// Notes the unapplied outputs, and what has gone wrong with the unapplied pushes. `failed` is the
 /// last run that may not have succeeded.
 pub(super) fn add_setbacks(ledger: &mut Ledger, failed: Option<RunId>) {
+    let undone = ledger.commits.iter().filter(|known| known.state == State::Undone);
+    let undone: Vec<Reach> = undone.map(|known| known.reach).collect();
+    for change in ledger.changes.iter_mut().filter(|change| change.state == State::Undone) {
+        change.was_applied = undone.iter().any(|reach| reach.contains(change));
+    }
     let inputs: Vec<_> = ledger.inputs.iter().filter(|input| input.is_upstream).cloned().collect();
     let decision = ledger.hold().iter().find_map(|reason| match reason {
         HoldReason::Declined { .. } => Some(Problem::Declined),
