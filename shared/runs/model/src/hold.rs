@@ -111,13 +111,13 @@ impl HoldReasons {
         let is_held = self.iter().any(|reason| *reason != HoldReason::Unconfirmed);
         let cause = if is_held { "the estate is on hold, so " } else { "" };
         let mut text = format!("Warning: {cause}this run needs an approval.{self}");
-        if let Some(branch) = branch.map(shell_word)
-            && !self.is_by_stage()
-        {
+        let separator = if self.0.len() > 1 { '\n' } else { ' ' };
+        if self.is_by_stage() {
+            text += &format!("{separator}Ask someone who may approve this estate to look at it.");
+        } else if let Some(branch) = branch.map(shell_word) {
             let submit = Remedy::Submit;
-            text.push(if self.0.len() > 1 { '\n' } else { ' ' });
             text += &format!(
-                "If the estate requires no approvals and has no approver, continue with \
+                "{separator}If the estate requires no approvals and has no approver, continue with \
                  `{submit} -apply {branch}`."
             );
         }

@@ -77,7 +77,7 @@ pub fn obstacles<'e>(
     own: &Ledger,
     earlier: &'e [Earlier],
 ) -> Vec<(&'e Earlier, Obstacle<'e>)> {
-    let pushes = own.pushes_of(run);
+    let pushes = own.awaited_pushes(run);
     let mut obstacles = Vec::new();
     for other in earlier.iter().filter(|other| other.relation != Relation::DependentStage) {
         if let Some(obstacle) = obstacle(run, &pushes, &other.ledger) {
@@ -148,24 +148,24 @@ fn problems_with(
 
 /// The objections to a run's plan. They can change until it is approved.
 pub fn objections(run: &RunFacts, own: &Ledger, earlier: &[Earlier]) -> Objections {
-    let pushes = own.pushes_of(run);
     let mut hold = Vec::new();
     let mut overruled = Vec::new();
     let mut gaps = Vec::new();
-    for (problem, at) in problems_with(own, &pushes, earlier) {
+    for (problem, at) in problems_with(own, &own.pushes_of(run), earlier) {
         if run.trigger.is_request() && at <= run.requested && !problem.is_in_stage {
             overruled.push(problem);
         } else {
             hold.push(problem);
         }
     }
+    let pushes = own.awaited_pushes(run);
     for other in earlier {
         let is_in_stage = other.relation.is_stage();
         let mut unapplied = other.ledger.lacked(&pushes);
         if is_in_stage {
             unapplied.extend(own.unjudged_pushes(run, &other.ledger));
         }
-        if let Some(gap) = gap(run, own, other, &pushes) {
+        if let Some(gap) = gap_to(run, own, other, &pushes) {
             gaps.push(gap);
         } else if is_in_stage || !run.trigger.is_submitted() {
             hold.extend(unapplied.last().map(|push| other.problem(push, Problem::Unapplied)));
@@ -179,7 +179,7 @@ pub fn objections(run: &RunFacts, own: &Ledger, earlier: &[Earlier]) -> Objectio
 }
 
 /// What a submitted run goes ahead of, if it does.
-fn gap(run: &RunFacts, own: &Ledger, other: &Earlier, pushes: &BTreeSet<Push>) -> Option<Gap> {
+fn gap_to(run: &RunFacts, own: &Ledger, other: &Earlier, pushes: &BTreeSet<Push>) -> Option<Gap> {
     let Relation::Stage(stage) = &other.relation else { return None };
     let Earlier { estate, ledger, .. } = other;
     let gap = |reason, commits| Some(Gap::new(estate.clone(), stage.clone(), reason, commits));

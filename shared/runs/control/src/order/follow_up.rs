@@ -1,4 +1,4 @@
-//! Does what follows from the end of a run: tells the estates after it, starts the runs that are
+//! Does what follows from the end of a run: updates the estates after it, starts the runs that are
 //! owed, and wakes those that wait.
 
 use super::earlier::read_ledgers;
@@ -61,7 +61,7 @@ impl Coordinator<'_> {
             tracing::warn!(%error, estate = %estate.0, "cannot check the branch for newer commits");
         }
         if !is_untouched(state) && state.status() != Status::Superseded {
-            started.extend(Box::pin(self.tell_later(state, &ledger, &graph)).await?);
+            started.extend(Box::pin(self.update_later_estates(state, &ledger, &graph)).await?);
         }
         if ledger.runs_to_follow_up().any(|ended| ended == run) {
             self.states.record_in_ledger(state, Event::FollowedUp(run)).await?;
@@ -83,14 +83,14 @@ impl Coordinator<'_> {
         }
         let state = self.states.read_run(&run.estate, &run.run).await?;
         let graph = Graph::read(&self.states, &self.deployment).await?;
-        let started = Box::pin(self.tell_later(&state, &ledger, &graph)).await?;
+        let started = Box::pin(self.update_later_estates(&state, &ledger, &graph)).await?;
         self.execute_all(&started).await?;
         self.wake_waiters(&run.run).await
     }
 
-    /// Tells the estates after a run's of its changed outputs and of the blocks that have ended.
+    /// Records changed outputs and ended blocks in the ledgers of the estates after a run.
     /// Returns the runs that they are owed.
-    async fn tell_later(
+    async fn update_later_estates(
         &self,
         run: &Run,
         ledger: &Ledger,
@@ -100,13 +100,13 @@ impl Coordinator<'_> {
         let later = read_ledgers(&self.states, &later).await?;
         let work: Vec<_> = later
             .into_iter()
-            .map(|(estate, read)| self.tell(run, ledger, graph, estate, read))
+            .map(|(estate, read)| self.update_later(run, ledger, graph, estate, read))
             .collect();
         let begun: Vec<Option<StoredRun>> = iter(work).buffered(PARALLELISM).try_collect().await?;
         Ok(begun.into_iter().flatten().collect())
     }
 
-    async fn tell(
+    async fn update_later(
         &self,
         run: &Run,
         ledger: &Ledger,
@@ -124,7 +124,7 @@ impl Coordinator<'_> {
         if has_new_outputs || later.is_released_by(&run.estate, ledger) {
             let pushes = &ledger.pushes_behind_outputs(&run.id);
             let unblocked = &cause_of(run, Reason::Unblocked);
-            let tell = |later: &mut Ledger| {
+            let update = |later: &mut Ledger| {
                 // The outputs of a partial apply do not release their readers.
                 if has_new_outputs {
                     later.handle(&Event::OutputsChanged { cause: &outputs, pushes });
@@ -133,7 +133,7 @@ impl Coordinator<'_> {
                     later.handle(&Event::Unblocked(unblocked));
                 }
             };
-            (later, ()) = self.states.change_ledger_of(&estate, Some(&branch.name), tell).await?;
+            (later, ()) = self.states.change_ledger_of(&estate, Some(&branch.name), update).await?;
         }
         objections::update_after_run(
             &self.states,

@@ -103,6 +103,14 @@ impl Coordinator<'_> {
     /// Judges a run by the estates before it, and then by the applies of its own.
     async fn judge(&self, run: &Run, own: &Ledger, graph: &Graph) -> Result<Judgement, StepError> {
         let mut judgement = self.judge_earlier(run, own, graph).await?;
+        // Earlier releases waited for more runs, and an upgrade must start no apply.
+        if matches!(judgement.verdict, Verdict::Admit)
+            && own.open_run(&run.id).is_some_and(|open| open.is_converted)
+            && let Some(awaited) = &run.progress.waiting_for
+            && self.is_unfinished(awaited).await?
+        {
+            judgement.verdict = Verdict::Wait(awaited.clone());
+        }
         if matches!(judgement.verdict, Verdict::Admit)
             && let Some(apply) = self.earlier_apply(run, own).await?
         {

@@ -65,7 +65,8 @@ impl Coordinator<'_> {
             let ledgers = ledgers.iter().filter(|(estate, _)| is_deployed(estate));
             ledgers.flat_map(|(_, ledger)| ledger.open_pushes()).collect()
         };
-        let mut open = &deployed(followed) | &deployed(stored);
+        let mut open = deployed(followed);
+        open.extend(deployed(stored));
         if followed.values().all(|ledger| ledger.outlived_setbacks(&open).is_empty()) {
             return Ok(());
         }

@@ -76,7 +76,10 @@ impl Coordinator<'_> {
         Ok(unless_woken(self.executions.succeed(&token).await)?)
     }
 
-    async fn is_unfinished(&self, upstream: &UpstreamRun) -> Result<bool, RunStateError> {
+    pub(super) async fn is_unfinished(
+        &self,
+        upstream: &UpstreamRun,
+    ) -> Result<bool, RunStateError> {
         let Some(state) = self.find(&upstream.estate, &upstream.run).await? else {
             return Ok(false);
         };

@@ -52,7 +52,6 @@ impl Ledger {
             (Scope::Partial, _) | (_, Outcome::Skipped) => {}
             (_, Outcome::NotEnabled) if self.is_behind(open.reach) => {}
             (_, Outcome::NotEnabled) => {
-                self.keep_setbacks(&open);
                 self.not_enabled_at = self.not_enabled_at.max(Some(open.reach.last));
                 self.drop_ended_inputs();
                 self.settle_outputs(&open, false);
@@ -86,7 +85,7 @@ impl Ledger {
         }
         if open.scope.is_full() {
             for push in stopped_pushes.into_iter().flatten() {
-                let setback = self.settled_setback(push, Problem::Stopped, ending.now);
+                let setback = self.new_setback(push, Problem::Stopped, ending.now);
                 self.set_back(Setback { last: open.reach.last, seen: open.seen, ..setback });
             }
         }
@@ -212,8 +211,7 @@ impl Ledger {
         let is_empty = outcome == Outcome::Unchanged;
         // A person who submits an older commit that brings nothing new wants the estate to stay
         // there, even if the later commits have never been applied.
-        let stays_behind = open.trigger.is_submitted()
-            && open.is_behind
+        let stays_behind = open.is_submitted_behind()
             && (open.rollback.is_some() || self.brought(reach).next().is_none());
         let is_rollback = stays_behind || (open.rollback.is_some() && !is_empty);
         if is_empty && !is_rollback && self.goes_back(reach) && self.applied.is_some() {

@@ -91,7 +91,8 @@ impl Ledger {
         } else {
             self.unapplied_pushes()
         };
-        let has_settled = ledger.applied().is_some() || ledger.is_not_enabled();
+        let has_settled =
+            ledger.has_ever_applied() || ledger.is_not_enabled() || ledger.is_destroyed();
         self.blocked_by.as_ref() == Some(blocker) && has_settled && !ledger.lacks(&pushes)
     }
 
@@ -121,9 +122,10 @@ impl Ledger {
         }
         let is_at_head = !self.is_blocked_behind;
         // The same run may have changed outputs, which is the better explanation.
-        match self.owed.as_mut().filter(|owed| owed.cause.after == cause.after) {
-            Some(owed) => owed.is_at_head |= is_at_head,
-            None => drop(self.owe(cause, is_at_head, &[])),
+        if let Some(owed) = self.owed.as_mut().filter(|owed| owed.cause.after == cause.after) {
+            owed.is_at_head |= is_at_head;
+        } else {
+            self.owe(cause, is_at_head, &[]);
         }
     }
 
@@ -151,7 +153,8 @@ impl Ledger {
         for change in self.brought(open.reach) {
             groups.push((change.number, None, vec![change.push()]));
         }
-        if !(open.trigger.is_submitted() && open.is_behind) {
+        // An older commit does not make up for outputs that have failed at the head.
+        if !open.is_submitted_behind() {
             for outputs in self.outputs.iter().filter(|outputs| outputs.notice <= open.seen) {
                 groups.push((outputs.after, Some(outputs.notice), outputs.pushes.clone()));
             }
@@ -185,16 +188,15 @@ impl Ledger {
     pub(super) fn settle_outputs(&mut self, open: &OpenRun, is_rollback: bool) {
         self.outputs.retain(|outputs| outputs.notice > open.seen);
         // A person who applies only the first of several blocked pushes leaves the rest waiting.
-        if open.trigger.is_submitted() && open.is_behind && !is_rollback {
+        if open.is_submitted_behind() && !is_rollback {
             return;
         }
         self.blocked_by = None;
         if self.outputs.is_empty() {
             self.owed = None;
         }
-        let is_at_head = !is_rollback && !open.is_behind;
         if let Some(owed) = &mut self.owed {
-            owed.is_at_head = is_at_head || (owed.is_at_head && !is_rollback);
+            owed.is_at_head = !is_rollback && (owed.is_at_head || !open.is_behind);
         }
     }
 

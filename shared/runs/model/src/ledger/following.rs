@@ -10,7 +10,7 @@ use super::event::Follower;
 use super::uses::Configuration;
 use crate::branch_log::{BranchLog, Move};
 use crate::changed_paths::ChangedPaths;
-use crate::hold::HoldReason;
+use crate::hold::{HoldReason, Push};
 use crate::used_paths::PlanUsage;
 use engine_model::environment::identifiers::RunId;
 use std::borrow::Cow;
@@ -80,8 +80,12 @@ impl Ledger {
             for step in push {
                 let is_expected = is_expected && (!step.is_earlier || !step.pushers.is_empty());
                 let change = if is_related { self.change_of(estate, step) } else { None };
+                self.owes_run &= !self.abandoned.contains(&step.after);
                 self.take(step, change.map(|change| Change { is_expected, ..change }));
                 self.arrive_at(&step.after);
+                if !self.setbacks.is_empty() {
+                    self.rule_out(&Push::Commit(step.after.clone()));
+                }
             }
         }
         self.add_pushers(log);
@@ -174,7 +178,6 @@ impl Ledger {
         self.position = Some(commit.to_owned());
         if self.abandoned.extract_if(.., |abandoned| abandoned == commit).count() > 0 {
             self.mark_tried(Reach::until(self.last));
-            self.owes_run = false;
         }
     }
 
@@ -254,6 +257,7 @@ impl Ledger {
             .find(|change| change.impact == Impact::Affected)
             .map(|change| change.push.clone());
         let mut knows_all_files = self.uses.covered.is_some();
+        let mut unrelated = Vec::new();
         self.changes.retain_mut(|change| {
             if Some(change.number) <= judged || change.state == State::Applied {
                 return true;
@@ -271,6 +275,7 @@ impl Ledger {
                 let is_push_known = is_covered || unplanned.as_ref() != Some(&change.push);
                 if knows_all_files && is_push_known && !is_vague {
                     change.impact = Impact::Unaffected;
+                    unrelated.push(change.push());
                     return force_pushes.contains(&change.number);
                 }
                 change.impact = Impact::Unknown;
@@ -281,5 +286,8 @@ impl Ledger {
             }
             true
         });
+        for push in &unrelated {
+            self.rule_out(push);
+        }
     }
 }

@@ -148,11 +148,7 @@ impl Ledger {
             Event::Declined { run, now } => self.decline(run, now),
             Event::StoppedLate { run, now } => {
                 if let Some(commit) = run.commit.clone() {
-                    self.set_back(self.settled_setback(
-                        Push::Commit(commit),
-                        Problem::Stopped,
-                        now,
-                    ));
+                    self.set_back(self.new_setback(Push::Commit(commit), Problem::Stopped, now));
                 }
             }
             Event::Ended { run, ending } => self.end(run, ending),

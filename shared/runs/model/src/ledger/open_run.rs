@@ -36,6 +36,10 @@ pub struct OpenRun {
     /// Whether its plan has shown that a push does not concern the estate.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_ruled_out_push: bool,
+    /// Whether an earlier release has admitted it. It keeps waiting for the run that it was told
+    /// to.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_converted: bool,
     #[serde(default)]
     pub(super) phase: Phase,
     /// The last notice that it answers.
@@ -72,6 +76,7 @@ impl OpenRun {
             files: Files::default(),
             has_complete_plan: false,
             has_ruled_out_push: false,
+            is_converted: false,
             phase: Phase::Admitted,
             seen: Notice::default(),
         }
@@ -82,6 +87,11 @@ impl OpenRun {
         if self.has_plan && self.superseded_by.is_none() {
             self.superseded_by = self.overtaken_by.take();
         }
+    }
+
+    /// Whether a person has chosen its commit although a later one changes the estate.
+    pub(super) fn is_submitted_behind(&self) -> bool {
+        self.trigger.is_submitted() && self.is_behind
     }
 
     pub(super) fn repeats_rollback(&self) -> bool {

@@ -22,23 +22,24 @@ impl Ledger {
     /// The pushes in a run's commit that concern the estate and are not applied, and those whose
     /// changed outputs it has not applied.
     pub fn pushes_of(&self, run: &RunFacts) -> BTreeSet<Push> {
-        let reach = self.reach_of(run);
-        let mut pushes: BTreeSet<Push> = self.brought(reach).flat_map(Change::names).collect();
-        if !self.ignores_outputs(run) {
-            pushes.extend(self.output_pushes().cloned());
+        let changes = self.brought(self.reach_of(run)).flat_map(Change::names);
+        changes.chain(self.output_pushes().cloned()).collect()
+    }
+
+    /// The pushes that a run waits for. A submitted rollback does not wait for the outputs of the
+    /// pushes that it undoes.
+    pub fn awaited_pushes(&self, run: &RunFacts) -> BTreeSet<Push> {
+        if run.trigger.is_submitted() && run.rollback.is_some() {
+            self.brought(self.reach_of(run)).flat_map(Change::names).collect()
+        } else {
+            self.pushes_of(run)
         }
-        pushes
     }
 
     /// Like [`Self::pushes_of`], for a run of the head.
     pub fn unapplied_pushes(&self) -> BTreeSet<Push> {
         let changes = self.brought(Reach::until(self.last)).flat_map(Change::names);
         changes.chain(self.output_pushes().cloned()).collect()
-    }
-
-    /// A person who submits an older commit does not ask for the outputs of later pushes.
-    pub(super) fn ignores_outputs(&self, run: &RunFacts) -> bool {
-        run.trigger.is_submitted() && self.is_behind(self.reach_of(run))
     }
 
     /// The unapplied changes up to a commit. Those that a force push has removed count too, because

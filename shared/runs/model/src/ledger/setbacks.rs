@@ -27,9 +27,6 @@ pub struct Setback {
     /// The commit of its run, if that came after `last`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) unreached: Option<String>,
-    /// Whether the estate has since applied a commit with the push. Until then, a plan may still
-    /// show that the push does not concern it.
-    pub(super) is_settled: bool,
 }
 
 impl Setback {
@@ -42,12 +39,10 @@ impl Setback {
 impl Ledger {
     /// The setbacks that hold a `later` estate whose plan has these pushes.
     pub fn setbacks_of(&self, later: &Ledger, pushes: &BTreeSet<Push>) -> Vec<&Setback> {
-        let unapplied = self.unapplied_pushes();
         // A reset has the name of the older push that it returns to, and fixes nothing.
         let concerns_both = |push: &Push| pushes.contains(push) && !later.is_force_push(push);
         let holds = |setback: &&Setback| {
             pushes.contains(&setback.push)
-                && (setback.is_settled || unapplied.contains(&setback.push))
                 && !setback.superseded_by.as_ref().is_some_and(concerns_both)
         };
         self.setbacks.iter().filter(holds).collect()
@@ -88,8 +83,7 @@ impl Ledger {
                 last: open.reach.last,
                 unreached: unreached.clone(),
                 seen: open.seen,
-                is_settled: false,
-                ..self.settled_setback(push, problem, at)
+                ..self.new_setback(push, problem, at)
             });
         }
     }
@@ -107,47 +101,37 @@ impl Ledger {
         let last = in_place.map_or(Reach::NOTHING.last, |change| change.number);
         let pushes: Vec<Push> = undone.into_iter().map(Change::push).collect();
         for push in pushes {
-            self.set_back(Setback { last, ..self.settled_setback(push, Problem::RolledBack, at) });
+            self.set_back(Setback { last, ..self.new_setback(push, Problem::RolledBack, at) });
         }
     }
 
     /// A setback that only a run of this very push makes up for.
-    pub(super) fn settled_setback(&self, push: Push, problem: Problem, at: i64) -> Setback {
+    pub(super) fn new_setback(&self, push: Push, problem: Problem, at: i64) -> Setback {
         let last = self.number_of(&push);
         let seen = self.last_notice;
-        Setback {
-            push,
-            problem,
-            at,
-            superseded_by: None,
-            last,
-            seen,
-            unreached: None,
-            is_settled: true,
-        }
+        Setback { push, problem, at, superseded_by: None, last, seen, unreached: None }
     }
 
     pub(super) fn set_back(&mut self, new: Setback) {
         let is_same = |old: &&mut Setback| {
             old.push == new.push
                 && old.problem == new.problem
+                && old.unreached == new.unreached
                 && old.superseded_by == new.superseded_by
         };
         match self.setbacks.iter_mut().find(is_same) {
-            Some(old) => {
-                old.at = new.at;
-                old.is_settled |= new.is_settled;
-            }
+            Some(old) => old.at = new.at,
             None => self.setbacks.push(new),
         }
         self.setbacks.drain(..self.setbacks.len().saturating_sub(MAX_SETBACKS));
     }
 
-    /// The estate has left `plumb.toml`, which does not make up for what has gone wrong in it.
-    pub(super) fn keep_setbacks(&mut self, open: &OpenRun) {
-        let pushes: Vec<Push> = self.pushes_in(open).into_iter().flatten().collect();
-        for setback in &mut self.setbacks {
-            setback.is_settled |= pushes.contains(&setback.push);
+    /// Drops the setbacks of a push that has proved not to concern the estate.
+    pub(super) fn rule_out(&mut self, push: &Push) {
+        let is_listed = self.changes.iter().any(|change| change.push() == *push)
+            || self.output_pushes().any(|other| other == push);
+        if !is_listed {
+            self.setbacks.retain(|setback| setback.push != *push);
         }
     }
 
@@ -156,9 +140,8 @@ impl Ledger {
         let groups = self.pushes_in(open);
         let applied: BTreeSet<&Push> = groups.iter().flatten().collect();
         let mut setbacks = std::mem::take(&mut self.setbacks);
-        setbacks.retain_mut(|setback| {
+        setbacks.retain(|setback| {
             if applied.contains(&setback.push) {
-                setback.is_settled = true;
                 return !self.is_retry(open, setback);
             }
             let is_same_commit =
@@ -170,7 +153,7 @@ impl Ledger {
             for push in group {
                 let later = groups[index + 1..].iter().find(|later| !later.contains(push));
                 let Some(later) = later.and_then(|later| later.last()) else { continue };
-                let mut setback = self.settled_setback(push.clone(), Problem::Superseded, at);
+                let mut setback = self.new_setback(push.clone(), Problem::Superseded, at);
                 setback.superseded_by = (!is_empty).then(|| later.clone());
                 self.set_back(setback);
             }

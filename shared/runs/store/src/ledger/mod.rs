@@ -317,7 +317,7 @@ impl RunStates {
             3 => {
                 let mut stored: Stored = serde_json::from_slice(&record.body).map_err(damaged)?;
                 let notes: StoredNotes = serde_json::from_slice(&record.body).map_err(damaged)?;
-                notes.ledger.upgrade(&mut stored.ledger);
+                notes.ledger.upgrade(&mut stored.ledger, self.stage_ahead_of(estate).await?);
                 stored
             }
             1 | 2 => {

@@ -57,8 +57,7 @@ impl RunStates {
             Vec::from_iter(ledger.named_runs().into_iter().map(|run| self.origin(estate, run)));
         let origins = try_join_all(origins).await?.into_iter().flatten();
         related.origins = origins.map(|origin| (origin.run.clone(), origin)).collect();
-        let order: Option<Value> = self.read_unless_damaged(&keys::estate_order(estate)?).await?;
-        let hold = order.map(|record| record["hold"].clone()).unwrap_or_default();
+        let hold = self.stored_obstacle(estate).await?;
         related.is_destroyed = hold == "destroyed";
         related.blocked_by = EstateReference::deserialize(&hold["blocked_by"]).ok();
         let usage = match self.read_unless_damaged(&keys::used_paths(estate)?).await? {
@@ -85,6 +84,20 @@ impl RunStates {
         }
         related.current_plans = self.current_plans_from_runs(estate, ledger).await?;
         Ok(ledger.upgrade(&related))
+    }
+
+    /// The estate of an earlier stage that a release has let an estate's last run plan ahead of.
+    pub(super) async fn stage_ahead_of(
+        &self,
+        estate: &EstateReference,
+    ) -> Result<Option<EstateReference>, RunStateError> {
+        let obstacle = self.stored_obstacle(estate).await?;
+        Ok(EstateReference::deserialize(&obstacle["ahead_of"]["estate"]).ok())
+    }
+
+    async fn stored_obstacle(&self, estate: &EstateReference) -> Result<Value, RunStateError> {
+        let order: Option<Value> = self.read_unless_damaged(&keys::estate_order(estate)?).await?;
+        Ok(order.map(|record| record["hold"].clone()).unwrap_or_default())
     }
 
     /// A log that begins where an earlier release has left the branch.

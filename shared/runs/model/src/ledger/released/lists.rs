@@ -282,7 +282,7 @@ impl ReleasedLedger {
                 CommitOutcome::Undone => ledger.commits.push(known_commit(State::Undone)),
                 CommitOutcome::Reverted => {
                     let push = Push::Commit(commit.clone());
-                    ledger.set_back(ledger.settled_setback(push, Problem::Superseded, 0));
+                    ledger.set_back(ledger.new_setback(push, Problem::Superseded, 0));
                 }
                 _ => {}
             }

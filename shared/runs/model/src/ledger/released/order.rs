@@ -37,8 +37,17 @@ struct MissedPush {
 }
 
 impl StageNotes {
-    /// Completes a ledger that was read from the same record.
-    pub fn upgrade(&self, ledger: &mut Ledger) {
+    /// Completes a ledger that was read from the same record. `ahead_of` is the estate of an
+    /// earlier stage that its last run was planned ahead of.
+    pub fn upgrade(&self, ledger: &mut Ledger, ahead_of: Option<EstateReference>) {
+        let tried =
+            ledger.changes.iter().rfind(|change| change.is_pending() && change.state != State::New);
+        if let Some((estate, change)) = ahead_of.zip(tried) {
+            let push = change.push();
+            let problem = Problem::Unapplied;
+            let earlier = EarlierProblem { estate, is_in_stage: true, push, problem };
+            ledger.place_hold(HoldReason::Earlier(earlier), None);
+        }
         for judged in &self.changes {
             let change = ledger.changes.iter().find(|change| change.number == judged.number);
             let Some(push) =
@@ -54,7 +63,7 @@ impl StageNotes {
         }
         for missed in &self.missed {
             let push = Push::Commit(missed.push.clone());
-            let setback = ledger.settled_setback(push, Problem::Superseded, 0);
+            let setback = ledger.new_setback(push, Problem::Superseded, 0);
             if missed.is_dropped {
                 ledger.set_back(setback);
                 continue;
@@ -82,6 +91,9 @@ pub(super) fn hold_for_stage(ledger: &mut Ledger, estate: EstateReference, commi
 /// Notes the unapplied outputs, and what has gone wrong with the unapplied pushes. `failed` is the
 /// last run that may not have succeeded.
 pub(super) fn add_setbacks(ledger: &mut Ledger, failed: Option<RunId>) {
+    for open in &mut ledger.runs {
+        open.is_converted = true;
+    }
     let undone = ledger.commits.iter().filter(|known| known.state == State::Undone);
     let undone: Vec<Reach> = undone.map(|known| known.reach).collect();
     for change in ledger.changes.iter_mut().filter(|change| change.state == State::Undone) {
@@ -118,9 +130,8 @@ pub(super) fn add_setbacks(ledger: &mut Ledger, failed: Option<RunId>) {
     }
     for (push, problem, last) in problems {
         let Some(problem) = problem else { continue };
-        let mut setback = ledger.settled_setback(push, problem, 0);
+        let mut setback = ledger.new_setback(push, problem, 0);
         setback.last = last;
-        setback.is_settled = false;
         ledger.set_back(setback);
     }
     let run = failed.or_else(|| inputs.last().map(|input| input.run.clone()));

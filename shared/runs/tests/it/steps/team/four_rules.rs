@@ -59,13 +59,13 @@ impl Team {
     }
 
     /// Pushes a change of `open` that breaks `guarded`.
-    fn break_guarded(&mut self, input: u64) {
+    pub(super) fn break_guarded(&mut self, input: u64) {
         let mut tree = self.changing(&[OPEN], input);
         tree[GUARDED][0] = BROKEN;
         self.push_own("ada", tree);
     }
 
-    fn freeze(&mut self, estate: usize) {
+    pub(super) fn freeze(&mut self, estate: usize) {
         let table = format!("[estates.{}]\n", ESTATES[estate]);
         let settings = self.oracle.setup.settings(self.names);
         self.upload(&settings.replace(&table, &format!("{table}read_only = true\n")));

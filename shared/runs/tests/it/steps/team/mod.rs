@@ -11,6 +11,7 @@ mod four_rules;
 mod git;
 mod holds;
 mod host;
+mod lasting_holds;
 mod layers;
 mod machine;
 mod observation;

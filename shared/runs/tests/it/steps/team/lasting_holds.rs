@@ -1,0 +1,131 @@
+//! A hold by an earlier estate lasts as long as its cause, whatever else changes.
+
+use super::four_rules::{DECLINED, DECLINED_UPSTREAM, FAILED, ROLLED_BACK};
+use super::git::{GUARDED, OPEN, REVIEWED, sha};
+use super::rollouts::{self, TWO_STAGES};
+use super::{APPROVER, MERGER, PLANNER, STACK, Stages, Team, holds};
+use serde_json::json;
+
+/// A deployed team in which `reader` uses an output of `guarded`.
+fn with_reader(reader: usize, stages: Stages, story: impl FnOnce(&mut Team)) {
+    stacker::grow(STACK, || {
+        let mut team = Team::with_stages(0, &[GUARDED, REVIEWED, OPEN], stages);
+        {
+            let git = &mut team.host.lock().git;
+            git.downstream = reader;
+            git.is_chained = true;
+            git.reads_upstream = true;
+        }
+        team.deploy();
+        story(&mut team);
+    });
+}
+
+#[test]
+fn a_hold_outlasts_the_freeze_of_its_cause() {
+    rollouts::scenario(TWO_STAGES, |team| {
+        team.break_guarded(3);
+        team.change("ada", &[GUARDED], 3);
+        team.approve_only();
+        team.check_held(OPEN, &[FAILED]);
+        team.oracle.allow_hold(OPEN);
+        team.freeze(GUARDED);
+        team.push_own("bob", team.with(OPEN, 1, 4));
+        team.approve_held(OPEN, &[FAILED]);
+        assert_eq!(team.inputs(OPEN), [3, 4]);
+    });
+}
+
+#[test]
+fn a_rejection_holds_an_estate_that_leaves_its_stage() {
+    rollouts::scenario(TWO_STAGES, |team| {
+        team.change("ada", &[GUARDED, OPEN], 3);
+        team.reject_only();
+        team.oracle.allow_hold(OPEN);
+        team.oracle.setup.stages = Stages::default();
+        team.upload_settings();
+        team.push_own("bob", team.with(OPEN, 1, 4));
+        team.check_held(OPEN, &[DECLINED]);
+    });
+}
+
+#[test]
+fn a_waiting_plan_shows_a_cause_until_it_goes() {
+    rollouts::scenario(Stages { estates: &[&[OPEN], &[GUARDED]], own_approval: false }, |team| {
+        let before = team.head();
+        team.change("ada", &[GUARDED, OPEN], 3);
+        let run = team.only_waiting();
+        team.submit(PLANNER, OPEN, json!({"commit": sha(before)}));
+        team.work();
+        assert!(team.approve(&team.waiting_of(OPEN), APPROVER));
+        team.work();
+        assert!(team.text(&run).contains(ROLLED_BACK));
+        team.submit_head(OPEN);
+        assert!(!team.text(&run).contains(ROLLED_BACK));
+        assert!(team.approve(&run, APPROVER));
+    });
+}
+
+#[test]
+fn a_cancelled_request_leaves_the_block_in_place() {
+    holds::scenario(|team| {
+        team.change("ada", &[GUARDED, OPEN], 3);
+        let rejected = team.reject_only();
+        team.submit(PLANNER, OPEN, json!({"ref": "main"}));
+        let request = team.next_apply(OPEN).unwrap();
+        assert!(team.text(&request).contains(DECLINED_UPSTREAM));
+        team.cancel(&request, PLANNER);
+        team.work();
+        team.retry(&rejected, MERGER);
+        team.work();
+        team.approve_only();
+        team.approve_held(OPEN, &["was rejected or cancelled"]);
+        assert_eq!(team.inputs(OPEN), [3, 2]);
+    });
+}
+
+#[test]
+fn an_older_commit_is_held_for_the_outputs_that_it_applies() {
+    with_reader(OPEN, TWO_STAGES, |team| {
+        team.change("ada", &[GUARDED], 3);
+        team.reject_only();
+        team.change("ada", &[GUARDED], 4);
+        team.approve_only();
+        team.push_own("bob", team.with(OPEN, 1, 5));
+        let older = team.head();
+        team.push_own("bob", team.with(OPEN, 1, 6));
+        team.submit(PLANNER, OPEN, json!({"commit": sha(older)}));
+        team.work();
+        assert_eq!(team.inputs(OPEN), [2, 2]);
+        let waiting = team.waiting();
+        assert_eq!(waiting.len(), 2);
+        assert!(waiting.iter().all(|run| team.text(run).contains(DECLINED)));
+    });
+}
+
+#[test]
+fn rejected_outputs_hold_a_later_stage_after_a_destroy() {
+    let stages = Stages { estates: &[&[REVIEWED], &[OPEN]], own_approval: false };
+    with_reader(REVIEWED, stages, |team| {
+        team.change("ada", &[GUARDED, OPEN], 3);
+        team.approve_only();
+        team.reject_only();
+        team.check_blocked(OPEN);
+        team.oracle.allow_hold(OPEN);
+        team.submit(PLANNER, REVIEWED, json!({"destroy": true}));
+        team.work();
+        team.approve_only();
+        team.check_held(OPEN, &[DECLINED]);
+    });
+}
+
+#[test]
+fn a_stage_waits_although_an_earlier_one_reads_its_neighbour() {
+    let stages = Stages { estates: &[&[REVIEWED], &[GUARDED, OPEN]], own_approval: false };
+    with_reader(REVIEWED, stages, |team| {
+        let commit = team.change("ada", &[REVIEWED, OPEN], 3);
+        assert_eq!(team.member(commit, OPEN)["waits_for"], "stage s0");
+        team.approve_only();
+        assert_eq!(team.first_inputs(), [2, 3, 3]);
+    });
+}
