@@ -18,6 +18,12 @@ pub(super) const MAX_PATHS: usize = 300;
 )]
 pub(super) struct Number(pub(super) i64);
 
+/// Counts the times that an estate was owed a run.
+#[derive(
+    Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
+)]
+pub struct Notice(pub(super) u64);
+
 /// Whether a change affects an estate.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]

@@ -1,7 +1,7 @@
 //! The runs that an estate is owed because of other estates: after their outputs have changed, and
 //! when they no longer block it.
 
-use super::change::Number;
+use super::change::{Notice, Number};
 use super::open_run::{OpenRun, Phase};
 use super::{Ledger, MAX_LIST_LENGTH};
 use crate::hold::{HoldReason, Push};
@@ -14,12 +14,6 @@ use std::collections::BTreeSet;
 
 /// The most runs of other estates that are remembered, so that a repeated follow-up does nothing.
 const MAX_ANNOUNCED_RUNS: usize = 10;
-
-/// Counts the times that an estate was owed a run.
-#[derive(
-    Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
-)]
-pub struct Notice(pub(super) u64);
 
 /// Outputs that the estate reads, and that one upstream run has changed.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]

@@ -20,9 +20,9 @@ pub mod released;
 mod setbacks;
 mod uses;
 
-pub use change::{Contribution, Impact};
+pub use change::{Contribution, Impact, Notice};
 pub use event::{Effect, Ending, Event, Follower, Outcome, Proposal, Skip};
-pub use follow_ups::{Notice, OwedRun};
+pub use follow_ups::OwedRun;
 pub use open_run::OpenRun;
 pub use progress::Failure;
 pub use setbacks::Setback;

@@ -1,7 +1,6 @@
 //! A run in flight, as its estate's ledger lists it.
 
-use super::change::Reach;
-use super::follow_ups::Notice;
+use super::change::{Notice, Reach};
 use super::uses::Files;
 use crate::run_facts::{RunFacts, Scope, Trigger};
 use engine_model::environment::identifiers::RunId;

@@ -2,8 +2,7 @@
 //! applied that push themselves.
 
 use super::Ledger;
-use super::change::{Change, Impact, Number, Reach, State};
-use super::follow_ups::Notice;
+use super::change::{Change, Impact, Notice, Number, Reach, State};
 use super::open_run::OpenRun;
 use crate::hold::{Problem, Push};
 use serde::{Deserialize, Serialize};

@@ -1,8 +1,8 @@
 //! Derives setbacks and holds from what earlier releases stored about the order of estates.
 
 use crate::hold::{EarlierProblem, HoldReason, Problem, Push};
-use crate::ledger::change::{Change, Converted, Number, Reach, State};
-use crate::ledger::follow_ups::{ChangedOutputs, Notice};
+use crate::ledger::change::{Change, Converted, Notice, Number, Reach, State};
+use crate::ledger::follow_ups::ChangedOutputs;
 use crate::ledger::{Failure, Ledger};
 use crate::reference::EstateReference;
 use crate::run_facts::RunFacts;
@@ -40,14 +40,6 @@ impl StageNotes {
     /// Completes a ledger that was read from the same record. `ahead_of` is the estate of an
     /// earlier stage that its last run was planned ahead of.
     pub fn upgrade(&self, ledger: &mut Ledger, ahead_of: Option<EstateReference>) {
-        let tried =
-            ledger.changes.iter().rfind(|change| change.is_pending() && change.state != State::New);
-        if let Some((estate, change)) = ahead_of.zip(tried) {
-            let push = change.push();
-            let problem = Problem::Unapplied;
-            let earlier = EarlierProblem { estate, is_in_stage: true, push, problem };
-            ledger.place_hold(HoldReason::Earlier(earlier), None);
-        }
         for judged in &self.changes {
             let change = ledger.changes.iter().find(|change| change.number == judged.number);
             let Some(push) =
@@ -60,6 +52,16 @@ impl StageNotes {
                     hold_for_stage(ledger, estate.clone(), push.clone());
                 }
             }
+        }
+        let tried =
+            ledger.changes.iter().rfind(|change| change.is_pending() && change.state != State::New);
+        if let Some((estate, change)) = ahead_of.zip(tried)
+            && !ledger.hold().is_by_stage()
+        {
+            let push = change.push();
+            let problem = Problem::Unapplied;
+            let earlier = EarlierProblem { estate, is_in_stage: true, push, problem };
+            ledger.place_hold(HoldReason::Earlier(earlier), None);
         }
         for missed in &self.missed {
             let push = Push::Commit(missed.push.clone());

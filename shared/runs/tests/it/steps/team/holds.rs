@@ -3,21 +3,26 @@
 use super::files::{Layout, Names};
 use super::git::{Commit, GUARDED, OPEN, REVIEWED, sha};
 use super::people::Method;
-use super::{APPROVER, BYSTANDER, MERGER, PLANNER, STACK, Team};
+use super::{APPROVER, BYSTANDER, MERGER, PLANNER, STACK, Stages, Team};
 use serde_json::json;
 
 /// Runs a script after all estates were deployed. `open` reads an output of `guarded`.
 pub(super) fn scenario(script: impl FnOnce(&mut Team)) {
+    with_reader(OPEN, Stages::default(), script);
+}
+
+/// A deployed team in which `reader` uses an output of `guarded`.
+pub(super) fn with_reader(reader: usize, stages: Stages, story: impl FnOnce(&mut Team)) {
     stacker::grow(STACK, || {
-        let mut team = Team::new(0, &[GUARDED, REVIEWED, OPEN]);
+        let mut team = Team::with_stages(0, &[GUARDED, REVIEWED, OPEN], stages);
         {
             let git = &mut team.host.lock().git;
-            git.downstream = OPEN;
+            git.downstream = reader;
             git.is_chained = true;
             git.reads_upstream = true;
         }
         team.deploy();
-        script(&mut team);
+        story(&mut team);
     });
 }
 

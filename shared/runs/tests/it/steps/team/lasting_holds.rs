@@ -2,24 +2,10 @@
 
 use super::four_rules::{DECLINED, DECLINED_UPSTREAM, FAILED, ROLLED_BACK};
 use super::git::{GUARDED, OPEN, REVIEWED, sha};
+use super::holds::{self, with_reader};
 use super::rollouts::{self, TWO_STAGES};
-use super::{APPROVER, MERGER, PLANNER, STACK, Stages, Team, holds};
+use super::{APPROVER, MERGER, PLANNER, Stages};
 use serde_json::json;
-
-/// A deployed team in which `reader` uses an output of `guarded`.
-fn with_reader(reader: usize, stages: Stages, story: impl FnOnce(&mut Team)) {
-    stacker::grow(STACK, || {
-        let mut team = Team::with_stages(0, &[GUARDED, REVIEWED, OPEN], stages);
-        {
-            let git = &mut team.host.lock().git;
-            git.downstream = reader;
-            git.is_chained = true;
-            git.reads_upstream = true;
-        }
-        team.deploy();
-        story(&mut team);
-    });
-}
 
 #[test]
 fn a_hold_outlasts_the_freeze_of_its_cause() {
