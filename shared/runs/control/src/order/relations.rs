@@ -28,7 +28,8 @@ pub(super) fn estates_before(
     let dependent = if staged.iter().any(|other| downstream.contains(other)) {
         graph.downstream_of_any(stages.same_or_later(estate))
     } else {
-        graph.downstream_of_any(stages.later(estate))
+        let upstream = graph.upstream_of_any([estate].into_iter());
+        graph.downstream_of_any(stages.later(estate).filter(|later| !upstream.contains(*later)))
     };
     let feeding = graph.upstream_of_any(staged.iter().filter(|other| !dependent.contains(*other)));
     let mut before = Vec::new();

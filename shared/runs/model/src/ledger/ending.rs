@@ -95,7 +95,8 @@ impl Ledger {
     fn record_failure(&mut self, open: &OpenRun, ending: Ending) {
         let run = open.run.clone();
         self.failure = Some(Failure { run, commit: open.commit.clone(), at: ending.now });
-        if !matches!(ending.outcome, Outcome::Interrupted) {
+        // The end of an older commit's run says nothing about the run that the head is owed.
+        if ending.outcome != Outcome::Interrupted && !open.is_submitted_behind() {
             self.drop_owed_run(open.seen);
         }
         let is_decided = ending.outcome == Outcome::Declined || ending.was_stopped;

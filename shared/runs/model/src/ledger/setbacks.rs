@@ -39,12 +39,20 @@ impl Ledger {
     /// The setbacks that hold a `later` estate whose plan has these pushes.
     pub fn setbacks_of(&self, later: &Ledger, pushes: &BTreeSet<Push>) -> Vec<&Setback> {
         // A reset has the name of the older push that it returns to, and fixes nothing.
-        let concerns_both = |push: &Push| pushes.contains(push) && !later.is_force_push(push);
+        let concerns_both = |push: &Push| {
+            pushes.contains(push) && later.is_changed_by(push) && !later.is_force_push(push)
+        };
         let holds = |setback: &&Setback| {
             pushes.contains(&setback.push)
                 && !setback.superseded_by.as_ref().is_some_and(concerns_both)
         };
         self.setbacks.iter().filter(holds).collect()
+    }
+
+    /// Whether a push is known to concern the estate. Without `paths`, any other may too.
+    fn is_changed_by(&self, push: &Push) -> bool {
+        self.changes.iter().any(|change| change.push() == *push && !change.files.is_empty())
+            || self.output_pushes().any(|other| other == push)
     }
 
     fn is_force_push(&self, push: &Push) -> bool {
@@ -136,7 +144,7 @@ impl Ledger {
 
     /// Updates the setbacks after a success. Call it before the changes are marked as applied.
     pub(super) fn settle_setbacks(&mut self, open: &OpenRun, is_empty: bool, at: i64) {
-        let groups = self.pushes_in(open);
+        let mut groups = self.pushes_in(open);
         let applied: BTreeSet<&Push> = groups.iter().flatten().collect();
         let mut setbacks = std::mem::take(&mut self.setbacks);
         setbacks.retain(|setback| {
@@ -148,6 +156,9 @@ impl Ledger {
             !(applied.is_empty() && is_same_commit)
         });
         self.setbacks = setbacks;
+        if open.has_complete_plan {
+            groups.retain(|group| group.iter().any(|push| self.is_changed_by(push)));
+        }
         for (index, group) in groups.iter().enumerate() {
             for push in group {
                 let later = groups[index + 1..].iter().find(|later| !later.contains(push));

@@ -1,6 +1,6 @@
 //! A hold by an earlier estate lasts as long as its cause, whatever else changes.
 
-use super::four_rules::{DECLINED, DECLINED_UPSTREAM, FAILED, ROLLED_BACK};
+use super::four_rules::{DECLINED, DECLINED_UPSTREAM, FAILED, ROLLED_BACK, SUPERSEDED};
 use super::git::{GUARDED, OPEN, REVIEWED, sha};
 use super::holds::{self, with_reader};
 use super::rollouts::{self, TWO_STAGES};
@@ -113,5 +113,42 @@ fn a_stage_waits_although_an_earlier_one_reads_its_neighbour() {
         assert_eq!(team.member(commit, OPEN)["waits_for"], "stage s0");
         team.approve_only();
         assert_eq!(team.first_inputs(), [2, 3, 3]);
+    });
+}
+
+#[test]
+fn without_paths_only_a_change_of_staging_supersedes() {
+    rollouts::scenario(TWO_STAGES, |team| {
+        let settings = team.oracle.setup.settings(team.names);
+        team.upload(&settings.replace("paths = ['open']", "").replace("paths = ['guarded']", ""));
+        team.oracle.allow_hold(OPEN);
+        team.submit_head(OPEN);
+        team.change("ada", &[GUARDED, OPEN], 3);
+        team.push_own("bob", team.tree());
+        team.approve_only();
+        assert_eq!(team.first_inputs(), [3, 2, 3]);
+        team.change("ada", &[GUARDED, OPEN], 4);
+        team.change("ada", &[GUARDED], 5);
+        team.approve_only();
+        team.approve_held(OPEN, &[SUPERSEDED]);
+    });
+}
+
+#[test]
+fn a_rejected_rollback_leaves_the_run_for_changed_outputs() {
+    holds::scenario(|team| {
+        let before = team.head();
+        team.change("ada", &[GUARDED, OPEN], 3);
+        team.approve_only();
+        for estate in [GUARDED, OPEN] {
+            team.submit(PLANNER, estate, json!({"commit": sha(before)}));
+            team.work();
+        }
+        assert!(team.approve(&team.waiting_of(GUARDED), APPROVER));
+        team.work();
+        team.reject_only();
+        let list = team.get("/runs", OPEN);
+        assert_eq!(list["runs"][0]["cause"]["reason"], "outputs_changed", "{list}");
+        assert_eq!(list["behind"], 0);
     });
 }

@@ -122,8 +122,7 @@ impl Oracle {
             let Some(violation) = objection.violation(run.estate) else { continue };
             let is_too_late = objection.moment > history.admitted;
             let is_withdrawn = self.estates[&objection.estate].successes.iter().any(|success| {
-                success.moment > objection.moment
-                    && (push..=objection.commit).contains(&success.commit)
+                success.moment > objection.moment && self.is_retry(objection, success.commit)
             });
             // An estate that has already applied the push is not held for another's sake.
             let since = if objection.estate == run.estate { objection.moment } else { 0 };
@@ -135,6 +134,17 @@ impl Oracle {
             }
         }
         open
+    }
+
+    /// Whether a commit gives an objection's estate the push, and nothing that came later.
+    fn is_retry(&self, objection: &Objection, commit: Push) -> bool {
+        let Objection { estate, push, commit: declined, .. } = *objection;
+        let history = &self.estates[&estate];
+        let has_same_content = declined >= push
+            && !self.differs(estate, declined, commit)
+            && history.objects.pushes().contains(&push)
+            && !history.ever_read.iter().any(|read| (declined + 1..=commit).contains(read));
+        (push..=declined).contains(&commit) || (commit > declined && has_same_content)
     }
 
     /// The estates before a run's that have yet to succeed with their part of a push.
