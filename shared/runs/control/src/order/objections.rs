@@ -45,13 +45,13 @@ pub async fn recheck(
         || objections.hold.iter().any(|reason| !origin.hold.contains(reason));
     let has_any = !objections.hold.is_empty() || !objections.gaps.is_empty();
     let own_hold = own.hold();
-    let is_own = |reason: &HoldReason| {
+    let is_not_derived = |reason: &HoldReason| {
         !matches!(reason, HoldReason::Earlier(_)) || own_hold.contains(reason)
     };
     let update = |origin: &mut Origin| {
-        origin.hold.retain(is_own);
+        origin.hold.retain(is_not_derived);
         origin.hold.extend(objections.hold.iter().cloned());
-        origin.overruled_hold.retain(is_own);
+        origin.overruled_hold.retain(is_not_derived);
         origin.overruled_hold.extend(objections.overruled.iter().cloned());
         let is_new = origin.has_new_objection || (has_grown && plan == Plan::Shown);
         origin.has_new_objection = is_new && has_any;
@@ -84,21 +84,23 @@ pub(super) async fn update_after_run(
     let known = ledger.earlier_problems();
     let is_known = |push: &Push| known.iter().any(|problem| problem.push == *push);
     let is_in_stage = deployment.earlier_estates(estate).contains(earlier);
-    let has_new = setbacks
+    let has_new_cause = setbacks
         .iter()
         .any(|setback| (is_in_stage || setback.is_decision()) && !is_known(&setback.push));
-    let has_lost = setbacks.is_empty() && known.iter().any(|problem| problem.estate == *earlier);
-    let has_changed = has_new || has_lost;
-    if has_changed {
+    let has_lost_cause =
+        setbacks.is_empty() && known.iter().any(|problem| problem.estate == *earlier);
+    let has_other_causes = has_new_cause || has_lost_cause;
+    if has_other_causes {
         Box::pin(read_problems(states, deployment, estate, ledger)).await?;
     }
-    let concerned = ledger.runs().iter().filter(|open| has_changed || open.trigger.is_submitted());
+    let concerned =
+        ledger.runs().iter().filter(|open| has_other_causes || open.trigger.is_submitted());
     for state in states.runs_in_flight(estate, concerned).await? {
         if state.status() != Status::WaitingForApproval {
             continue;
         }
         let run = states.verify(state).await?;
-        if has_changed || run.request.needs_override() {
+        if has_other_causes || run.request.needs_override() {
             Box::pin(recheck(states, deployment, &run, Plan::Shown)).await?;
         }
     }

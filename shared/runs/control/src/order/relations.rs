@@ -22,8 +22,9 @@ pub(super) fn estates_before(
     staged.sort_by_cached_key(|other| {
         (stages.position(other), derived_id(&[estate.0.as_str(), other.0.as_str()]))
     });
-    // An earlier stage may depend on this one or a later one. Such estates are not waited for if
-    // they could in turn wait for this estate.
+    // An earlier stage may depend on this one or a later one, and a wait for it must not deadlock.
+    // Later stages wait for this estate, unless they are upstream of it. Its own stage can do so
+    // only through an earlier estate that depends on it.
     let downstream = graph.all_downstream(estate);
     let dependent = if staged.iter().any(|other| downstream.contains(other)) {
         graph.downstream_of_any(stages.same_or_later(estate))

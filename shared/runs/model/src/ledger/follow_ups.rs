@@ -147,11 +147,8 @@ impl Ledger {
         for change in self.brought(open.reach) {
             groups.push((change.number, None, vec![change.push()]));
         }
-        // An older commit does not make up for outputs that have failed at the head.
-        if !open.is_submitted_behind() {
-            for outputs in self.outputs.iter().filter(|outputs| outputs.notice <= open.seen) {
-                groups.push((outputs.after, Some(outputs.notice), outputs.pushes.clone()));
-            }
+        for outputs in self.outputs.iter().filter(|outputs| outputs.notice <= open.seen) {
+            groups.push((outputs.after, Some(outputs.notice), outputs.pushes.clone()));
         }
         groups.sort();
         let mut groups: Vec<Vec<Push>> = groups.into_iter().map(|(.., pushes)| pushes).collect();

@@ -180,12 +180,20 @@ impl Ledger {
         let tried = setback.unreached.as_deref().and_then(|commit| self.reach_of_commit(commit));
         let last =
             tried.map_or(setback.last, |reach| reach.last).max(self.number_of(&setback.push));
-        let is_later =
-            |change: &Change| change.number > last && change.impact != Impact::Unaffected;
+        let mut changes = self.changes.iter().filter(|change| change.impact != Impact::Unaffected);
+        // Outputs that have failed with one commit are not proved by an older one.
+        let is_of_outputs = self.output_pushes().any(|push| *push == setback.push);
+        let has_other_files = changes.any(|change| {
+            if change.number > last {
+                open.reach.contains(change)
+            } else {
+                is_of_outputs && change.number > open.reach.last
+            }
+        });
         let mut outputs = self.outputs.iter().filter(|outputs| outputs.notice <= open.seen);
-        !open.reach.contained(&self.changes).any(is_later)
-            && !outputs.any(|outputs| {
-                outputs.notice > setback.seen && !outputs.pushes.contains(&setback.push)
-            })
+        let has_later_outputs = outputs.any(|outputs| {
+            outputs.notice > setback.seen && !outputs.pushes.contains(&setback.push)
+        });
+        !has_other_files && !has_later_outputs
     }
 }
