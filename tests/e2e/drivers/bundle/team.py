@@ -151,11 +151,11 @@ class Story:
         return first
 
     def retried(self, merge, stopped):
-        """The stop has put both estates on hold, so the retry needs an approval, and so does the later stage when it starts again."""
+        """The retry needs an approval. It applies the stopped commit after all, so the review approves the later stage when that starts again."""
         blocked = self.rollout(merge)[DOWNSTREAM]["run"]["run"]
         self.approve(UPSTREAM, json.loads(self.plumb(UPSTREAM, "retry", "-json", stopped))["run"])
         [again] = until("the later stage's next run", lambda: {self.rollout(merge)[DOWNSTREAM]["run"]["run"]} - {blocked}, pause=1)
-        self.approve(DOWNSTREAM, again)
+        self.scene.wait(DOWNSTREAM, again, "applied")
         self.status_becomes(merge, "success")
         assert self.sizes(UPSTREAM) == self.sizes(DOWNSTREAM) == {"one": 2, "zones": 2}
 

@@ -102,7 +102,7 @@ fn a_stale_plan_is_made_again() {
     team.succeed("grace", "network", &["apply", "-auto-approve"]);
     assert_eq!(team.decide(&stale, "approve", "rejected")["code"], "stale");
     let again = team.apply("network");
-    assert_says(&again, "refused as stale");
+    assert_says(&again, "had become stale");
     assert_says(&again, "\"by hand\" -> \"new\"");
 }
 

@@ -118,6 +118,9 @@ fn going_ahead_of_a_stage_takes_the_option_override() {
     team.decide(&team.waiting("network"), "reject", "declined");
     team.run_where("live", |run| run["code"] == "blocked");
     team.push(&[("live", TWO)]);
+    let head = team.git(&["rev-parse", "HEAD"]);
+    team.run_where("live", |run| run["commit"]["sha"] == head && run["code"] == "blocked");
+    team.succeed("olga", "live", &["submit", "-apply", "main"]);
     let run = team.waiting("live")["run"].as_str().unwrap().to_owned();
 
     plumb(&team, "grace", &["approve", &run], "yes\n").assert_refused("-override");
@@ -179,8 +182,10 @@ fn a_revert_in_one_stage_is_noticed_on_a_merged_branch() {
     let run = team.run_where("live", |run| {
         run["commit"]["sha"] == head && run["status"] == "waiting_for_approval"
     });
-    let run = run["run"].as_str().unwrap().to_owned();
-    plumb(&team, "grace", &["approve", &run], "yes\n").assert_refused("-override");
+    let approved = plumb(&team, "grace", &["approve", run["run"].as_str().unwrap()], "yes\n");
+    assert_eq!(approved.code, 0, "{}{}", approved.stdout, approved.stderr);
+    let cause = "In app, in an earlier stage, a person rejected or cancelled its run";
+    assert!(approved.stdout.contains(cause), "{}", approved.stdout);
 }
 
 #[test]

@@ -158,10 +158,15 @@ impl Ledger {
 
     /// Call it before the run's changes are marked as applied.
     pub(super) fn await_follow_up(&mut self, open: &OpenRun) {
+        // A rollback does not hand on a push that it leaves out, even if it reads its outputs.
+        let is_left_out = |push: &Push| {
+            let mut changes = self.changes.iter().filter(|change| change.push() == *push);
+            changes.any(|change| change.number > open.reach.last && !open.reach.touches(change))
+        };
         let mut pushes = Vec::new();
         if open.scope.is_full() {
             for push in self.pushes_in(open).into_iter().flatten() {
-                if !pushes.contains(&push) {
+                if !pushes.contains(&push) && !is_left_out(&push) {
                     pushes.push(push);
                 }
             }
@@ -201,7 +206,8 @@ impl Ledger {
         open.phase = Phase::Blocked;
         // A person who has chosen an older commit must submit it again.
         if !open.is_behind || open.trigger == Trigger::Upstream {
-            self.is_blocked_behind = open.is_behind && self.blocked_by.is_none();
+            let is_head_blocked = self.blocked_by.is_some() && !self.is_blocked_behind;
+            self.is_blocked_behind = open.is_behind && !is_head_blocked;
             self.blocked_by = Some(by.clone());
         }
     }

@@ -6,7 +6,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 
 /// The releases whose plans are among the fixtures.
-pub(crate) const RELEASES: [&str; 2] = ["5fbe3a42", "a992cdf4"];
+pub(crate) const RELEASES: [&str; 3] = ["5fbe3a42", "a992cdf4", "50ae709e"];
 
 /// Gives the estate a fixture's configuration, plans and records.
 pub(crate) fn restore(estate: &Estate, fixture: &str) {
