@@ -250,7 +250,7 @@ impl Dispatcher<'_> {
                     && can_start
                     && let Err(error) = Box::pin(self.coordinator().await?.after_plan(&run)).await
                 {
-                    tracing::warn!(%error, run = %run.run, "later estates wait until this run ends");
+                    tracing::warn!(%error, run = %run.run, "cannot update the order after a plan");
                 }
                 Response::Outbox(outbox.response(Some(reported.answer)))
             }

@@ -4,7 +4,7 @@
 use super::earlier::read_ledgers;
 use super::estate_record::EstateRecord;
 use super::graph::Graph;
-use super::objections;
+use super::objections::{self, Plan, recheck};
 use super::owed::{cause_of, repetition_id};
 use super::relations::estates_after;
 use super::{Coordinator, PARALLELISM};
@@ -74,10 +74,15 @@ impl Coordinator<'_> {
         self.wake_waiters(run).await
     }
 
-    /// Lets the later estates continue if a plan that now waits for its approval has shown that
-    /// their pushes do not concern its estate.
+    /// Handles a plan that now waits for its approval. An earlier estate may have had a setback
+    /// since it was rendered. It may also have shown that the pushes of later estates do not
+    /// concern it.
     pub(crate) async fn after_plan(&self, run: &RunReference) -> Result<(), StepError> {
         let ledger = self.states.stored_ledger(&run.estate).await?.unwrap_or_default();
+        if !ledger.earlier_problems().is_empty() {
+            let state = self.states.read_run(&run.estate, &run.run).await?;
+            Box::pin(recheck(&self.states, &self.deployment, &state, Plan::Shown)).await?;
+        }
         if !ledger.open_run(&run.run).is_some_and(|open| open.has_ruled_out_push) {
             return Ok(());
         }
