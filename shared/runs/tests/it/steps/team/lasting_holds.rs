@@ -3,8 +3,10 @@
 use super::four_rules::{DECLINED, DECLINED_UPSTREAM, FAILED, ROLLED_BACK, SUPERSEDED};
 use super::git::{GUARDED, OPEN, REVIEWED, sha};
 use super::holds::{self, with_reader};
+use super::machine::Stage;
 use super::rollouts::{self, TWO_STAGES};
 use super::{APPROVER, MERGER, PLANNER, Stages};
+use run_model::reference::Outcome;
 use serde_json::json;
 
 #[test]
@@ -150,5 +152,25 @@ fn a_rejected_rollback_leaves_the_run_for_changed_outputs() {
         let list = team.get("/runs", OPEN);
         assert_eq!(list["runs"][0]["cause"]["reason"], "outputs_changed", "{list}");
         assert_eq!(list["behind"], 0);
+    });
+}
+
+#[test]
+fn a_plan_shows_a_rollback_from_just_before_its_wait() {
+    rollouts::scenario(Stages { estates: &[&[OPEN], &[GUARDED]], own_approval: false }, |team| {
+        let before = team.head();
+        let push = team.push("ada", "ada", team.changing(&[GUARDED, OPEN], 3));
+        team.deliver(push);
+        let rendered = Stage::Report(Outcome::Waiting, None);
+        while team.machine.at(&rendered).is_empty() {
+            assert!(team.step());
+        }
+        team.slow = Some(team.machine.at(&rendered)[0].run.to_string());
+        team.submit(PLANNER, OPEN, json!({"commit": sha(before)}));
+        team.work();
+        team.approve_only();
+        team.slow = None;
+        team.work();
+        team.check_held(GUARDED, &[ROLLED_BACK]);
     });
 }
