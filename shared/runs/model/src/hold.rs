@@ -64,7 +64,7 @@ pub struct EarlierProblem {
     pub problem: Problem,
 }
 
-/// What has happened to a push in an estate.
+/// The event that set a push back in an estate.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Problem {

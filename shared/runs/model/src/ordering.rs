@@ -48,7 +48,7 @@ pub enum Obstacle<'e> {
     Idle,
 }
 
-/// What stands between a plan and its apply, because of earlier estates.
+/// The reasons, from earlier estates, why a plan cannot simply be applied.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Objections {
     pub hold: HoldReasons,
@@ -117,8 +117,8 @@ fn obstacle<'e>(
     }
 }
 
-/// What holds an estate's unapplied pushes. A problem outlasts the order of the two estates: it
-/// stays if the earlier one is frozen or removed, or the dependency is dropped.
+/// Returns the problems that hold an estate's unapplied pushes. A problem stays if the earlier
+/// estate is frozen or removed, or the dependency is dropped.
 pub fn problems(own: &Ledger, earlier: &[Earlier]) -> Vec<EarlierProblem> {
     let problems = problems_with(own, &own.unapplied_pushes(), earlier).into_iter();
     problems.map(|(problem, _)| problem).take(MAX_CAUSES).collect()
@@ -178,7 +178,7 @@ pub fn objections(run: &RunFacts, own: &Ledger, earlier: &[Earlier]) -> Objectio
     }
 }
 
-/// What a submitted run goes ahead of, if it does.
+/// Returns the gap to an earlier stage that a submitted run goes ahead of, if there is one.
 fn gap_to(run: &RunFacts, own: &Ledger, other: &Earlier, pushes: &BTreeSet<Push>) -> Option<Gap> {
     let Relation::Stage(stage) = &other.relation else { return None };
     let Earlier { estate, ledger, .. } = other;

@@ -32,7 +32,7 @@ enum Verdict {
     Block(Blocker),
 }
 
-/// A verdict, with the reading of the ledgers that it rests on.
+/// A verdict, with the ledgers as they were read to reach it.
 struct Judgement {
     verdict: Verdict,
     earlier: Vec<Earlier>,

@@ -1,5 +1,4 @@
-//! What the check of a branch does for the order of its estates, besides starting the runs of lost
-//! pushes.
+//! The ordering work in the check of a branch, except for starting the runs of lost pushes.
 
 use super::Coordinator;
 use super::following::Ledgers;

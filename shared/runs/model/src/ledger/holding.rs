@@ -40,7 +40,7 @@ impl Ledger {
         self.hold.as_ref().map(|hold| hold.reasons.clone()).unwrap_or_default()
     }
 
-    /// What has gone wrong with its unapplied pushes in the estates before it, as last seen.
+    /// The problems of its unapplied pushes in the estates before it, as last seen.
     pub fn earlier_problems(&self) -> &[EarlierProblem] {
         &self.earlier_problems
     }

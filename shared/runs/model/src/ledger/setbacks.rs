@@ -1,5 +1,5 @@
-//! What has gone wrong with a push in this estate. Later estates are held for it until they have
-//! applied that push themselves.
+//! The setbacks of pushes in this estate. A setback holds later estates until they have applied
+//! that push themselves.
 
 use super::Ledger;
 use super::change::{Change, Impact, Notice, Number, Reach, State};
