@@ -10,6 +10,7 @@ use crate::{Api, ApiRequest};
 use engine_model::environment::identifiers::{Principal, RunId};
 use futures::stream::{StreamExt, TryStreamExt, iter};
 use run_control::order::Graph;
+use run_model::author::Author;
 use run_model::deployment::Action;
 use run_model::explanation::{awaited, plain_status};
 use run_model::headline::headline;
@@ -316,7 +317,10 @@ pub(crate) fn rollout_headline(members: &[Member]) -> Option<Headline> {
     runs()
         .map(|run| &run.request)
         .min_by_key(|request| {
-            (request.rollback.is_some() == is_advancing, request.cause.is_some(), request.requested)
+            // The check of the branch can start a run just before the webhook names the pusher.
+            let is_anonymous = request.author == Author::Schedule;
+            let is_rollback = request.rollback.is_some();
+            (is_rollback == is_advancing, request.cause.is_some(), is_anonymous, request.requested)
         })
         .map(headline)
 }
