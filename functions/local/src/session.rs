@@ -4,6 +4,7 @@ use crate::advice::Advice;
 use crate::environment::ProcessEnvironment;
 use crate::failure::Failure;
 use crate::invocation::Invocation;
+use crate::lock_timeout::LockTimeout;
 use crate::parallelism::Parallelism;
 use crate::project::{LocatedProject, invalid_workspace};
 use crate::reporter::{OutputOptions, Reporter};
@@ -66,6 +67,7 @@ pub(crate) struct Session {
     pub(crate) names_saved_plan: bool,
     /// Whether Terragrunt may run the command to read the outputs of a dependency.
     pub(crate) serves_dependency: bool,
+    pub(crate) lock_timeout: LockTimeout,
     /// The estate that `-estate` or `PLUMB_ESTATE` names.
     estate: Option<String>,
     pub(crate) resolving: ResolverState,
@@ -143,6 +145,7 @@ impl Session {
                 variable_arguments: Vec::new(),
                 names_saved_plan: false,
                 serves_dependency: false,
+                lock_timeout: LockTimeout::default(),
                 estate,
                 resolving: ResolverState::default(),
                 services: OnceLock::new(),
@@ -424,7 +427,7 @@ impl Session {
         let terms = located.project.terms();
         let estate = estate.taking_turns(located.table().take_turns);
         Ok(OperationContext {
-            estate: estate.with_commit(crate::git::checked_out_commit(&self.directory.path)),
+            estate: estate.with_commit(backends::git::checked_out_commit(&self.directory.path)),
             contract,
             environment,
             stop: self.stop.clone(),

@@ -67,6 +67,7 @@ pub async fn plan_suspecting(
         expiry,
         refresh,
         suspected_drift: suspected.clone(),
+        commit: None,
     };
     handlers::plan::plan(context, request).await
 }

@@ -46,11 +46,20 @@ pub(super) const VARIABLES: &[FlagEntry] = &[
     ),
 ];
 
-/// Terraform's locking flags. They are accepted and ignored, because there is no state lock.
+/// Terraform's locking flags. There is no lock, so `-lock=false` only turns the wait off.
 pub(super) const LOCKS: &[FlagEntry] = &[
-    FlagEntry::hidden(Flag::Ignored("lock")),
-    FlagEntry::hidden(Flag::IgnoredValue("lock-timeout")),
+    FlagEntry::hidden(Flag::Switch("lock")),
+    FlagEntry::value(
+        "lock-timeout",
+        "DURATION",
+        "Wait this long for other applies of the estate to end, such as 5m.",
+        Candidates::None,
+    ),
 ];
+
+/// The same flags, for commands that have nothing to wait for.
+pub(super) const UNUSED_LOCKS: &[FlagEntry] =
+    &[FlagEntry::hidden(Flag::Switch("lock")), FlagEntry::hidden(Flag::Value("lock-timeout"))];
 
 /// Terraform's `-state=FILE`, which is refused.
 pub(super) const STATE_FILE: FlagEntry = FlagEntry::hidden(Flag::Unsupported("state"));
@@ -179,7 +188,7 @@ pub(super) const COMMANDS: &[Command] = &[
         about: "Installs the required modules and providers, and locks the providers' versions and checksums in .terraform.lock.hcl.",
         flags: &[
             VARIABLES,
-            LOCKS,
+            UNUSED_LOCKS,
             &[
                 STREAM,
                 NO_INPUT,

@@ -1,7 +1,7 @@
 //! Commands that read, edit and migrate the state, and manage workspaces.
 
 use super::entry::{Candidates, Command, FlagEntry, Prints};
-use super::operations::{BACKEND_VARIABLES, LOCKS, STATE_FILE, VARIABLES};
+use super::operations::{BACKEND_VARIABLES, LOCKS, STATE_FILE, UNUSED_LOCKS, VARIABLES};
 use super::state_history;
 use super::terminal_flags::{DOCUMENT, NO_COLOR, NO_INPUT, QUIET};
 use crate::flags::Flag;
@@ -324,7 +324,7 @@ pub(super) const COMMANDS: &[Command] = &[
         does: "List workspaces",
         usage: "",
         about: "",
-        flags: &[BACKEND_VARIABLES, PLAIN, LOCKS],
+        flags: &[BACKEND_VARIABLES, PLAIN, UNUSED_LOCKS],
         arguments: &[],
     },
     Command {
@@ -336,7 +336,7 @@ pub(super) const COMMANDS: &[Command] = &[
         flags: &[
             BACKEND_VARIABLES,
             PLAIN,
-            LOCKS,
+            UNUSED_LOCKS,
             &[FlagEntry::value(
                 "state",
                 "FILE",
@@ -355,7 +355,7 @@ pub(super) const COMMANDS: &[Command] = &[
         flags: &[
             BACKEND_VARIABLES,
             PLAIN,
-            LOCKS,
+            UNUSED_LOCKS,
             &[FlagEntry::switch("or-create", "Create the workspace if it does not exist.")],
         ],
         arguments: &[Candidates::Workspaces],
@@ -366,7 +366,7 @@ pub(super) const COMMANDS: &[Command] = &[
         does: "Show the name of the current workspace",
         usage: "",
         about: "",
-        flags: &[PLAIN, LOCKS],
+        flags: &[PLAIN, UNUSED_LOCKS],
         arguments: &[],
     },
 ];

@@ -12,7 +12,9 @@ use crate::reporter::OutputFormat;
 use crate::resolver::{CommandFacts, Purpose};
 use crate::session::Session;
 use crate::spill::SpillFolder;
-use crate::{local_records, mirror, plan_file, plan_keys, prompt, signals, variables};
+use crate::{
+    local_records, lock_timeout, mirror, plan_file, plan_keys, prompt, signals, variables,
+};
 use backends::RunError;
 use backends::resolver::Registration;
 use engine_apply::context::Variables;
@@ -24,6 +26,7 @@ use engine_model::saved_plan::{SavedPlan, UnverifiedPlan};
 use engine_model::verdict::{RejectCode, Verdict};
 use engine_model::waiver::Waiver;
 use engine_plan::planner::{AbsentInstances, UnmetConditions};
+use engine_transaction::transaction::commit_order;
 use handlers::apply::{ApplyOutcome, ApplyRequest, CallTiming, PlanToApply};
 use handlers::{OperationContext, source};
 use jiff::Timestamp;
@@ -168,9 +171,13 @@ pub(super) async fn apply(session: &Session, flags: &Flags, kind: Kind) -> Resul
         let outcome =
             execute(session, &operation, &context, plan, ephemeral, &ApplySettings::default())
                 .await?;
-        // Another run wrote records between the plan and the transaction, so plan again.
-        if is_stale(&outcome) && (needs_confirmation || attempt < ATTEMPTS) {
-            attempt += 1;
+        let may_repeat = match rejection(&outcome) {
+            Some(RejectCode::Stale) => needs_confirmation || attempt < ATTEMPTS,
+            Some(RejectCode::Busy) => lock_timeout::wait_for_any(session, &context.estate).await?,
+            _ => false,
+        };
+        if may_repeat && !is_superseded(&context, &outcome.plan).await? {
+            attempt += u32::from(rejection(&outcome) == Some(RejectCode::Stale));
             session.reporter.say("\nThe state changed after this plan was made. Planning again.\n");
             continue;
         }
@@ -223,14 +230,21 @@ async fn saved(
     let context = session.prepare_for(contents, new_estate, parallelism).await?;
     let key = plan_keys::for_verifying(session).await?;
     session.reporter.report(Box::pin(local_records::warnings(session, &contents.plan)).await);
-    let plan = PlanToApply::Saved { bytes: &bytes, verifier: &key };
-    session.reporter.work_begins(Some(&contents.plan));
     let advice = session.reporter.advice.for_plan(path, contents, flags);
-    let mut outcome = advice
-        .scope(execute(session, operation, &context, plan, ephemeral, apply_settings))
-        .await?;
-    advice.combine_offers(&mut outcome.verdicts);
-    Ok(conclude(session, &outcome, Kind::Apply, flags))
+    loop {
+        let plan = PlanToApply::Saved { bytes: &bytes, verifier: &key };
+        session.reporter.work_begins(Some(&contents.plan));
+        let applying =
+            execute(session, operation, &context, plan, ephemeral.clone(), apply_settings);
+        let mut outcome = advice.scope(applying).await?;
+        if rejection(&outcome) == Some(RejectCode::Busy)
+            && lock_timeout::wait_for_any(session, &context.estate).await?
+        {
+            continue;
+        }
+        advice.combine_offers(&mut outcome.verdicts);
+        return Ok(conclude(session, &outcome, Kind::Apply, flags));
+    }
 }
 
 /// Collects values for the plan's ephemeral variables. All other variables were fixed by the plan,
@@ -328,9 +342,18 @@ async fn execute(
     Ok(outcome)
 }
 
-fn is_stale(outcome: &ApplyOutcome) -> bool {
-    let mut rejects = outcome.verdicts.iter().filter(|verdict| verdict.is_reject()).peekable();
-    rejects.peek().is_some() && rejects.all(|verdict| verdict.code == Some(RejectCode::Stale))
+/// The code of a plan's refusal, if all of its causes have the same one.
+fn rejection(outcome: &ApplyOutcome) -> Option<RejectCode> {
+    let mut rejects = outcome.verdicts.iter().filter(|verdict| verdict.is_reject());
+    let code = rejects.next()?.code?;
+    rejects.all(|verdict| verdict.code == Some(code)).then_some(code)
+}
+
+/// Whether a later commit has overtaken a plan. Planning again would then roll that commit back,
+/// which only a new command may do.
+async fn is_superseded(context: &OperationContext, plan: &SavedPlan) -> Result<bool, RunError> {
+    let header = context.estate.read_header().await?;
+    Ok(header.is_some_and(|header| commit_order::is_superseded(plan, &header)))
 }
 
 /// Reports the outcome of an apply and returns the exit code.
@@ -352,7 +375,8 @@ fn conclude(session: &Session, outcome: &ApplyOutcome, kind: Kind, flags: &Flags
     } else {
         diagnostics.extend(local_records::warnings_after_apply(session, &outcome.plan.plan));
         diagnostics.extend(operation::tolerated_drift(&outcome.verdicts));
-        if let Some(note) = operation::harmless_drift(&outcome.verdicts) {
+        let notes = [operation::other_runs, operation::harmless_drift];
+        for note in notes.into_iter().filter_map(|note| note(&outcome.verdicts)) {
             reporter.say(&note);
         }
     }

@@ -66,6 +66,7 @@ use crate::environment::ProcessEnvironment;
 use crate::failure::Failure;
 use crate::flags::Flags;
 use crate::invocation::Invocation;
+use crate::lock_timeout::LockTimeout;
 use crate::mirror;
 use crate::parent_channel::{self, ParentChannel};
 use crate::reporter::{self, OutputOptions};
@@ -221,10 +222,6 @@ fn begin(invocation: &Invocation, environment: ProcessEnvironment) -> Result<(Se
     let flags = parsed(invocation)?;
     for ignored in &flags.ignored {
         let reason = match *ignored {
-            "lock" | "lock-timeout" => {
-                "Plumbline has no state lock, and writes each record with compare-and-swap"
-                    .to_owned()
-            }
             "migrate-state" | "force-copy" => {
                 format!(
                     "use `{PLUMB} migrate` to migrate a Terraform state, or `{PLUMB} init -keep-records` to keep the records after a backend change"
@@ -257,6 +254,7 @@ fn begin(invocation: &Invocation, environment: ProcessEnvironment) -> Result<(Se
                 session.reporter.parent.get_or_init(|| ParentChannel(file.into()));
             }
             session.variable_arguments = crate::variables::arguments(&flags);
+            session.lock_timeout = LockTimeout::from_flags(&flags, session.clock.now());
             session.serves_dependency = matches!(&*name, "init" | "output");
             session.names_saved_plan = flags.value("plan").is_some() && name == "validate"
                 || matches!(&*name, "apply" | "show") && !flags.positional.is_empty();

@@ -10,6 +10,7 @@ use crate::reporter::OutputFormat;
 use crate::resolver::{PreparedEstate, Purpose};
 use crate::session::Session;
 use crate::{local_records, local_server, variables};
+use backends::checkout;
 use engine_model::plan::PlanMode;
 use engine_model::plan::clean::RefreshScope;
 use engine_model::plan::deferral::Deferral;
@@ -265,6 +266,9 @@ async fn load_and_plan(
     purpose: Purpose,
     early: Option<&EarlyProviders>,
 ) -> Result<Planned, Failure> {
+    // The commit is read with the files, because a prompt or a wait may follow.
+    let variable = |name: &str| session.environment.get(name).map(str::to_owned);
+    let commit = checkout::commit_in(session.directory.origin(), &variable);
     let (mut source, warnings) = session.configuration()?;
     let arguments = operation.variables.clone();
     let (values, variable_diagnostics) =
@@ -332,6 +336,7 @@ async fn load_and_plan(
         expiry: plans.expiry.0,
         refresh,
         suspected_drift,
+        commit: commit.map(Into::into),
     };
     let outcome = handlers::plan::plan(&context, request).await;
     session.reporter.work_ended();
@@ -430,6 +435,14 @@ pub(super) fn tolerated_drift(verdicts: &[Verdict]) -> impl Iterator<Item = Diag
             let detail = format!("{}: {}.", location.concat(), verdict.message);
             Diagnostic::warning("A value differs from the plan", detail)
         })
+}
+
+/// A note that other runs have been active since the plan was made, although it still holds.
+pub(super) fn other_runs(verdicts: &[Verdict]) -> Option<String> {
+    let warning = verdicts
+        .iter()
+        .find(|verdict| (verdict.stage, verdict.outcome) == (Stage::Serial, Outcome::Warn))?;
+    Some(format!("\nNote: {}. That does not affect this plan's changes.\n", warning.message))
 }
 
 /// A note that lists the values that changed since the plan without affecting any planned change.

@@ -2,11 +2,11 @@
 
 use crate::failure::Failure;
 use crate::flags::{Flags, UsageError};
-use crate::git::checked_out_commit;
-use crate::prompt;
 use crate::session::Session;
 use crate::whole_file::{self, Readers};
+use crate::{lock_timeout, prompt};
 use backends::RunError;
+use backends::git::checked_out_commit;
 use backends::state_comparison::state_as_file;
 use backends::stores::ContractTerms;
 use engine_model::target::Target;
@@ -40,7 +40,11 @@ impl Editable {
     /// If its store cannot be opened.
     pub(super) async fn find(session: &Session) -> Result<Option<Editable>, Failure> {
         session.require_migrated().await?;
-        Editable::find_unchecked(session).await
+        let editable = Editable::find_unchecked(session).await?;
+        if let Some(editable) = &editable {
+            lock_timeout::wait_for_all(session, &editable.estate).await?;
+        }
+        Ok(editable)
     }
 
     /// Like [`Editable::open`], but does not check Terraform's state, because a stuck transaction

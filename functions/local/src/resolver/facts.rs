@@ -1,12 +1,12 @@
 //! The facts that a command gives the resolver.
 
 use super::{rivals, saved_answer};
-use crate::git;
 use crate::local_state::LocalState;
 use crate::session::Session;
 use async_trait::async_trait;
 use backends::RunError;
 use backends::decision::WorkspaceChoice;
+use backends::git;
 use backends::repository::Repository;
 use backends::resolver::{Caller, Location, Lookup, Owners, Resolution};
 use backends::terraform::{BackendSettings, StateBackend};

@@ -12,6 +12,7 @@ mod bad_files;
 mod call_limits;
 mod checks;
 mod cluster_proxies;
+mod commit_order;
 mod completing;
 mod conformance;
 mod doctor;

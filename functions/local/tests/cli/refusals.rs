@@ -28,8 +28,9 @@ fn remote_backends_are_read_and_not_used() {
 fn flags_that_are_not_supported_are_named() {
     let scene = Scene::new(&[ONE]);
     scene.run(&["plan", "-state=x"]).assert_refused("Unsupported option: -state");
-    let output = scene.succeed(&["plan", "-lock=false", "-lock-timeout=3s"]);
-    assert!(output.stderr.contains("-lock has no effect"), "{}", output.stderr);
+    assert_eq!(scene.succeed(&["plan", "-lock=false", "-lock-timeout=3s"]).stderr, "");
+    let output = scene.succeed(&["plan", "-lock-timeout=300"]);
+    assert!(output.stderr.contains("-lock-timeout=300 has no effect"), "{}", output.stderr);
 }
 
 #[test]

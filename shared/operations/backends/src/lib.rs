@@ -8,11 +8,13 @@
 #![allow(missing_docs, reason = "internal: items have a comment if it adds something")]
 
 pub mod aws;
+pub mod checkout;
 mod cluster;
 pub mod decision;
 pub mod directories;
 mod environment;
 pub mod error;
+pub mod git;
 pub mod handover;
 mod locked_mirror;
 pub mod other_workspaces;

@@ -1,6 +1,7 @@
 //! Compares the Git repository of a command or run with the one that records belong to.
 
 pub use engine_model::record_format::body::fields::Repository;
+use engine_model::source_commit::is_same_repository;
 use std::collections::BTreeSet;
 
 /// How many applied commits the records remember. A squash merge may discard some of them.
@@ -25,7 +26,7 @@ pub fn relation(current: &Repository, recorded: &Repository) -> Relation {
         current
             .names
             .iter()
-            .any(|current_name| names.iter().any(|name| is_same_path(name, current_name)))
+            .any(|current_name| names.iter().any(|name| is_same_repository(name, current_name)))
     };
     let have_roots = !current.roots.is_empty() && !recorded.roots.is_empty();
     if is_among(&recorded.names) {
@@ -44,22 +45,6 @@ pub fn relation(current: &Repository, recorded: &Repository) -> Relation {
     } else {
         Relation::Unknown
     }
-}
-
-/// Whether the path of one address ends with that of the other. The host may be an alias, and some
-/// hosts add a prefix for one protocol, such as `scm/` or `v3/`.
-fn is_same_path(first_name: &str, other: &str) -> bool {
-    let parts = |name: &str| -> Vec<String> {
-        let path = name.split_once('/').map_or(name, |(_, path)| path).to_lowercase();
-        // Azure DevOps has these in only some of a repository's addresses.
-        path.split('/')
-            .filter(|part| !matches!(*part, "_git" | "defaultcollection"))
-            .map(str::to_owned)
-            .collect()
-    };
-    let first = parts(first_name);
-    let other = parts(other);
-    first.ends_with(&other) || other.ends_with(&first)
 }
 
 /// The repository to record after an apply. Only the same repository adds evidence.

@@ -13,6 +13,7 @@ mod context;
 pub mod contract;
 pub mod drift;
 mod early_starts;
+mod other_runs;
 pub mod plan;
 pub mod policy;
 pub mod provider_requirements;

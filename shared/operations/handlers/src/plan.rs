@@ -3,25 +3,23 @@
 use crate::context::OperationContext;
 use crate::contract::first_contact;
 use crate::drift::{ConfiguredCollector, complete_plan};
+use crate::other_runs;
 use crate::refresh::{RefreshSettings, SuspectedDrift};
 use crate::source::{RootFolder, Source};
 use backends::RunError;
 use engine_apply::context::Variables;
-use engine_model::environment::clock::moment;
 use engine_model::environment::identifiers::PlanId;
 use engine_model::environment::stop::StopLevel;
 use engine_model::plan::Plan;
 use engine_model::plan::changes::Action;
 use engine_model::planned_upstream::PlannedUpstream;
-use engine_model::record_format::body::{Claim, ClaimState, Phase, ProvisionersStanding};
-use engine_model::saved_plan::{self, ENGINE_VERSION, SavedPlan};
+use engine_model::saved_plan::{self, ENGINE_VERSION, PlannedCommit, SavedPlan};
 use engine_model::state::existing_state::{NewEstate, check_existing_state};
 use engine_model::verdict::Verdict;
 use engine_plan::planner::{PlanOptions, ignored_paths};
 use engine_plan::sets;
 use engine_plan::validation::check_snapshot;
 use engine_transaction::estate::EstateReading;
-use engine_transaction::transaction::{CutOffInvocation, Others, TransactionStatus};
 use futures::future::join_all;
 use language::diagnostics::{Diagnostic, Diagnostics};
 use language::module::Configuration;
@@ -29,7 +27,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use values::Path;
 use values::address::ResourceInstance;
-use values::remedy::{PLUMB, Remedy};
 
 /// The input of [`plan`].
 #[derive(Clone, Debug)]
@@ -49,6 +46,8 @@ pub struct PlanRequest {
     pub refresh: RefreshSettings,
     /// The instances that are read even if they seem unchanged.
     pub suspected_drift: SuspectedDrift,
+    /// The commit that the configuration comes from, if it is known and the plan may be applied.
+    pub commit: Option<PlannedCommit>,
 }
 
 /// A plan with its diagnostics and verdicts.
@@ -117,8 +116,16 @@ async fn make_plan(
     request: PlanRequest,
     upstream: Option<Arc<PlannedUpstream>>,
 ) -> Result<PlanOutcome, RunError> {
-    let PlanRequest { source, variables, options, new_estate, expiry, refresh, suspected_drift } =
-        request;
+    let PlanRequest {
+        source,
+        variables,
+        options,
+        new_estate,
+        expiry,
+        refresh,
+        suspected_drift,
+        commit,
+    } = request;
     let ((), reading) = futures::join!(
         start_providers(context, &source.configuration),
         first_reading(context, &source, new_estate),
@@ -151,19 +158,10 @@ async fn make_plan(
     for name in &ephemeral_variables {
         plan.variables.remove(name);
     }
-    diagnostics.extend(reading.strays.iter().map(|stray| {
-        Diagnostic::warning(
-            "A conflicting result is unresolved",
-            format!(
-                "The result of run {} for {} could not be recorded, because another run had changed the record. It is saved in {}. An object may exist that this plan does not show. Plans that change {} cannot be applied until you resolve this with `{PLUMB} adopt` or `{PLUMB} dismiss`.",
-                stray.written_by.run, stray.address, stray.key, stray.address
-            ),
-        )
-    }));
-    diagnostics.extend(reading.field_warnings());
-    diagnostics.extend(doubts(&reading));
-    diagnostics.extend(cut_off(context, &reading).await?);
-    diagnostics.extend(cut_off_actions(context, &reading, configuration).await?);
+    diagnostics.extend(other_runs::warnings(context, &reading, configuration).await?);
+    if let Some(planned) = &commit {
+        diagnostics.extend(other_runs::rollback(&planned.commit, &plan, &reading));
+    }
     let write_set = sets::write_set(&plan, &reading);
     let read_set = sets::read_set(configuration, &plan, &reading, &write_set);
     let key_sets = std::mem::take(&mut plan.reads.key_sets);
@@ -195,106 +193,10 @@ async fn make_plan(
         }
         inputs.store(&mut saved.bundle);
     }
+    if let Some(commit) = commit {
+        commit.store(&mut saved.bundle);
+    }
     Ok(PlanOutcome { saved, diagnostics, verdicts })
-}
-
-/// Warns of creates in doubt, even if the plan does not touch them.
-fn doubts(reading: &EstateReading) -> impl Iterator<Item = Diagnostic> {
-    let doubted = reading.records.iter().filter(|(_, facts)| facts.doubt.is_some());
-    doubted.map(|(address, _)| {
-        let advice: String = reading
-            .candidates(address)
-            .iter()
-            .map(|candidate| format!("\n\n{}", candidate.advice(address)))
-            .collect();
-        let detail = format!(
-            "The creation of {address} was interrupted or failed, so an object may exist that this plan does not show. If it exists, run `{adopt}`. If it does not, or after you delete it or import it at another address, run `{dismiss}`.{advice}",
-            adopt = Remedy::Adopt(&address, Some("ID")), dismiss = Remedy::Dismiss(&address)
-        );
-        Diagnostic::warning("A create is in doubt", detail)
-    })
-}
-
-/// Warns of calls that a dead transaction had in flight, because this plan may not show their
-/// results.
-async fn cut_off(
-    context: &OperationContext,
-    reading: &EstateReading,
-) -> Result<Vec<Diagnostic>, RunError> {
-    let in_flight =
-        |claim: &Claim| matches!(claim.state, ClaimState::Applying | ClaimState::Unfinished);
-    let claims: Vec<_> = reading
-        .records
-        .iter()
-        .filter_map(|(address, facts)| {
-            let claim = facts.claim.as_ref().filter(|claim| in_flight(claim))?;
-            Some((address, claim))
-        })
-        .collect();
-    if claims.is_empty() {
-        return Ok(Vec::new());
-    }
-    let others = Others::of(&context.estate, reading, &context.terms).await?;
-    let dead = claims.into_iter().filter_map(|(address, claim)| {
-        let TransactionStatus::Dead(body) = others.fate_of(claim) else { return None };
-        let remedy = if body.phase != Phase::Fenced && body.can_go_on(context.now()) {
-            format!(
-                "Apply its plan {} again to resume. Otherwise the outcome is checked by the next apply that changes this instance, or by any apply after {}.",
-                body.plan, moment(body.expires)
-            )
-        } else {
-            "The next apply of this estate checks the outcome, even if it has no changes.".to_owned()
-        };
-        let run = &body.run;
-        let principal = &body.principal;
-        Some(match claim.provisioners {
-            Some(ProvisionersStanding::Begun) => Diagnostic::warning(
-                "Provisioners were interrupted",
-                format!(
-                    "Run {run} by {principal} stopped while the provisioners of {address} were running, so the instance is marked as tainted."
-                ),
-            ),
-            _ => Diagnostic::warning(
-                "A change was interrupted",
-                format!(
-                    "Run {run} by {principal} stopped while changing {address}, and the outcome is not known yet. An object may exist that this plan does not show. {remedy}"
-                ),
-            ),
-        })
-    });
-    Ok(dead.collect())
-}
-
-/// Warns of actions that a dead transaction had started. Actions leave no trace in instance
-/// records.
-async fn cut_off_actions(
-    context: &OperationContext,
-    reading: &EstateReading,
-    configuration: &Configuration,
-) -> Result<Vec<Diagnostic>, RunError> {
-    // Skip the requests if the configuration has no actions.
-    let has_actions = configuration.modules().any(|node| !node.module.actions.is_empty());
-    if !has_actions {
-        return Ok(Vec::new());
-    }
-    let Some(header) = &reading.header else { return Ok(Vec::new()) };
-    let invocations = context.estate.cut_off_invocations(header, &context.terms).await?;
-    Ok(invocations.iter().map(in_doubt).collect())
-}
-
-/// The warning that a dead run had started an action, whose outcome is unknown.
-pub(crate) fn in_doubt(action: &CutOffInvocation) -> Diagnostic {
-    let CutOffInvocation { shown, run, principal, goes_on } = action;
-    let remedy = match goes_on {
-        Some(plan) => format!(" Applying its plan {plan} again resumes without this action."),
-        None => String::new(),
-    };
-    Diagnostic::warning(
-        "An action is in doubt",
-        format!(
-            "Run {run} by {principal} stopped while invoking {shown}. The action may have completed fully, partly or not at all.{remedy} Check its effect before you invoke it again."
-        ),
-    )
 }
 
 /// The `ignore_changes` paths of the instances that change, move or are imported.

@@ -198,6 +198,7 @@ impl Scenario {
             expiry: self.expiry,
             refresh: RefreshSettings::WITHOUT_INDEX,
             suspected_drift: SuspectedDrift::default(),
+            commit: None,
         };
         let outcome =
             handlers::plan::plan(&context, request).await.map_err(|error| error.to_string())?;

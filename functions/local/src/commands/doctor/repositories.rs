@@ -2,8 +2,8 @@
 
 use super::findings::{Area, Findings};
 use super::target::Target;
-use crate::git;
 use crate::session::Session;
+use backends::git;
 use run_model::deployment::{HostKind, RepositoryTable};
 use run_model::host_error::{HostErrorKind, RepositoryError};
 use run_model::source::Commit;

@@ -145,6 +145,7 @@ async fn plan(session: &Session) -> Result<(PlanOutcome, Vec<Suspect>), Failure>
         // drift found here.
         refresh: RefreshSettings { scope: RefreshScope::All, access: IndexAccess::ReadWrite },
         suspected_drift: SuspectedDrift::default(),
+        commit: None,
     };
     let outcome = handlers::plan::plan(&estate.context, request).await?;
     diagnostics.extend(outcome.diagnostics.clone());

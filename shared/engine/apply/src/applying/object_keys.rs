@@ -81,13 +81,27 @@ pub(super) fn key_of(
     for path in paths.into_iter().chain(PLANNED_PLACES) {
         let Some(value) = value_at(object, path) else { continue };
         if value.is_wholly_known() {
-            let text = values::json::encode(&value.unmark_deep()).ok()?;
-            key.insert(pointer(path), serde_json::from_str(&text).ok()?);
+            key.insert(pointer(path), to_json(&value)?);
         } else if block.config.attribute(path).is_some() {
             return None;
         }
     }
     Some(key)
+}
+
+/// The digest of an object's values at these JSON pointers.
+pub(super) fn key_at(object: &Value, pointers: &[String]) -> Option<String> {
+    let mut key = Vec::new();
+    for pointer in pointers {
+        if let Some(value) = value_at_pointer(object, pointer) {
+            key.push((pointer.as_str(), to_json(&value)?));
+        }
+    }
+    Some(key_digest(key.iter().map(|(pointer, value)| (*pointer, value))))
+}
+
+fn to_json(value: &Value) -> Option<Json> {
+    serde_json::from_str(&values::json::encode(&value.unmark_deep()).ok()?).ok()
 }
 
 /// The attributes that form an object's key. If the type has no known key, objects count as the
@@ -150,10 +164,12 @@ fn pointer(path: &str) -> String {
 }
 
 fn value_at(object: &Value, path: &str) -> Option<Value> {
-    pointer(path).split('/').skip(1).try_fold(object.clone(), |value, step| {
-        match step.parse::<usize>() {
-            Ok(index) => value.as_slice()?.get(index).cloned(),
-            Err(_) => value.attribute(step),
-        }
+    value_at_pointer(object, &pointer(path))
+}
+
+fn value_at_pointer(object: &Value, pointer: &str) -> Option<Value> {
+    pointer.split('/').skip(1).try_fold(object.clone(), |value, step| match step.parse::<usize>() {
+        Ok(index) => value.as_slice()?.get(index).cloned(),
+        Err(_) => value.attribute(step),
     })
 }

@@ -267,7 +267,7 @@ async fn conditions_and_triggers_of_what_changes() {
 }
 
 #[tokio::test]
-async fn dependents_of_what_goes_for_being_there() {
+async fn unchanged_dependents_are_not_read() {
     let estate = TestEstate::new();
     let text = |keep: &str| {
         format!(
@@ -276,7 +276,7 @@ async fn dependents_of_what_goes_for_being_there() {
     };
     estate.apply(&text("1")).await;
     let replaced = estate.plan(&text("2")).await;
-    assert_eq!(looked_at(&replaced), ["terraform_data.dependent []"]);
+    assert_eq!(looked_at(&replaced), [""; 0]);
 }
 
 #[tokio::test]

@@ -107,13 +107,6 @@ impl<'a> Leaving<'a> {
         Leaving(by_resource)
     }
 
-    pub fn deleted_by(
-        changes: &'a [ResourceInstanceChange],
-        self_referring: &SelfReferringModules,
-    ) -> Leaving<'a> {
-        Leaving::new(deleted_instances(changes), self_referring)
-    }
-
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }

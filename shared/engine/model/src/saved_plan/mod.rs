@@ -10,10 +10,12 @@ mod container;
 mod form;
 pub mod input_digest;
 pub mod inputs;
+mod planned_commit;
 mod signing;
 
 pub use change_digest::ChangeDigest;
 pub use container::{EncodedPlan, UnsignedPlan};
+pub use planned_commit::PlannedCommit;
 pub use signing::{HmacKey, PlanDigest, PlanSignature, PlanSigner, PlanVerifier, SigningError};
 use values::remedy::PLUMB;
 

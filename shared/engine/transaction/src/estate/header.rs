@@ -3,7 +3,7 @@ use engine_model::durations::RecordedDurations;
 use engine_model::environment::identifiers::{PlanId, WriteId, hexadecimal};
 use engine_model::plan::dependents::SelfReferringModules;
 use engine_model::record_format::body::fields::{
-    DURATIONS, OUTPUT_DEFINITIONS, RecordedDefinition,
+    APPLIED_COMMITS, AppliedCommits, DURATIONS, OUTPUT_DEFINITIONS, RecordedDefinition,
 };
 use engine_model::record_format::body::{EstateBody, FORMAT, Seal, UnknownFields, decode, encode};
 use engine_model::state::Lineage;
@@ -62,6 +62,27 @@ impl EstateHeader {
         let mut durations = self.durations();
         durations.merge(observed);
         DURATIONS.write(&mut self.unknown, Some(&durations));
+    }
+
+    pub(crate) fn applied_commits(&self) -> AppliedCommits {
+        APPLIED_COMMITS.read(&self.unknown).unwrap_or_default()
+    }
+
+    pub(crate) fn change_applied_commits(&mut self, change: impl FnOnce(&mut AppliedCommits)) {
+        let mut commits = self.applied_commits();
+        change(&mut commits);
+        let is_empty = commits == AppliedCommits::default();
+        APPLIED_COMMITS.write(&mut self.unknown, (!is_empty).then_some(&commits));
+    }
+
+    /// Removes transactions from the list of those under way. Each raises the serial once.
+    pub(crate) fn end_transactions(&mut self, has_ended: impl Fn(&PlanId) -> bool) {
+        let before = self.under_way.len();
+        self.under_way.retain(|plan| !has_ended(plan));
+        self.serial += (before - self.under_way.len()) as u64;
+        let under_way = self.under_way.clone();
+        let serial = self.serial;
+        self.change_applied_commits(|commits| commits.end_all_but(&under_way, serial));
     }
 
     /// Whether no transaction but this one has been active since the estate had `serial`. Another

@@ -1,15 +1,18 @@
 //! The notes that a plan's claims carry for other transactions, besides the action.
 
 use super::members::Member;
+use super::references::finished_references;
+use engine_model::address_prefix::AddressPrefix;
+use engine_model::environment::identifiers::PlanId;
 use engine_model::hashing::HashMap;
 use engine_model::plan::changes::Action;
 use engine_model::record_format::body::fields::{
-    ALIASES, EarlierUses, FOOTPRINT, Footprint, UPDATING, Updating,
+    ALIASES, EarlierUses, FOOTPRINT, Footprint, REFERENCES, References, UPDATING, Updating,
 };
 use engine_model::record_format::body::{ClaimedAction, InstanceBody, RecordKind};
 use engine_model::saved_plan::SavedPlan;
 use engine_model::saved_plan::inputs::Assumptions;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use values::address::ResourceInstance;
 
 #[derive(Default)]
@@ -17,6 +20,7 @@ pub(super) struct ClaimNotes {
     updates: HashMap<ResourceInstance, Updating>,
     aliases: BTreeMap<String, Vec<String>>,
     footprints: BTreeMap<String, Footprint>,
+    references: BTreeMap<String, BTreeSet<AddressPrefix>>,
 }
 
 impl ClaimNotes {
@@ -37,13 +41,16 @@ impl ClaimNotes {
                     Updating::new(saved.id.clone(), &change.before, &change.after),
                 )
             });
-        let Assumptions { aliases, footprints, .. } = saved.assumptions().unwrap_or_default();
-        ClaimNotes { updates: updates.collect(), aliases, footprints }
+        let Assumptions { aliases, footprints, references, .. } =
+            saved.assumptions().unwrap_or_default();
+        ClaimNotes { updates: updates.collect(), aliases, footprints, references }
     }
 
-    /// Adds the notes to a record that is being claimed. The aliases of an existing object stay.
+    /// Adds the notes to a record that `transaction` is about to claim. The aliases of an existing
+    /// object stay.
     pub(super) fn write(
         &self,
+        transaction: &PlanId,
         address: &ResourceInstance,
         member: &Member,
         body: &mut InstanceBody,
@@ -56,6 +63,23 @@ impl ClaimNotes {
         let footprint = self.footprint(member, body);
         let is_empty = footprint == Footprint::default();
         FOOTPRINT.write(&mut body.unknown, (!is_empty).then_some(&footprint));
+        let references = self
+            .references(member, body)
+            .map(|prefixes| References { transaction: transaction.clone(), prefixes });
+        REFERENCES.write(&mut body.unknown, references.as_ref());
+    }
+
+    /// An object that is deleted has the references of its last change.
+    fn references(&self, member: &Member, body: &InstanceBody) -> Option<BTreeSet<AddressPrefix>> {
+        if member.action != ClaimedAction::Delete {
+            return self.references.get(&body.address).cloned();
+        }
+        let last = body.claim.as_ref()?;
+        let has_gained = member.dependencies.iter().any(|on| !last.dependencies.contains(on));
+        if has_gained || !body.deposed.is_empty() {
+            return None;
+        }
+        Some(finished_references(last, &body.unknown)?.prefixes)
     }
 
     /// The plan may yet be refused, so its claim keeps the facts of the change that led to the

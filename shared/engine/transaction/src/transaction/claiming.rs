@@ -211,8 +211,8 @@ impl Transaction {
             }
             // Write the claim even if an earlier attempt left one: other transactions may have
             // counted the old claim as ended, and the earlier attempt may still remove it.
+            self.notes.write(&ours.plan, address, member, &mut body);
             body.claim = Some(claim(member, ours));
-            self.notes.write(address, member, &mut body);
             body.write_id = WriteId::new(&*estate.random);
             let bytes = encode(&key, &body)?;
             // A delete or forget stores no result, so the record needs no room to grow.

@@ -2,12 +2,14 @@
 //! was made.
 
 use crate::estate::{EstateReading, RecordFacts};
+use crate::transaction::commit_order::Rivals;
 use crate::transaction::cycles::closing_dependency;
 use crate::transaction::destroy_scope::DestroyScope;
 use crate::transaction::foreign_claims::{deleted, foreign_claims, overlaps, self_referring};
 use crate::transaction::namesakes::{Namesake, namesakes};
 use crate::transaction::output_definitions::Redefinitions;
 use crate::transaction::reads::{Difference, difference};
+use crate::transaction::references::DeletedInstances;
 use crate::transaction::{Others, TransactionStatus};
 use engine_model::plan::changes::Action;
 use engine_model::plan::dependents::Leaving;
@@ -23,16 +25,18 @@ use values::address::{ConfigResource, ResourceInstance, ResourceMode};
 use values::remedy::Remedy;
 
 /// Checks whether the records that the plan depends on have changed, are claimed by others, or are
-/// in doubt. `others` are the transactions that the records name.
+/// in doubt, and whether its commit is still in order. `others` are the transactions that the
+/// records name.
 pub fn check_records(plan: &SavedPlan, reading: &EstateReading, others: &Others) -> Vec<Verdict> {
-    let mut verdicts: Vec<Verdict> = claims_in_the_way(plan, reading, others)
-        .into_iter()
-        .filter_map(|(address, claim)| match others.fate_of(claim) {
-            TransactionStatus::Ended => None,
-            TransactionStatus::Alive(other) => Some(busy(address, claim, &other)),
-            TransactionStatus::Dead(other) => Some(abandoned(address, claim, &other)),
-        })
-        .collect();
+    let rivals = Rivals::find(plan, reading.header.as_ref());
+    let mut verdicts = Vec::from_iter(rivals.and_then(|rivals| rivals.refusal(reading, others)));
+    for (address, claim) in claims_in_the_way(plan, reading, others) {
+        match others.fate_of(claim) {
+            TransactionStatus::Ended => {}
+            TransactionStatus::Alive(other) => verdicts.push(busy(address, claim, &other)),
+            TransactionStatus::Dead(other) => verdicts.push(abandoned(address, claim, &other)),
+        }
+    }
     let assumptions = plan.assumptions();
     let mut updated = 0;
     for (address, member) in plan.recorded_members() {
@@ -309,6 +313,7 @@ fn new_dependents(
 ) -> Vec<Verdict> {
     let renamed = plan.plan.moves.iter().filter(|(now, was)| now.config() != was.config());
     let renamed = Leaving::new(renamed.map(|(_, was)| was), &self_referring(plan, reading));
+    let deleted_instances = DeletedInstances::from_plan(&plan.plan);
     let others = reading
         .state
         .instances
@@ -323,19 +328,24 @@ fn new_dependents(
             .get(address)
             .filter(|previous| previous.revision == instance.revision);
         // The claim of a finished change also has the resources behind its data sources.
-        let claim = reading.records.get(address).and_then(|facts| facts.claim.as_ref());
+        let facts = reading.records.get(address)?;
+        let claim = facts.claim.as_ref();
         let claim =
             claim.filter(|claim| planned_instance.is_none() && claim.state == ClaimState::Done);
         let claimed = claim.and_then(|claim| deleted.first_referring(address, &claim.dependencies));
+        let is_deleted = |on: &ConfigResource| {
+            deleted.may_refer_to(address, on)
+                && !deleted_instances.are_unused_by_record(facts, instance, on)
+        };
         let mut going = dependencies(instance)
             .chain(&claimed)
-            .filter(|on| deleted.may_refer_to(address, on) || renamed.may_refer_to(address, on))
+            .filter(|on| is_deleted(on) || renamed.may_refer_to(address, on))
             .peekable();
         going.peek()?;
         let known_dependencies: BTreeSet<_> =
             planned_instance.into_iter().flat_map(|previous| dependencies(previous)).collect();
         let on = going.find(|on| !known_dependencies.contains(on))?;
-        let and = if deleted.may_refer_to(address, on) {
+        let and = if is_deleted(on) {
             depends_on_deleted(on)
         } else {
             format!("depends on {on}, which the plan moves")

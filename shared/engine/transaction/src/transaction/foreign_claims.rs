@@ -4,6 +4,7 @@ use super::destroy_scope::DestroyScope;
 use super::namesakes::namesakes;
 use super::overlap::Overlap;
 use super::reads::{is_spared, with_new_result};
+use super::references::DeletedInstances;
 use super::{prefixes, uses};
 use crate::estate::EstateReading;
 use engine_model::hashing::HashSet;
@@ -20,6 +21,7 @@ pub(crate) fn foreign_claims<'r>(
     reading: &'r EstateReading,
 ) -> Vec<(&'r ResourceInstance, &'r Claim)> {
     let deleted = deleted(plan, reading);
+    let deleted_instances = DeletedInstances::from_plan(&plan.plan);
     let assumptions = plan.assumptions();
     let mut contested: HashSet<_> = namesakes(plan, assumptions.as_ref(), reading)
         .into_iter()
@@ -46,7 +48,9 @@ pub(crate) fn foreign_claims<'r>(
             || destroyed.as_ref().is_some_and(|scope| scope.contains(address))
             || contested.contains(address)
             || read.is_some_and(|read| assumptions.is_none() || !is_spared(read, facts, claim));
-        if is_ours || deleted.first_referring(address, &claim.dependencies).is_some() {
+        let may_use_deleted = deleted.first_referring(address, &claim.dependencies).is_some()
+            && !deleted_instances.are_unused_by_claim(facts, claim);
+        if is_ours || may_use_deleted {
             in_the_way.push((address, claim));
         }
     }

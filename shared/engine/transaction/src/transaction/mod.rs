@@ -8,6 +8,7 @@
 
 mod claim_notes;
 mod claiming;
+pub mod commit_order;
 pub mod conflicts;
 mod cycles;
 mod defining_outputs;
@@ -27,6 +28,7 @@ mod overlap;
 mod prefixes;
 mod progress;
 mod reads;
+mod references;
 mod reservation;
 mod result;
 mod settling;
@@ -52,12 +54,13 @@ pub use turns::{CallEffect, HeldTurns, Turns};
 use crate::estate::history::Head;
 use crate::estate::{Estate, EstateHeader, EstateReading, TransactionConfig};
 use claim_notes::ClaimNotes;
+use commit_order::AppliedCommit;
 use engine_model::durations::RecordedDurations;
 use engine_model::environment::identifiers::{PlanId, Principal, RunId, WriteId};
 use engine_model::environment::in_flight::InFlightCalls;
 use engine_model::environment::stop::Deadline;
 use engine_model::plan::dependents::SelfReferringModules;
-use engine_model::record_format::body::fields::{RESULT, StoredResult};
+use engine_model::record_format::body::fields::{CommitApply, RESULT, StoredResult};
 use engine_model::record_format::body::{
     FORMAT, JournalBody, Phase, TransactionBody, WrittenBy, encode,
 };
@@ -146,15 +149,41 @@ impl Transaction {
         estate: &Estate,
         request: TransactionRequest,
     ) -> Result<Begun, TransactionError> {
+        Transaction::begin_commit(estate, request, None).await
+    }
+
+    /// Like [`Transaction::begin`], and lists the plan's commit with the same write.
+    ///
+    /// # Errors
+    /// As [`Transaction::begin`].
+    #[doc(hidden)]
+    pub async fn begin_commit(
+        estate: &Estate,
+        request: TransactionRequest,
+        commit: Option<AppliedCommit>,
+    ) -> Result<Begun, TransactionError> {
         let lease = Arc::new(Lease::take(estate, &request).await?);
         let plan = request.plan;
         let phase = lease.body().await.phase;
         let header = estate
             .change_header(estate.read_header().await?, |header| {
                 header.self_referring_modules.include(&request.self_referring_modules);
-                if !header.under_way.contains(&plan) {
-                    header.serial += 1;
-                    header.under_way.push(plan.clone());
+                if header.under_way.contains(&plan) {
+                    return;
+                }
+                header.serial += 1;
+                header.under_way.push(plan.clone());
+                if let Some(AppliedCommit { commit, has_changes }) = commit.clone() {
+                    let apply = CommitApply {
+                        plan: plan.clone(),
+                        run: request.run.clone(),
+                        principal: request.principal.clone(),
+                        commit,
+                        has_changes,
+                        began: header.serial,
+                        ended: None,
+                    };
+                    header.change_applied_commits(|commits| commits.applies.push(apply));
                 }
             })
             .await?;
@@ -267,7 +296,7 @@ impl Transaction {
     pub async fn reject(mut self) -> Result<(), TransactionError> {
         let body = self.lease.release(|body| body.phase = Phase::Rejected).await?;
         self.strip(body.attempt).await;
-        self.leave().await
+        self.withdraw().await
     }
 
     /// Postpones the plan and removes the claims. It may be tried again.
@@ -277,34 +306,35 @@ impl Transaction {
     pub async fn put_off(mut self) -> Result<(), TransactionError> {
         let body = self.lease.release(|body| body.phase = Phase::Waiting).await?;
         self.strip(body.attempt).await;
-        self.leave().await
+        self.withdraw().await
     }
 
-    /// Removes this transaction from the estate's list of transactions under way, and raises the
-    /// serial.
-    async fn leave(&mut self) -> Result<(), TransactionError> {
-        self.leave_with(&[], None).await
+    /// Leaves the estate's list without having applied anything.
+    async fn withdraw(&mut self) -> Result<(), TransactionError> {
+        let plan = self.plan.clone();
+        let forget_commit = |header: &mut EstateHeader| {
+            header.change_applied_commits(|commits| {
+                commits.applies.retain(|apply| apply.plan != plan)
+            });
+        };
+        self.leave(&[], forget_commit).await
     }
 
-    async fn leave_with(
+    /// Removes this transaction and the `finished` ones from the estate's list of transactions
+    /// under way. The same write makes `change`.
+    async fn leave(
         &mut self,
         finished: &[PlanId],
-        history: Option<&Head>,
+        change: impl Fn(&mut EstateHeader) + Send + Sync,
     ) -> Result<(), TransactionError> {
-        let plan = self.plan.clone();
-        let change = |header: &mut EstateHeader| {
-            if header.under_way.contains(&plan) {
+        let leave = |header: &mut EstateHeader| {
+            if header.under_way.contains(&self.plan) {
                 header.add_durations(&self.observed);
-                if let Some(history) = history {
-                    history.record_in(header);
-                }
-                let before = header.under_way.len();
-                header.under_way.retain(|other| *other != plan && !finished.contains(other));
-                // Each transaction that leaves the list raises the serial once.
-                header.serial += (before - header.under_way.len()) as u64;
+                change(header);
+                header.end_transactions(|other| *other == self.plan || finished.contains(other));
             }
         };
-        self.header = self.estate.change_header(Some(self.header.clone()), change).await?;
+        self.header = self.estate.change_header(Some(self.header.clone()), leave).await?;
         self.turns.end().await;
         Ok(())
     }
@@ -498,7 +528,12 @@ impl Executing {
             impure_inputs::forget(body);
         };
         self.transaction.lease.release(end).await?;
-        self.transaction.leave_with(&finished, history.as_ref()).await?;
+        let record_history = |header: &mut EstateHeader| {
+            if let Some(history) = &history {
+                history.record_in(header);
+            }
+        };
+        self.transaction.leave(&finished, record_history).await?;
         let expiry = self.transaction.config.plan_expiry;
         let header = &self.transaction.header;
         let written = self.recorder.written();

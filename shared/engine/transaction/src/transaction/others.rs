@@ -1,7 +1,8 @@
 //! Finds out whether the claims of other transactions still hold.
 
+use super::commit_order::Rivals;
 use super::lease;
-use crate::estate::{Estate, EstateError, EstateReading, TransactionConfig};
+use crate::estate::{Estate, EstateError, EstateHeader, EstateReading, TransactionConfig};
 use crate::transaction::foreign_claims::foreign_claims;
 use engine_model::environment::identifiers::PlanId;
 use engine_model::record_format::body::{Claim, ClaimState, Phase, TransactionBody, decode};
@@ -43,16 +44,21 @@ impl Others {
         reading: &EstateReading,
         config: &TransactionConfig,
     ) -> Result<Others, EstateError> {
+        Others::including(BTreeSet::new(), estate, reading, config).await
+    }
+
+    async fn including<'a>(
+        mut wanted: BTreeSet<&'a PlanId>,
+        estate: &Estate,
+        reading: &'a EstateReading,
+        config: &TransactionConfig,
+    ) -> Result<Others, EstateError> {
         let Some(before) = &reading.header else { return Ok(Others::default()) };
         let Some(header) = estate.read_header().await? else { return Ok(Others::default()) };
-        let claiming: BTreeSet<&PlanId> = reading
-            .records
-            .values()
-            .filter_map(|f| f.claim.as_ref())
-            .map(|claim| &claim.transaction)
-            .collect();
+        let claims = reading.records.values().filter_map(|facts| facts.claim.as_ref());
+        wanted.extend(claims.map(|claim| &claim.transaction));
         let under_way: Vec<PlanId> =
-            header.under_way.iter().filter(|plan| claiming.contains(plan)).cloned().collect();
+            header.under_way.iter().filter(|plan| wanted.contains(plan)).cloned().collect();
         let transactions: Vec<Option<(PlanId, (TransactionBody, bool))>> = stream::iter(under_way)
             .map(|plan| async move {
                 let Some(body) = estate.transaction(&plan).await? else { return Ok(None) };
@@ -80,8 +86,13 @@ impl Others {
         let mut known_plans = BTreeSet::<PlanId>::new();
         loop {
             let reading = estate.read().await?;
-            let others = Others::of(estate, &reading, config).await?;
+            let rivals = Rivals::find(plan, reading.header.as_ref());
+            let rivals = BTreeSet::from_iter(rivals.iter().flat_map(Rivals::under_way));
+            let others = Others::including(rivals.clone(), estate, &reading, config).await?;
             let mut again = false;
+            for rival in rivals {
+                again |= !others.is_running(rival) && known_plans.insert(rival.clone());
+            }
             for (_, claim) in foreign_claims(plan, &reading) {
                 let ended = others.fate_of(claim) == TransactionStatus::Ended;
                 // The claim's transaction is not listed as under way, and the list has not changed,
@@ -95,6 +106,15 @@ impl Others {
                 return Ok((reading, others));
             }
         }
+    }
+
+    /// A transaction that was read. `None` if it is no longer under way.
+    pub(super) fn transaction(&self, plan: &PlanId) -> Option<&TransactionBody> {
+        self.found.get(plan).map(|(body, _)| body)
+    }
+
+    pub(super) fn is_running(&self, plan: &PlanId) -> bool {
+        self.found.get(plan).is_some_and(|(body, is_dead)| is_unfinished(body) && !is_dead)
     }
 
     /// The status of a claim's transaction.
@@ -114,12 +134,13 @@ impl Others {
         let Some(body) = estate.transaction(&claim.transaction).await? else {
             return Ok(TransactionStatus::Ended);
         };
-        let dead = match body.phase {
-            Phase::Claiming | Phase::Executing => lease::is_dead(estate, &body, config).await?,
-            _ => false,
-        };
+        let dead = is_unfinished(&body) && lease::is_dead(estate, &body, config).await?;
         Ok(fate(claim, &body, dead))
     }
+}
+
+fn is_unfinished(body: &TransactionBody) -> bool {
+    matches!(body.phase, Phase::Claiming | Phase::Executing)
 }
 
 fn fate(claim: &Claim, body: &TransactionBody, dead: bool) -> TransactionStatus {
@@ -140,6 +161,28 @@ fn fate(claim: &Claim, body: &TransactionBody, dead: bool) -> TransactionStatus 
 }
 
 impl Estate {
+    /// The transactions that may still be running: one request for each that is under way.
+    ///
+    /// # Errors
+    /// If the store fails or a record cannot be read.
+    #[doc(hidden)]
+    pub async fn running_transactions(
+        &self,
+        header: &EstateHeader,
+        config: &TransactionConfig,
+    ) -> Result<Vec<TransactionBody>, EstateError> {
+        let mut running = Vec::new();
+        for plan in &header.under_way {
+            if let Some(body) = self.transaction(plan).await?
+                && is_unfinished(&body)
+                && !lease::is_dead(self, &body, config).await?
+            {
+                running.push(body);
+            }
+        }
+        Ok(running)
+    }
+
     /// Reads a plan's transaction. Returns `None` if the plan was never used, or has expired and
     /// its record was removed.
     ///

@@ -267,8 +267,7 @@ impl Transaction {
     async fn unlist(&self, reading: EstateReading, dead: &PlanId) -> Result<(), TransactionError> {
         let strike = |header: &mut EstateHeader| {
             if header.under_way.contains(dead) {
-                header.serial += 1;
-                header.under_way.retain(|other| other != dead);
+                header.end_transactions(|other| other == dead);
             }
         };
         self.estate.change_header(reading.header, strike).await?;

@@ -7,7 +7,7 @@ use super::{ApplyOutcome, Parameters, rejected, targets_of};
 use crate::context::OperationContext;
 use crate::drift::EstateDriftLog;
 use crate::early_starts::EarlyStarts;
-use crate::plan::in_doubt;
+use crate::other_runs::in_doubt;
 use crate::validate::with_ephemeral;
 use backends::RunError;
 use backends::resolver::{Occasion, Registration};
@@ -21,11 +21,12 @@ use engine_model::environment::in_flight::InFlightCalls;
 use engine_model::environment::stop::StopCause;
 use engine_model::plan::{Plan, PlanMode};
 use engine_model::record_format::body::UNSAVED;
-use engine_model::saved_plan::SavedPlan;
+use engine_model::saved_plan::{PlannedCommit, SavedPlan};
 use engine_model::verdict::{RejectCode, Stage, Verdict};
 use engine_plan::planner::fresh_inputs::ProviderInputs;
 use engine_plan::validation::Replanning;
 use engine_transaction::estate::{EstateHeader, EstateReading};
+use engine_transaction::transaction::commit_order::AppliedCommit;
 use engine_transaction::transaction::{
     Begun, CutOffInvocations, Executing, Progress, Resumed, Transaction, TransactionRequest,
     members,
@@ -113,7 +114,15 @@ impl<'a> Attempt<'a> {
             terms: context.terms,
         };
         let plan = Arc::new(with_ephemeral(&saved, parameters.ephemeral.clone()).into_owned());
-        let begun = Transaction::begin(&context.estate, request).await?;
+        // The history names the commit that was planned, whichever one is checked out now.
+        let estate = match PlannedCommit::from_plan(&saved) {
+            Some(PlannedCommit { commit, .. }) => {
+                context.estate.clone().with_commit(Arc::new(move || Some(commit.hash.clone())))
+            }
+            None => context.estate.clone(),
+        };
+        let commit = AppliedCommit::from_plan(&saved);
+        let begun = Transaction::begin_commit(&estate, request, commit).await?;
 
         let (header, is_resumed) = match &begun {
             Begun::Decided(resumed) => (resumed.header(), true),

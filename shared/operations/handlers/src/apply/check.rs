@@ -41,7 +41,10 @@ impl Check<'_> {
         let saved = self.saved;
         let waivers = self.waivers;
         let mut diagnostics = Diagnostics::new();
-        let verdicts = transaction.claim_plan(saved, Some(&self.settler)).await?;
+        let verdicts = match transaction.check_commit_order(saved, Some(&self.settler)).await? {
+            Some(refusal) => vec![refusal],
+            None => transaction.claim_plan(saved, Some(&self.settler)).await?,
+        };
         if !verdicts.is_empty() {
             require_uninterrupted(context)?;
             return Ok(Checked { reading: None, replanning: None, verdicts, diagnostics });

@@ -19,6 +19,7 @@ pub(crate) fn to_plan(source: Source) -> PlanRequest {
         expiry: DEFAULT_EXPIRY,
         refresh: RefreshSettings::WITHOUT_INDEX,
         suspected_drift: SuspectedDrift::default(),
+        commit: None,
     }
 }
 

@@ -241,7 +241,8 @@ impl Coordinator<'_> {
     }
 
     /// Finds the estate's newest run that was requested after `older`, covers the whole estate, and
-    /// is in progress or has succeeded.
+    /// is in progress or has succeeded. One that has applied an older commit does not replace a run
+    /// of the branch's head.
     async fn newer_run(
         &self,
         older: &Run,
@@ -254,7 +255,12 @@ impl Coordinator<'_> {
             // Request times are in whole seconds. A tie goes to the run that lacks no later change.
             let recency = |origin: &Origin| (origin.requested, ledger.is_current(&origin.facts()));
             let is_newer = recency(state.unverified_request()) > recency(&older.request);
-            if is_newer && is_live {
+            let request = state.unverified_request();
+            let has_gone_back = state.status().is_success()
+                && request.commit.is_some()
+                && !ledger.is_current(&request.facts())
+                && ledger.is_current(&older.facts());
+            if is_newer && is_live && !has_gone_back {
                 return Ok(Some(state));
             }
         }

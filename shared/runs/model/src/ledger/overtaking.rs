@@ -2,7 +2,8 @@
 //!
 //! A plan stays valid if another run changes only resources that it neither reads nor writes. Such
 //! a plan is *overtaken*: its apply leaves the other run's changes in place, so the estate may then
-//! match neither configuration.
+//! match neither configuration. The engine refuses it beforehand if both plans name a commit. This
+//! module covers the rest: uploads, destroys, plans without changes and those of earlier releases.
 
 use super::Ledger;
 use super::change::{Change, Impact};

@@ -139,6 +139,7 @@ impl Case {
             expiry: DEFAULT_EXPIRY,
             refresh: RefreshSettings::WITHOUT_INDEX,
             suspected_drift: SuspectedDrift::default(),
+            commit: None,
         };
         let outcome = handlers::plan::plan(&context, request).await.unwrap();
         assert!(!outcome.diagnostics.has_errors(), "{:?}", outcome.diagnostics);

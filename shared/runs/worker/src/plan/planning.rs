@@ -9,7 +9,8 @@ use crate::long_runner::refuse_interrupted;
 use crate::{dependencies, inventory, resolution, shared_outputs};
 use engine_apply::applying::skipped_changes_warning;
 use engine_model::plan::clean::RefreshScope;
-use engine_model::saved_plan::SavedPlan;
+use engine_model::saved_plan::{PlannedCommit, SavedPlan};
+use engine_model::source_commit::{Branch, SourceCommit};
 use engine_model::verdict::Verdict;
 use engine_plan::planner::{AbsentInstances, PlanOptions};
 use handlers::plan::PlanRequest;
@@ -22,6 +23,7 @@ use run_model::deployment::{Deployment, PlanExpiry};
 use run_model::kind::RunKind;
 use run_model::reference::Answer;
 use run_model::runner::StepName;
+use run_model::source::Commit;
 use run_step::error::StepError;
 use run_step::output::StepOutput;
 use run_step::step::Step;
@@ -166,5 +168,19 @@ async fn request(
         expiry: deployment.plans.expiry.map_or(plans.expiry.0, PlanExpiry::seconds),
         refresh,
         suspected_drift,
+        commit: if purpose == Purpose::Check { None } else { planned_commit(step) },
     })
+}
+
+/// The run's commit. Its ancestors are left out: any other commit of the branch that is applied
+/// meanwhile makes the plan stale, and the ledger decides what is a rollback.
+fn planned_commit(step: &Step<'_>) -> Option<PlannedCommit> {
+    let Commit { repository, sha, branch, .. } = step.state.request.commit.clone()?;
+    let commit = SourceCommit {
+        hash: sha,
+        repository: Some(repository),
+        branch: Some(Branch { name: branch, is_at_host: true }),
+        ..SourceCommit::default()
+    };
+    Some(PlannedCommit { commit, reverts_drift: step.state.kind() == RunKind::AutomaticRevert })
 }

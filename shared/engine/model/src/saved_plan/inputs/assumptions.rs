@@ -21,6 +21,10 @@ pub struct Assumptions {
     /// The footprints of the write set, by address.
     #[serde(default)]
     pub footprints: BTreeMap<String, Footprint>,
+    /// By address of a change, the prefixes of all instances that its object may refer to. A change
+    /// without an entry may refer to any instance of its dependencies.
+    #[serde(default)]
+    pub references: BTreeMap<String, BTreeSet<AddressPrefix>>,
     /// The keys of new objects, by type.
     #[serde(default)]
     pub keys: BTreeMap<String, Vec<ObjectKeys>>,

@@ -7,6 +7,7 @@
 mod outputs;
 mod paths;
 mod readers;
+mod references;
 mod secrets;
 mod sources;
 
@@ -23,13 +24,13 @@ use engine_model::hashing::{HashMap, HashSet};
 use engine_model::plan::Plan;
 use engine_model::plan::actions::ActionInvocation;
 use engine_model::plan::changes::{Action, ResourceInstanceChange};
-use engine_model::plan::dependents::Leaving;
 use engine_model::plan::reads::{LookedAt, ReadPath, Reads};
 use engine_model::saved_plan::inputs::Assumptions;
 use language::module::ModuleNode;
 use language::reads::{Extent, PartLog, PartReads, ReadStep};
 use language::reference::Subject;
-use paths::{instances, name_of, outermost, path_in};
+use paths::{instances, name_of, outermost, path_in, selected_count};
+use references::ReferenceFinder;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use values::address::{
@@ -82,11 +83,15 @@ struct Search<'a> {
     found: BTreeMap<ResourceInstance, InstanceReads>,
     key_sets: BTreeSet<AbsoluteResource>,
     module_sets: BTreeMap<AddressPrefix, BTreeSet<AddressPrefix>>,
+    /// If it is set, it collects the resources of which only the keys are read. Their instances are
+    /// then not added to `found`.
+    counted: Option<BTreeSet<AbsoluteResource>>,
+    /// How many more reads and instances the search may follow. At zero, its result is incomplete.
+    budget: usize,
 }
 
 /// The read set of a plan's changes, imports and invocations, and its other assumptions.
 pub(super) fn reads(walk: &PlanWalk, plan: &Plan) -> (Reads, Assumptions) {
-    let changes = &plan.changes.resources;
     let invocations = &plan.changes.actions.all;
     let logs = walk.context.logs.take();
     let mut search = Search::new(walk, &logs, Use::Planned);
@@ -97,21 +102,19 @@ pub(super) fn reads(walk: &PlanWalk, plan: &Plan) -> (Reads, Assumptions) {
         search.invocation(invocation);
     }
     search.run();
+    let mut finder = ReferenceFinder::new(walk, &logs);
     let mut assumptions = Assumptions::default();
     if walk.context.inputs.recording.is_some() {
         let mentions = &Mentions::new(&walk.context.configuration, plan);
         assumptions.footprints = footprints::for_changes(&walk.context, plan, mentions);
+        assumptions.references = finder.for_changes(plan, mentions);
         assumptions.output_uses = search.output_uses(plan, mentions);
         search.data_sources_of_outputs(plan);
     }
     // The sets that only a `for_each` reads are left out: another module instance changes none of
     // the instances that the plan has.
     assumptions.module_sets = std::mem::take(&mut search.module_sets);
-    for change in plan.effective_changes() {
-        search.change(change);
-    }
-    search.dependents(changes);
-    search.run();
+    search.changes(plan, &mut finder);
     search.purpose = Use::Configuring;
     search.pending = std::mem::take(&mut search.postponed);
     search.run();
@@ -139,7 +142,38 @@ impl<'a> Search<'a> {
             found: BTreeMap::new(),
             key_sets: BTreeSet::new(),
             module_sets: BTreeMap::new(),
+            counted: None,
+            budget: usize::MAX,
         }
+    }
+
+    /// Returns whether the budget covers the cost.
+    fn spend(&mut self, cost: usize) -> bool {
+        self.budget = self.budget.saturating_sub(cost);
+        self.budget > 0
+    }
+
+    /// Adds the reads that decide whether each changed instance exists. If it takes its key from
+    /// another resource, it depends only on the instance with that key.
+    fn changes(&mut self, plan: &Plan, finder: &mut ReferenceFinder<'_>) {
+        let mut with_counterparts = Vec::new();
+        for change in plan.effective_changes() {
+            let Some(counterparts) = finder.counterparts(&change.address) else {
+                self.change(change);
+                continue;
+            };
+            for counterpart in counterparts {
+                self.found.entry(counterpart).or_default().existence = true;
+            }
+            with_counterparts.push(change);
+        }
+        self.run();
+        self.counted = Some(BTreeSet::new());
+        for change in with_counterparts {
+            self.change(change);
+        }
+        self.run();
+        self.counted = None;
     }
 
     fn change(&mut self, change: &ResourceInstanceChange) {
@@ -167,22 +201,6 @@ impl<'a> Search<'a> {
         self.existence_of(&address.module);
         self.visit(Reader::ActionExpansion(address.containing()), Steps::new(), Extent::Keys);
         self.visit(Reader::Action(address.clone()), Steps::new(), Extent::Value);
-    }
-
-    /// Adds the dependents of deleted objects, which must not appear or change before the apply.
-    fn dependents(&mut self, changes: &[ResourceInstanceChange]) {
-        let deleted = Leaving::deleted_by(changes, &self.walk.plan_graph.self_referring_modules);
-        if deleted.is_empty() {
-            return;
-        }
-        for (address, instance) in &self.walk.prior.instances {
-            let mut objects = instance.current.iter().chain(instance.deposed.values());
-            if objects.any(|object| {
-                object.dependencies.iter().any(|on| deleted.may_refer_to(address, on))
-            }) {
-                self.found.entry(address.clone()).or_default().existence = true;
-            }
-        }
     }
 
     /// The expansion of every call on the way to a module instance.
@@ -274,6 +292,11 @@ impl<'a> Search<'a> {
         let Some(attributes) = &log.attributes else {
             return self.part(&reader, &log.common, &path, extent);
         };
+        let reads_all = path.is_empty() && extent != Extent::Keys
+            || ReadStep::within_any_element(&path).is_some();
+        if reads_all && !self.spend(attributes.len()) {
+            return;
+        }
         // The set of attributes is static, but their names may come from expressions.
         self.part(&reader, &log.common, &[], Extent::Value);
         if let Some(rest) = ReadStep::within_any_element(&path) {
@@ -299,6 +322,9 @@ impl<'a> Search<'a> {
 
     /// Follows the reads in one part of a log. `path` is the path that was read within that part.
     fn part(&mut self, reader: &Reader, part: &PartLog, path: &[ReadStep], extent: Extent) {
+        if !self.spend(part.reads.len()) {
+            return;
+        }
         for (at, read) in part.reads.iter().enumerate() {
             if part.alias == Some(at) {
                 let path = read.path.iter().chain(path).cloned().collect();
@@ -355,6 +381,11 @@ impl<'a> Search<'a> {
         let Some(expansion) = self.walk.context.working.call(parent, name) else { return };
         let Some(child) = self.child(parent, name) else { return };
         self.visit(Reader::Call(parent.clone(), name.clone()), Steps::new(), Extent::Keys);
+        if self.counted.is_some() && path.is_empty() && extent == Extent::Keys
+            || !self.spend(selected_count(&expansion, &path))
+        {
+            return;
+        }
         let (instances, rest) = instances(&expansion, &path);
         let is_keyed = !path.is_empty() && ReadStep::within_any_element(&path).is_none();
         if matches!(*expansion, Expansion::Count(_) | Expansion::ForEach(_)) && !is_keyed {
@@ -398,8 +429,20 @@ impl<'a> Search<'a> {
         }
         let Some(expansion) = self.walk.context.working.expansion(&resource) else { return };
         let several = !matches!(*expansion, Expansion::Single);
-        let (instances, rest) = instances(&expansion, &path);
         let data = resource.resource.mode == ResourceMode::Data;
+        if let Some(counted) = &mut self.counted
+            && several
+            && !data
+            && path.is_empty()
+            && extent == Extent::Keys
+        {
+            counted.insert(resource.clone());
+            return self.visit(Reader::Expansion(resource), Steps::new(), Extent::Keys);
+        }
+        if !self.spend(selected_count(&expansion, &path)) {
+            return;
+        }
+        let (instances, rest) = instances(&expansion, &path);
         let keyed = instances.len() == 1
             && rest.len() < path.len()
             && ReadStep::within_any_element(&path).is_none();

@@ -65,15 +65,31 @@ pub(super) fn instances<'p>(
     expansion: &Expansion,
     path: &'p [ReadStep],
 ) -> (Vec<InstanceKey>, &'p [ReadStep]) {
-    let selected_key = match (expansion, path.first()) {
-        (Expansion::Single | Expansion::Unknown(_), _) => return (vec![InstanceKey::None], path),
-        (Expansion::Disabled, _) => None,
-        (Expansion::Count(_), Some(step)) => position(step).map(|at| InstanceKey::Int(at as u64)),
-        (Expansion::ForEach(_), Some(step)) => Some(InstanceKey::String(name_of(step))),
-        (_, None) => None,
-    };
-    match selected_key {
-        Some(key) if expansion.contains(&key) => (vec![key], &path[1..]),
-        _ => (expansion.keys(), ReadStep::within_any_element(path).unwrap_or_default()),
+    if matches!(expansion, Expansion::Single | Expansion::Unknown(_)) {
+        return (vec![InstanceKey::None], path);
     }
+    match selected_key(expansion, path) {
+        Some(key) => (vec![key], &path[1..]),
+        None => (expansion.keys(), ReadStep::within_any_element(path).unwrap_or_default()),
+    }
+}
+
+/// How many instances a path selects, without listing them.
+pub(super) fn selected_count(expansion: &Expansion, path: &[ReadStep]) -> usize {
+    match expansion {
+        _ if selected_key(expansion, path).is_some() => 1,
+        Expansion::Count(count) => usize::try_from(*count).unwrap_or(usize::MAX),
+        Expansion::ForEach(elements) => elements.len(),
+        Expansion::Single | Expansion::Disabled | Expansion::Unknown(_) => 1,
+    }
+}
+
+fn selected_key(expansion: &Expansion, path: &[ReadStep]) -> Option<InstanceKey> {
+    let step = path.first()?;
+    let key = match expansion {
+        Expansion::Count(_) => InstanceKey::Int(position(step)? as u64),
+        Expansion::ForEach(_) => InstanceKey::String(name_of(step)),
+        Expansion::Single | Expansion::Disabled | Expansion::Unknown(_) => return None,
+    };
+    expansion.contains(&key).then_some(key)
 }

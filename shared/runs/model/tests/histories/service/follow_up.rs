@@ -114,8 +114,11 @@ impl Service {
     fn has_newer_run(&self, stale: &Run) -> bool {
         let ledger = self.ledger(stale.estate);
         let open = ledger.runs().iter().filter(|open| open.scope.is_full());
-        let mut runs =
-            open.map(|open| &open.run).chain(ledger.applied().map(|applied| &applied.run));
+        let applied = ledger.applied().map(|applied| &applied.run).filter(|id| {
+            let facts = &self.runs[Self::position_of(id)].facts;
+            facts.commit.is_none() || ledger.is_current(facts) || !ledger.is_current(&stale.facts)
+        });
+        let mut runs = open.map(|open| &open.run).chain(applied);
         runs.any(|id| Self::position_of(id) > Self::position_of(&stale.facts.id))
     }
 

@@ -137,3 +137,23 @@ async fn a_revert_plans_the_head_if_the_branch_has_no_applied_commit() {
     let run = revert(&mut service).await;
     assert!(run["commit"]["sha"] == head && run["status"] == "waiting_for_approval", "{run}");
 }
+
+#[tokio::test]
+async fn a_rollout_names_the_pusher_if_the_check_came_first() {
+    let mut service = Service::with_applied_estates(2).await;
+    let second = configuration("second");
+    // The webhook of the first push is lost, and that of the second is late.
+    service.advance(&[(MAIN, &second)]);
+    let (before, after) = service.advance(&[("e1/main.tf", &second)]);
+    service.check().await;
+    let rollout = format!("/rollouts/{after}");
+    let push = json!({
+        "ref": "refs/heads/main", "before": before, "after": after,
+        "commits": [{"id": after, "message": "Edit", "modified": ["e1/main.tf"]}],
+    });
+    service.deliver("push", push).await;
+    service.work().await.unwrap();
+    let shown = service.json_at(&rollout).await;
+    assert_eq!(shown["estates"][0]["run"]["author"], "schedule");
+    assert_eq!(shown["headline"]["who"], "ada");
+}

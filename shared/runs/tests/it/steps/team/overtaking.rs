@@ -5,13 +5,14 @@ use super::git::{GUARDED, OPEN, sha};
 use super::holds::scenario;
 use super::machine::Stage;
 use super::{APPROVER, PLANNER, Team, process};
+use engine_model::record_format::key::{EstateKeys, EstateName};
 use records::Key;
 use run_model::reference::{Outcome, RunReference};
 use serde_json::{Value, json};
 
 /// Changes `open` and one resource of `guarded`, and then rolls back the other resource of
 /// `guarded`. Returns the run that still waits.
-fn overtake(team: &mut Team) -> RunReference {
+fn roll_back_meanwhile(team: &mut Team) -> RunReference {
     let good = team.head();
     team.change("ada", &[GUARDED], 3);
     team.approve_only();
@@ -27,6 +28,42 @@ fn overtake(team: &mut Team) -> RunReference {
     team.work();
     team.clock.advance(60);
     old
+}
+
+/// Removes the commits from the estate's record, as if an earlier release had applied them.
+fn forget_applied_commits(team: &Team) {
+    let name = EstateName::new("guarded").unwrap();
+    let key = EstateKeys::new("", &name).unwrap().estate().unwrap();
+    process::run(async {
+        let store = team.scene.environment.stores(&name).await.unwrap().records;
+        let record = store.get(&key).await.unwrap().unwrap();
+        let mut header: Value = serde_json::from_slice(&record.body).unwrap();
+        header.as_object_mut().unwrap().remove("applied_commits").unwrap();
+        store.put_if_version(&key, header.to_string().into(), &record.version).await.unwrap();
+    });
+}
+
+/// Like [`roll_back_meanwhile`], but only the ledger knows of the rollback.
+fn overtake(team: &mut Team) -> RunReference {
+    let old = roll_back_meanwhile(team);
+    forget_applied_commits(team);
+    old
+}
+
+#[test]
+fn a_plan_from_before_a_rollback_changes_nothing() {
+    scenario(|team| {
+        let old = roll_back_meanwhile(team);
+        let before = team.inputs(GUARDED);
+        team.approve_only();
+        assert_eq!(team.get(&format!("/runs/{}", old.run), GUARDED)["code"], "stale");
+        assert_eq!(team.inputs(GUARDED), before);
+        let again = team.text(&team.only_waiting());
+        assert!(again.contains("rolled back"), "{again}");
+        team.approve_only();
+        team.approve_held(OPEN, &[ROLLED_BACK_UPSTREAM]);
+        assert_eq!([GUARDED, OPEN].map(|estate| team.inputs(estate)), [[3, 4], [2, 4]]);
+    });
 }
 
 fn assert_overtaken(team: &Team, run: &str) {
@@ -87,23 +124,27 @@ fn status_after_approval(team: &mut Team, run: &RunReference) -> Value {
 }
 
 #[test]
-fn an_unrelated_push_between_two_replacements_fails_neither() {
+fn a_replacement_at_a_later_commit_is_planned_again() {
     scenario(|team| {
         let first = replace(team, team.head(), "note");
         team.push_own("ada", team.with(OPEN, 1, 4));
         let second = replace(team, team.head(), "b");
-        assert_eq!([first, second].map(|run| status_after_approval(team, &run)), ["applied"; 2]);
+        let statuses = [first, second].map(|run| status_after_approval(team, &run));
+        assert_eq!(statuses, ["applied", "rejected"]);
+        assert_eq!(status_after_approval(team, &team.only_waiting()), "applied");
     });
 }
 
 #[test]
-fn a_run_of_the_applied_commit_overtakes_the_plan_of_a_later_change() {
+fn the_head_is_planned_again_after_a_run_of_the_applied_commit() {
     scenario(|team| {
         let applied = team.head();
         team.push_own("ada", team.with(GUARDED, 1, 4));
         let head = team.only_waiting();
         let runs = [replace(team, applied, "note"), head];
-        assert_eq!(runs.map(|run| status_after_approval(team, &run)), ["applied", "failed"]);
+        assert_eq!(runs.map(|run| status_after_approval(team, &run)), ["applied", "rejected"]);
+        team.approve_only();
+        assert_eq!(team.inputs(GUARDED), team.tree()[GUARDED]);
     });
 }
 
@@ -135,6 +176,7 @@ fn the_saved_plan_of_the_head_does_not_overtake_one_from_before_an_unrelated_pus
         team.push_own("ada", team.with(OPEN, 1, 4));
         for run in [replace(team, team.head(), "b"), first] {
             assert_eq!(final_status(team, &apply_saved(team, &run)), "applied");
+            forget_applied_commits(team);
         }
     });
 }
@@ -184,6 +226,7 @@ fn a_plan_stays_overtaken_across_an_upgrade() {
         let [older, head] = two_pushes(team);
         assert_eq!(final_status(team, &apply_saved(team, &older)), "applied");
         downgrade(team, "commit", &[&head]);
+        forget_applied_commits(team);
         assert_eq!(status_after_approval(team, &head), "failed");
         team.approve_only();
         assert_eq!(team.inputs(GUARDED), team.tree()[GUARDED]);
@@ -196,6 +239,7 @@ fn a_commit_that_a_release_has_not_examined_is_no_unrelated_push() {
         let [older, head] = two_pushes(team);
         downgrade(team, "planned", &[&older, &head]);
         assert_eq!(final_status(team, &apply_saved(team, &head)), "applied");
+        forget_applied_commits(team);
         let run = apply_saved(team, &older);
         team.work();
         assert_eq!(team.get(&format!("/runs/{run}"), GUARDED)["code"], "overtaken");

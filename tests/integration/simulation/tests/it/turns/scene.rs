@@ -131,6 +131,7 @@ impl Scene {
             expiry: DEFAULT_EXPIRY,
             refresh: RefreshSettings::WITHOUT_INDEX,
             suspected_drift: SuspectedDrift::default(),
+            commit: None,
         };
         let outcome = Box::pin(handlers::plan::plan(&context, request)).await.unwrap();
         assert!(outcome.saved.plan.complete, "{blocks:?}\n{:?}", outcome.diagnostics);

@@ -10,6 +10,7 @@ use engine_model::environment::random::Random;
 use engine_model::environment::stop::Stop;
 use engine_model::record_format::key::EstateName;
 use engine_model::saved_plan::{DEFAULT_EXPIRY, HmacKey, SavedPlan};
+use engine_model::source_commit::SourceCommit;
 use engine_model::state::State;
 use engine_model::state::existing_state::NewEstate;
 use engine_model::target::Target;
@@ -231,6 +232,15 @@ impl MemoryEstate {
     }
 
     pub(super) async fn plan(&self, files: &Files) -> SavedPlan {
+        self.plan_commit(files, None).await.0
+    }
+
+    /// Returns the plan and the text of its warnings.
+    pub(super) async fn plan_commit(
+        &self,
+        files: &Files,
+        commit: Option<SourceCommit>,
+    ) -> (SavedPlan, String) {
         let context = self.context(files.iter().map(|(path, text)| (&**path, &**text)).collect());
         let (source, diagnostics) =
             source::from_directory(&*context.environment.files, Modules::All);
@@ -243,10 +253,11 @@ impl MemoryEstate {
             expiry: DEFAULT_EXPIRY,
             refresh: RefreshSettings::WITHOUT_INDEX,
             suspected_drift: SuspectedDrift::default(),
+            commit: commit.map(Into::into),
         };
         let outcome = Box::pin(handlers::plan::plan(&context, request)).await.unwrap();
         assert!(outcome.saved.plan.complete, "{files:?}\n{:?}", outcome.diagnostics);
-        outcome.saved
+        (outcome.saved, format!("{:?}", outcome.diagnostics))
     }
 
     /// Saves and applies a plan. Returns the verdicts that refuse it.

@@ -1,17 +1,22 @@
 //! Two commits, consecutive or on separate branches, are planned against one state, and applied in
 //! either order or at once. The [oracle] then looks at the cloud. Independent plans must both
-//! apply.
+//! apply. These plans know no commit. [`descendants`] and [`services`] plan in real clones.
 //!
 //! `TWO_COMMITS_SEEDS=FIRST..END` selects the seeds. With a single seed, the commits are printed.
+
+#![expect(clippy::print_stdout, reason = "a search prints its stories")]
 
 mod cloud;
 mod commit;
 mod data_results;
+mod descendants;
 mod edit;
 mod estate;
 mod files;
 mod oracle;
 mod planned;
+mod repository;
+mod services;
 mod stories;
 
 use commit::Commit;
@@ -26,6 +31,7 @@ use oracle::{Checked, Fault, Outcome, Snapshot, require};
 use planned::{Planned, destroys};
 use simulation::dice::Dice;
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 const ANY: &[EditKind] = &[
     Add,
@@ -183,34 +189,61 @@ impl Base {
     }
 }
 
-#[tokio::test]
-async fn two_plans_are_as_safe_as_one_after_the_other() {
-    let seeds = std::env::var("TWO_COMMITS_SEEDS").map_or(0..50, |range| {
+/// The seeds that `TWO_COMMITS_SEEDS` selects, or those of the gate.
+fn seeds(gate: Range<u64>) -> Range<u64> {
+    std::env::var("TWO_COMMITS_SEEDS").map_or(gate, |range| {
         let (first, end) = range.split_once("..").unwrap();
         first.parse::<u64>().unwrap()..end.parse().unwrap()
-    });
-    let mut faults = BTreeMap::<Fault, Vec<u64>>::new();
-    let mut counts = BTreeMap::<String, usize>::new();
+    })
+}
+
+/// The seeds that have found each fault.
+#[derive(Default)]
+struct Findings(BTreeMap<Fault, Vec<u64>>);
+
+impl Findings {
+    fn add(&mut self, seed: u64, checked: Checked) {
+        println!("seed {seed}: {checked:?}");
+        if let Err((fault, _)) = checked {
+            self.0.entry(fault).or_default().push(seed);
+        }
+    }
+
+    fn assert_empty(&self) {
+        assert!(self.0.is_empty(), "the seeds of each fault: {:?}", self.0);
+    }
+}
+
+/// Checks each seed, starting from its applied commit.
+async fn search(seeds: Range<u64>, mut check: impl AsyncFnMut(&Base, u64) -> Checked) {
+    let mut findings = Findings::default();
     let mut base = Base::new(seeds.start / SEEDS_PER_BASE).await;
     for seed in seeds.clone() {
         if seed > seeds.start && seed.is_multiple_of(SEEDS_PER_BASE) {
             base = Base::new(seed / SEEDS_PER_BASE).await;
         }
-        print!("seed {seed}: ");
+        findings.add(seed, check(&base, seed).await);
+    }
+    findings.assert_empty();
+}
+
+#[tokio::test]
+async fn two_plans_are_as_safe_as_one_after_the_other() {
+    let seeds = seeds(0..50);
+    let mut counts = BTreeMap::<String, usize>::new();
+    let check = async |base: &Base, seed| {
         let Report { order, are_independent, applied, checked, details } =
             Box::pin(base.check(seed)).await;
         let pair = if are_independent { "independent" } else { "related" };
-        println!("{order:?}, {pair}, {applied} applied, {checked:?}");
+        println!("{order:?}, {pair}, {applied} applied");
         *counts.entry(format!("{pair}, {applied} applied")).or_default() += 1;
-        if let Err((fault, _)) = checked {
-            faults.entry(fault).or_default().push(seed);
-        }
         if seeds.end - seeds.start == 1 {
             println!("{details}");
         }
-    }
+        checked
+    };
+    search(seeds.clone(), check).await;
     println!("{counts:?}");
-    assert!(faults.is_empty(), "the seeds of each fault: {faults:?}");
 }
 
 #[tokio::test]

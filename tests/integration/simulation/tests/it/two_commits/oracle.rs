@@ -1,7 +1,7 @@
 //! Judges the cloud and the records after two plans, from the commits and the shown changes.
 
 use super::cloud::{Cloud, ID_PREFIX, PARENT, text};
-use super::commit::{Attribute, Commit, DEPTHS, OUTPUTS, Source, Tag};
+use super::commit::{Attribute, Commit, DEPTHS, Kind, OUTPUTS, Source, Tag, Term};
 use super::planned::{Planned, destroys, may_change_nothing};
 use engine_model::plan::changes::Action;
 use engine_model::state::State;
@@ -21,6 +21,11 @@ pub(super) enum Fault {
     StaleValue,
     MergeDestroys,
     NeedlessRefusal,
+    /// An object is missing that the commit declares.
+    MissingObject,
+    /// An object or an output differs from what the commit declares, or is not declared.
+    OtherCommit,
+    UnclearMessage,
 }
 
 pub(super) type Checked = Result<(), (Fault, String)>;
@@ -85,6 +90,35 @@ impl Snapshot {
                 objects.flat_map(|object| items(&text(object, attribute.name()).unwrap())).collect()
             }
         }
+    }
+
+    fn evaluate(&self, commit: &Commit, term: Term, module: &[usize]) -> Items {
+        commit.sources(term, module, &[]).iter().flat_map(|source| self.value(source)).collect()
+    }
+
+    /// The cloud and the outputs are as the commit describes them.
+    pub(super) fn check_matches(&self, commit: &Commit) -> Checked {
+        let mut objects = Vec::from_iter(self.cloud.objects.values());
+        for (id, block) in commit.blocks.iter().filter(|(_, block)| block.kind != Kind::Data) {
+            for tag in commit.instances(*id) {
+                let position = objects.iter().position(|object| tag_of(object) == tag);
+                let object =
+                    objects.remove(position.ok_or((Fault::MissingObject, tag.to_string()))?);
+                let fits = text(object, "b") == Some(block.b.to_string())
+                    && text(object, "generation") == Some(block.generation.to_string())
+                    && items(&text(object, "a").unwrap())
+                        == self.evaluate(commit, block.a, tag.module());
+                require(fits, Fault::OtherCommit, format!("{object:?}"))?;
+            }
+        }
+        require(objects.is_empty(), Fault::OtherCommit, format!("{objects:?}"))?;
+        for (index, actual) in self.outputs.iter().enumerate() {
+            let expected = commit.outputs.get(&index).map(|terms| {
+                terms.iter().flat_map(|term| self.evaluate(commit, *term, &[])).collect()
+            });
+            require(*actual == expected, Fault::OtherCommit, format!("o{index} = {actual:?}"))?;
+        }
+        Ok(())
     }
 
     fn all_exist(&self, items: &Items) -> bool {

@@ -3,6 +3,7 @@
 //! Those structs cannot grow, so these fields are kept in their `unknown` maps, where earlier
 //! releases preserve them. To store a new fact, add a line here. Never change a field's type.
 
+mod applied_commits;
 mod call;
 mod doubt;
 mod drift;
@@ -11,9 +12,11 @@ mod footprint;
 mod history;
 mod output_definition;
 mod owner;
+mod references;
 mod result;
 mod updating;
 
+pub use applied_commits::{AppliedCommits, CommitApply};
 pub use call::{CreateIntent, IntendedValues};
 pub use doubt::{Candidate, DoubtDetails};
 pub use drift::{ObjectDrift, ValueDrift};
@@ -22,6 +25,7 @@ pub use footprint::{EarlierUses, Footprint};
 pub use history::{Digest, HistorySummary};
 pub use output_definition::{OutputUses, RecordedDefinition};
 pub use owner::{OwnerDetails, Repository};
+pub use references::References;
 pub use result::StoredResult;
 pub use updating::Updating;
 
@@ -82,6 +86,8 @@ fields! { unreadable_in_estate:
     /// How many seconds the history keeps a replaced value.
     HISTORY_RETENTION: i64 = "history_retention", Essential,
         "the history keeps values for the default time, until you set the retention again";
+    APPLIED_COMMITS: AppliedCommits = "applied_commits", Essential,
+        "a plan that was saved earlier can undo a later commit, so discard such plans";
     DURATIONS: RecordedDurations = "durations", Optional,
         "the durations of calls are estimated as for a new estate";
 }
@@ -90,6 +96,8 @@ fields! { unreadable_in_instance:
     /// The parts of the object that the claim's update will change.
     UPDATING: Updating = "updating", Optional,
         "other plans assume that an update under way changes the whole object";
+    REFERENCES: References = "references", Optional,
+        "other plans assume that the object uses every instance of its dependencies";
     /// The [aliases](crate::saved_plan::inputs::Assumptions::aliases) under which the object was
     /// created or imported.
     ALIASES: Vec<String> = "aliases", Essential,

@@ -1,6 +1,6 @@
 //! Runs git in a clone.
 
-use backends::repository::{Relation, Repository, relation};
+use crate::repository::{Relation, Repository, relation};
 use engine_transaction::estate::history::CommitSource;
 use std::path::Path;
 use std::process::{Command, Stdio};
@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 /// Git failed or could not be started.
 #[derive(Debug)]
-pub(crate) struct GitError(String);
+pub struct GitError(String);
 
 impl std::fmt::Display for GitError {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
@@ -22,7 +22,7 @@ impl std::error::Error for GitError {}
 ///
 /// # Errors
 /// If git cannot be started or fails.
-pub(crate) fn run(directory: &Path, arguments: &[&str]) -> Result<String, GitError> {
+pub fn run(directory: &Path, arguments: &[&str]) -> Result<String, GitError> {
     let output = Command::new("git")
         .arg("-C")
         .arg(directory)
@@ -39,14 +39,14 @@ pub(crate) fn run(directory: &Path, arguments: &[&str]) -> Result<String, GitErr
 }
 
 /// A function that finds the commit checked out in a directory, for the state history.
-pub(crate) fn checked_out_commit(directory: &Path) -> CommitSource {
+pub fn checked_out_commit(directory: &Path) -> CommitSource {
     let directory = directory.to_owned();
     Arc::new(move || run(&directory, &["rev-parse", "--verify", "HEAD"]).ok())
 }
 
 /// The repository of a clone, with its current commit first. Its history is searched only if its
 /// address and that commit do not match `recorded`, or no root is recorded yet.
-pub(crate) fn repository(top: &Path, recorded: &Repository) -> Repository {
+pub fn repository(top: &Path, recorded: &Repository) -> Repository {
     let names = remote_names(top).into_iter().collect();
     let mut repository = Repository { names, ..Repository::default() };
     let checkout = output_lines(top, &["rev-parse", "--is-shallow-repository", "HEAD"]);
@@ -66,14 +66,14 @@ pub(crate) fn repository(top: &Path, recorded: &Repository) -> Repository {
 }
 
 /// The lines that a git command prints, or none if it fails.
-fn output_lines(top: &Path, arguments: &[&str]) -> Vec<String> {
+pub(crate) fn output_lines(top: &Path, arguments: &[&str]) -> Vec<String> {
     // A partial clone must not fetch the commits that it lacks.
     let arguments = [&["-c", "protocol.allow=never"], arguments].concat();
     run(top, &arguments).unwrap_or_default().lines().map(str::to_owned).collect()
 }
 
 /// The repository names of `origin`, or of all remotes if none is called that.
-fn remote_names(top: &Path) -> Vec<String> {
+pub(crate) fn remote_names(top: &Path) -> Vec<String> {
     let lines = output_lines(top, &["remote", "-v"]);
     let mut remotes: Vec<(&str, &str)> =
         lines.iter().filter_map(|line| line.split_once('\t')).collect();
@@ -100,7 +100,7 @@ fn commits_in_clone(top: &Path, recorded: &Repository) -> Vec<String> {
 }
 
 /// A shallow clone lacks its commit's parents, but knows their hashes.
-fn parents_of_head(top: &Path) -> Vec<String> {
+pub(crate) fn parents_of_head(top: &Path) -> Vec<String> {
     output_lines(top, &["cat-file", "commit", "HEAD"])
         .iter()
         .take_while(|line| !line.is_empty())
@@ -110,7 +110,7 @@ fn parents_of_head(top: &Path) -> Vec<String> {
 }
 
 /// The `HOST/PATH` of a remote's URL, without credentials. `None` for a local path.
-pub(crate) fn repository_name(remote: &str) -> Option<String> {
+pub fn repository_name(remote: &str) -> Option<String> {
     let (host, path) = match url::Url::parse(remote).ok().filter(url::Url::has_host) {
         Some(url) => {
             // Drop an SSH port, which is not part of the host's web address.

@@ -1,0 +1,65 @@
+//! The commits that an estate has applied lately, or is applying.
+
+use crate::environment::identifiers::{PlanId, Principal, RunId};
+use crate::source_commit::SourceCommit;
+use serde::{Deserialize, Serialize};
+
+/// How many ended applies are kept.
+const MAX_ENDED_APPLIES: usize = 32;
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct AppliedCommits {
+    /// In the order in which they began.
+    pub applies: Vec<CommitApply>,
+    /// The highest serial at which a dropped apply ended. An older plan cannot be checked.
+    pub complete_from: u64,
+}
+
+/// A transaction that applies the plan of a commit.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct CommitApply {
+    pub plan: PlanId,
+    pub run: RunId,
+    pub principal: Principal,
+    pub commit: SourceCommit,
+    pub has_changes: bool,
+    /// The estate's serial once the transaction had begun.
+    pub began: u64,
+    /// The estate's serial once it had ended.
+    pub ended: Option<u64>,
+}
+
+impl AppliedCommits {
+    /// Ends the applies that are no longer under way, and drops the oldest.
+    pub fn end_all_but(&mut self, under_way: &[PlanId], serial: u64) {
+        let is_ending =
+            |apply: &CommitApply| apply.ended.is_none() && !under_way.contains(&apply.plan);
+        while let Some(index) = self.applies.iter().position(is_ending) {
+            let mut later = self.applies.split_off(index);
+            later[0].ended = Some(serial);
+            self.applies.retain(|earlier| !later[0].makes_redundant(earlier));
+            self.applies.append(&mut later);
+        }
+
+        let ended = self.applies.iter().filter(|apply| apply.ended.is_some()).count();
+        let mut excess = ended.saturating_sub(MAX_ENDED_APPLIES);
+        self.applies.retain(|apply| match apply.ended {
+            Some(ended) if excess > 0 => {
+                excess -= 1;
+                self.complete_from = self.complete_from.max(ended);
+                false
+            }
+            _ => true,
+        });
+    }
+}
+
+impl CommitApply {
+    /// Whether every plan that the earlier apply makes stale is also stale because of this one.
+    fn makes_redundant(&self, earlier: &CommitApply) -> bool {
+        earlier.commit == self.commit
+            && earlier.ended.is_some()
+            && (self.has_changes || !earlier.has_changes)
+    }
+}

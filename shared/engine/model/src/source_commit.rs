@@ -1,0 +1,123 @@
+//! The Git commit that a plan is made from, and its order relative to other commits.
+//!
+//! Two jobs rarely have each other's commit, so each stores what its own checkout shows. The
+//! comparison uses only those facts.
+
+use serde::{Deserialize, Serialize};
+use std::cmp::Ordering;
+use std::fmt;
+
+/// How many of a commit's nearest ancestors are stored.
+pub const MAX_ANCESTORS: usize = 32;
+
+/// How many digits of an ancestor's hash are stored.
+pub const ANCESTOR_DIGITS: usize = 12;
+
+/// A commit, with what its checkout or its CI job shows about it.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct SourceCommit {
+    pub hash: String,
+    /// The repository, as `HOST/PATH`.
+    pub repository: Option<String>,
+    pub branch: Option<Branch>,
+    /// The committer's time, in seconds since the epoch.
+    pub time: Option<i64>,
+    /// The abbreviated hashes of the nearest ancestors.
+    pub ancestors: Vec<String>,
+    /// Whether `ancestors` may lack a commit between this one and a listed one, as in a shallow
+    /// clone of a merge.
+    pub has_gaps: bool,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Branch {
+    pub name: String,
+    /// Whether it is the Git host's branch, as a CI system or a deployment names it. Two people can
+    /// each have a local branch of the same name.
+    pub is_at_host: bool,
+}
+
+/// The order of a commit relative to another.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum CommitOrder {
+    Same,
+    Earlier,
+    Later,
+    /// They may be in one line of history, but nothing shows which is the later one.
+    Unknown,
+    /// They are on separate lines of history.
+    Sibling,
+}
+
+impl SourceCommit {
+    /// The order of this commit relative to `other`.
+    pub fn order(&self, other: &SourceCommit) -> CommitOrder {
+        if self.hash == other.hash {
+            return CommitOrder::Same;
+        }
+        if self.has_ancestor(other) {
+            return CommitOrder::Later;
+        }
+        if other.has_ancestor(self) {
+            return CommitOrder::Earlier;
+        }
+        if self.is_sibling_of(other) {
+            return CommitOrder::Sibling;
+        }
+        match self.time.zip(other.time).map(|(own, other)| own.cmp(&other)) {
+            Some(Ordering::Less) => CommitOrder::Earlier,
+            Some(Ordering::Greater) => CommitOrder::Later,
+            Some(Ordering::Equal) | None => CommitOrder::Unknown,
+        }
+    }
+
+    fn has_ancestor(&self, other: &SourceCommit) -> bool {
+        self.ancestors.iter().any(|ancestor| other.hash.starts_with(ancestor))
+    }
+
+    /// Whether two commits, neither of which lists the other, are on separate lines of history.
+    fn is_sibling_of(&self, other: &SourceCommit) -> bool {
+        if let Some((own, theirs)) = self.repository.as_ref().zip(other.repository.as_ref())
+            && !is_same_repository(own, theirs)
+        {
+            return true;
+        }
+        if let Some((own, theirs)) = self.branch.as_ref().zip(other.branch.as_ref()) {
+            if own.name != theirs.name {
+                return true;
+            }
+            // One has replaced the other: by a force push, or as the test merge of a pull request.
+            if own.is_at_host && theirs.is_at_host {
+                return false;
+            }
+        }
+        // If one descended from the other, it would list the other before any shared ancestor.
+        !self.has_gaps
+            && !other.has_gaps
+            && self.ancestors.iter().any(|ancestor| other.ancestors.contains(ancestor))
+    }
+}
+
+/// The short hash.
+impl fmt::Display for SourceCommit {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{:.7}", self.hash)
+    }
+}
+
+/// Whether the path of one address ends with that of the other. The host may be an alias, and some
+/// hosts add a prefix for one protocol, such as `scm/` or `v3/`.
+pub fn is_same_repository(first_name: &str, other: &str) -> bool {
+    let parts = |name: &str| -> Vec<String> {
+        let path = name.split_once('/').map_or(name, |(_, path)| path).to_lowercase();
+        // Azure DevOps has these in only some of a repository's addresses.
+        path.split('/')
+            .filter(|part| !matches!(*part, "_git" | "defaultcollection"))
+            .map(str::to_owned)
+            .collect()
+    };
+    let first = parts(first_name);
+    let other = parts(other);
+    first.ends_with(&other) || other.ends_with(&first)
+}

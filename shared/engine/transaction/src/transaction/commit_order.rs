@@ -1,0 +1,229 @@
+//! Keeps the commits of one line of history in order. Their plans are not independent, even if they
+//! change different resources: each describes the whole estate.
+//!
+//! An apply lists its commit in the estate's header when it begins. Of two applies, the one that
+//! begins second therefore sees the other, and yields.
+
+use super::others::Others;
+use super::{Settler, Transaction, TransactionError};
+use crate::estate::{EstateHeader, EstateReading};
+use engine_model::environment::identifiers::PlanId;
+use engine_model::plan::PlanMode;
+use engine_model::record_format::body::Phase;
+use engine_model::record_format::body::fields::{AppliedCommits, CommitApply};
+use engine_model::saved_plan::{PlannedCommit, SavedPlan};
+use engine_model::source_commit::{CommitOrder, SourceCommit};
+use engine_model::state::State;
+use engine_model::verdict::{PLAN_AGAIN, RejectCode, Stage, Verdict};
+use std::collections::BTreeSet;
+use values::address::ResourceMode;
+use values::remedy::Remedy;
+
+/// The commit that a transaction lists in the estate's header.
+#[derive(Clone, Debug)]
+pub struct AppliedCommit {
+    pub(super) commit: SourceCommit,
+    pub(super) has_changes: bool,
+}
+
+impl AppliedCommit {
+    /// `None` if the plan has no commit, or only refreshes or reverts drift.
+    pub fn from_plan(saved: &SavedPlan) -> Option<AppliedCommit> {
+        let PlannedCommit { commit, reverts_drift } = PlannedCommit::from_plan(saved)?;
+        let plan = &saved.plan;
+        let has_changes = plan.changes_anything() || !saved.write_set.is_empty();
+        let is_listed = plan.mode != PlanMode::RefreshOnly && !reverts_drift;
+        is_listed.then_some(AppliedCommit { commit, has_changes })
+    }
+}
+
+/// The later commit that a new plan of `commit` would roll back: the last one of its line of
+/// history that has been applied.
+pub fn rolled_back_by(commit: &SourceCommit, header: &EstateHeader) -> Option<CommitApply> {
+    let applies = header.applied_commits().applies;
+    let last =
+        applies.into_iter().rfind(|apply| apply.commit.order(commit) != CommitOrder::Sibling)?;
+    (last.commit.order(commit) == CommitOrder::Later).then_some(last)
+}
+
+/// Whether the apply of a commit that may be a later one has begun since the plan was made. A new
+/// plan of the same commit would then be a rollback.
+pub fn is_superseded(plan: &SavedPlan, header: &EstateHeader) -> bool {
+    Rivals::find(plan, Some(header))
+        .is_some_and(|rivals| rivals.applies.iter().any(|rival| rivals.is_superseded_by(rival)))
+}
+
+/// The applies that may make a plan stale: those of other commits of its line of history that had
+/// not ended when it was made. An earlier commit without changes is left out.
+pub(super) struct Rivals<'a> {
+    plan: &'a SavedPlan,
+    commit: SourceCommit,
+    applies: Vec<Rival>,
+    /// The serial at which the plan's own transaction began, if it is listed.
+    began: Option<u64>,
+    /// Whether the header has dropped an apply that the plan has not seen.
+    is_incomplete: bool,
+}
+
+struct Rival {
+    apply: CommitApply,
+    /// The order of its commit relative to the plan's.
+    order: CommitOrder,
+}
+
+impl<'a> Rivals<'a> {
+    /// `None` if there are none.
+    pub(super) fn find(plan: &'a SavedPlan, header: Option<&EstateHeader>) -> Option<Rivals<'a>> {
+        let commit = PlannedCommit::from_plan(plan)?.commit;
+        let AppliedCommits { applies: listed, complete_from } = header?.applied_commits();
+        let mut applies = Vec::new();
+        let mut began = None;
+        for apply in listed {
+            if apply.plan == plan.id {
+                began = Some(apply.began);
+                continue;
+            }
+            let order = apply.commit.order(&commit);
+            let matters = match order {
+                CommitOrder::Later | CommitOrder::Unknown => true,
+                CommitOrder::Earlier => apply.has_changes,
+                CommitOrder::Same | CommitOrder::Sibling => false,
+            };
+            if matters && apply.ended.is_none_or(|ended| ended > plan.serial) {
+                applies.push(Rival { apply, order });
+            }
+        }
+        let is_incomplete = complete_from > plan.serial;
+        if applies.is_empty() && !is_incomplete {
+            return None;
+        }
+        Some(Rivals { plan, commit, applies, began, is_incomplete })
+    }
+
+    /// The plans whose applies had not ended when the header was read.
+    pub(super) fn under_way(&self) -> impl Iterator<Item = &PlanId> {
+        let open = self.applies.iter().filter(|rival| rival.apply.ended.is_none());
+        open.map(|rival| &rival.apply.plan)
+    }
+
+    fn is_superseded_by(&self, rival: &Rival) -> bool {
+        rival.order != CommitOrder::Earlier && rival.apply.began > self.plan.serial
+    }
+
+    /// The refusal of the plan, if any. Of several causes, it names the one that is most final.
+    pub(super) fn refusal(&self, reading: &EstateReading, others: &Others) -> Option<Verdict> {
+        let mut superseding = None;
+        let mut changing = None;
+        let mut running = None;
+        for rival in &self.applies {
+            let transaction = others.transaction(&rival.apply.plan);
+            let is_running = others.is_running(&rival.apply.plan);
+            let is_decided = transaction.is_none_or(|body| {
+                matches!(body.phase, Phase::Executing | Phase::Done | Phase::Fenced)
+            });
+            if is_decided && self.is_superseded_by(rival) {
+                superseding = Some(rival);
+            } else if is_running {
+                let will_yield = self.began.is_some_and(|began| began < rival.apply.began);
+                if is_decided || !will_yield {
+                    running = Some(rival);
+                }
+            } else if is_decided && rival.apply.has_changes {
+                changing = Some(rival);
+            }
+        }
+
+        if let Some(rival) = superseding {
+            let remedy =
+                format!("use commit {} instead. Only to undo it, {PLAN_AGAIN}", rival.apply.commit);
+            Some(self.verdict(RejectCode::Stale, rival, "has applied").remedy(remedy))
+        } else if let Some(rival) = changing
+            && has_changed(&self.plan.plan.previous, &reading.state)
+        {
+            Some(self.verdict(RejectCode::Stale, rival, "has made changes for").remedy(PLAN_AGAIN))
+        } else if self.is_incomplete {
+            let message = format!(
+                "so many commits have been applied since this plan of commit {} was made that its \
+                 order cannot be checked",
+                self.commit
+            );
+            Some(Verdict::reject(Stage::Records, RejectCode::Stale, message).remedy(PLAN_AGAIN))
+        } else {
+            let verdict = self.verdict(RejectCode::Busy, running?, "is applying");
+            Some(verdict.remedy(Remedy::AwaitOtherRun))
+        }
+    }
+
+    fn verdict(&self, code: RejectCode, rival: &Rival, verb: &str) -> Verdict {
+        let CommitApply { run, principal, commit, .. } = &rival.apply;
+        let other = match rival.order {
+            CommitOrder::Later => format!("the later commit {commit}"),
+            CommitOrder::Earlier => format!("the earlier commit {commit}"),
+            _ => format!("commit {commit}, which may be of the same branch,"),
+        };
+        let when = if code == RejectCode::Busy { "now" } else { "since the plan was made" };
+        let message = format!(
+            "the plan is for commit {}, but run {run} by {principal} {verb} {other} {when}",
+            self.commit
+        );
+        Verdict::reject(Stage::Records, code, message)
+    }
+}
+
+/// Whether any object or output differs. A plan that was made after an apply had died has seen its
+/// changes, although that apply ends only later.
+fn has_changed(then: &State, now: &State) -> bool {
+    let [revisions_then, revisions_now] = [then, now].map(|state| {
+        let instances = state.instances.iter();
+        let managed =
+            instances.filter(|(address, _)| address.resource.mode == ResourceMode::Managed);
+        managed.map(|(address, instance)| (address, &instance.revision))
+    });
+    let [outputs_then, outputs_now] = [then, now]
+        .map(|state| state.outputs.iter().map(|(name, output)| (name, output.value.unmark_deep())));
+    revisions_then.ne(revisions_now) || outputs_then.ne(outputs_now)
+}
+
+impl Transaction {
+    /// Returns the plan's refusal if another commit of its line of history is in its way. Otherwise
+    /// it takes over the dead applies of such commits, so that none resumes after this one. It
+    /// makes requests only if such an apply has overlapped the plan.
+    ///
+    /// # Errors
+    /// If the store fails.
+    #[doc(hidden)]
+    pub async fn check_commit_order(
+        &self,
+        plan: &SavedPlan,
+        settler: Option<&dyn Settler>,
+    ) -> Result<Option<Verdict>, TransactionError> {
+        if Rivals::find(plan, Some(&self.header)).is_none() {
+            return Ok(None);
+        }
+        let mut settled = BTreeSet::new();
+        loop {
+            let (reading, others) = Others::with_reading(&self.estate, plan, &self.config).await?;
+            let Some(rivals) = Rivals::find(plan, reading.header.as_ref()) else { return Ok(None) };
+            if let Some(refusal) = rivals.refusal(&reading, &others) {
+                return Ok(Some(refusal));
+            }
+            let dead =
+                rivals.under_way().filter_map(|plan| others.transaction(plan)).find(|body| {
+                    match body.phase {
+                        Phase::Claiming | Phase::Executing => !others.is_running(&body.plan),
+                        Phase::Fenced => !settled.contains(&body.plan),
+                        Phase::Waiting | Phase::Rejected | Phase::Done => false,
+                    }
+                });
+            let Some(dead) = dead else { return Ok(None) };
+            // A call that cannot be settled stops this plan only if it needs that record.
+            if let Err(error) = self.fence(&dead.plan, settler).await?.check(|_| true) {
+                tracing::warn!(
+                    "could not resolve the unfinished changes of plan {}: {error}",
+                    dead.plan
+                );
+            }
+            settled.insert(dead.plan.clone());
+        }
+    }
+}

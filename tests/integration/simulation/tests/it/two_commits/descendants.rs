@@ -1,0 +1,290 @@
+//! A commit and its descendants, some of them reverts, are planned in real clones and applied in
+//! any order. If the latest commit's apply succeeds, the cloud must end as that commit describes
+//! it.
+
+use super::commit::Commit;
+use super::edit::EditKind::{
+    Add, AddUser, Remove, RemoveOutput, Replace, Resize, SetA, SetB, SetOutput, SetVariable,
+};
+use super::edit::{Author, Edit, EditKind};
+use super::estate::MemoryEstate;
+use super::files::files;
+use super::oracle::{Checked, Fault, Snapshot, require};
+use super::repository::{Checkout, NewCommit, Repository};
+use super::{Base, search, seeds};
+use engine_model::saved_plan::SavedPlan;
+use engine_model::verdict::{RejectCode, Verdict};
+use simulation::dice::Dice;
+
+/// Renames are left out. Reverting one deletes and creates one name, which Terraform gets wrong
+/// too.
+const EDITS: &[EditKind] = &[
+    Add,
+    AddUser,
+    Remove,
+    Remove,
+    RemoveOutput,
+    Replace,
+    Resize,
+    SetA,
+    SetB,
+    SetB,
+    SetOutput,
+    SetVariable,
+];
+
+const CHECKOUTS: [Checkout; 5] = [
+    Checkout::Full,
+    Checkout::FullDetached,
+    Checkout::Shallow,
+    Checkout::ShallowJob,
+    Checkout::ArchiveJob,
+];
+
+/// How the commit times follow each other.
+#[derive(Clone, Copy, Debug, PartialEq)]
+enum Times {
+    Rising,
+    /// As after a rebase.
+    Equal,
+    /// The committers' clocks are wrong, so only full clones are used.
+    Falling,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq)]
+enum Step {
+    Plan(usize),
+    Apply(usize),
+    ApplyAtOnce(usize, usize),
+}
+
+#[derive(Debug)]
+struct Story {
+    /// The first is applied already.
+    commits: Vec<Commit>,
+    times: Times,
+    checkouts: Vec<Checkout>,
+    steps: Vec<Step>,
+}
+
+impl Story {
+    fn new(base: &Commit, dice: &mut Dice) -> Story {
+        let mut author = Author { dice: dice.fork(), focus: None };
+        let mut commits = vec![base.clone()];
+        for _ in 0..2 + dice.below(3) {
+            let reverted = dice.pick(&commits).unwrap().clone();
+            let is_revert = commits.len() > 1 && dice.happens(350);
+            commits.push(if is_revert { reverted } else { edited(&commits, &mut author) });
+        }
+        let times = [Times::Rising, Times::Rising, Times::Equal, Times::Falling][dice.below(4)];
+        let kinds = if times == Times::Falling { &CHECKOUTS[..2] } else { &CHECKOUTS };
+        let usual = *dice.pick(kinds).unwrap();
+        let mut checkouts = Vec::new();
+        for _ in &commits {
+            checkouts.push(if dice.happens(250) { *dice.pick(kinds).unwrap() } else { usual });
+        }
+        Story { steps: steps(commits.len() - 1, dice), commits, times, checkouts }
+    }
+
+    fn repository(&self) -> Repository {
+        let mut commits = Vec::new();
+        for (index, commit) in self.commits.iter().enumerate() {
+            let seconds = match self.times {
+                Times::Rising => 60,
+                Times::Equal => 0,
+                Times::Falling => -60,
+            };
+            commits.push(NewCommit {
+                branch: "main",
+                parent: index.checked_sub(1),
+                time: 1_000_000 + seconds * index as i64,
+                files: files(commit),
+            });
+        }
+        Repository::new(&commits)
+    }
+
+    /// Whether the checkouts of two commits show which of them is the later one.
+    fn shows_order(&self, earlier: usize, later: usize) -> bool {
+        let has_git = |index: usize| self.checkouts[index] != Checkout::ArchiveJob;
+        self.checkouts[later].has_history()
+            || (has_git(later) && earlier + 1 == later)
+            || (has_git(later) && has_git(earlier) && self.times == Times::Rising)
+    }
+}
+
+/// The last commit with one more edit. No block is added under a name that another has had.
+fn edited(commits: &[Commit], author: &mut Author) -> Commit {
+    let last = &commits[commits.len() - 1];
+    for _ in 0..20 {
+        let Some(edit) = author.edit(last, EDITS) else { break };
+        let is_unfit = match &edit {
+            Edit::Add(id, _) => commits.iter().any(|commit| commit.blocks.contains_key(id)),
+            Edit::Forget(_) => true,
+            _ => false,
+        };
+        if !is_unfit && let Some(next) = edit.on(last, &commits[0]) {
+            return next;
+        }
+    }
+    last.clone()
+}
+
+/// Plans and applies each commit up to `latest`. All plans come before the apply of `latest`.
+fn steps(latest: usize, dice: &mut Dice) -> Vec<Step> {
+    let mut steps = Vec::new();
+    let mut unplanned = Vec::from_iter(1..=latest);
+    let mut waiting = Vec::<usize>::new();
+    while !unplanned.is_empty() {
+        let older = waiting.iter().position(|commit| *commit != latest);
+        if let Some(position) = older
+            && dice.happens(250)
+        {
+            steps.push(Step::Apply(waiting.remove(position)));
+        } else {
+            let commit = unplanned.remove(if dice.happens(700) { 0 } else { unplanned.len() - 1 });
+            steps.push(Step::Plan(commit));
+            waiting.push(commit);
+        }
+    }
+    while !waiting.is_empty() {
+        let commit = waiting.remove(dice.below(waiting.len()));
+        if !waiting.is_empty() && dice.happens(300) {
+            steps.push(Step::ApplyAtOnce(commit, waiting.remove(dice.below(waiting.len()))));
+        } else {
+            steps.push(Step::Apply(commit));
+        }
+    }
+    steps
+}
+
+/// A saved plan, and the commits that have been applied since it was made.
+struct Waiting {
+    saved: SavedPlan,
+    applied_since: Vec<usize>,
+}
+
+struct Run<'a> {
+    story: &'a Story,
+    repository: Repository,
+    estate: MemoryEstate,
+    plans: Vec<Option<Waiting>>,
+    /// The commits whose applies have succeeded, and whether each had changes.
+    applied: Vec<(usize, bool)>,
+}
+
+impl Run<'_> {
+    /// Returns the plan and its warnings.
+    async fn plan(&self, index: usize) -> (SavedPlan, String) {
+        let commit = self.repository.check_out(index, self.story.checkouts[index]);
+        self.estate.plan_commit(&files(&self.story.commits[index]), Some(commit)).await
+    }
+
+    async fn perform(&mut self, step: Step) -> Checked {
+        match step {
+            Step::Plan(index) => {
+                let (saved, _) = self.plan(index).await;
+                self.plans[index] = Some(Waiting { saved, applied_since: Vec::new() });
+                Ok(())
+            }
+            Step::Apply(index) => self.apply(index).await,
+            Step::ApplyAtOnce(first, second) => {
+                let saved = [first, second].map(|index| self.waiting(index).saved.clone());
+                let refusals = self.estate.apply_at_once(&saved).await;
+                let mut results = Vec::from_iter([first, second].into_iter().zip(refusals));
+                results.sort_by_key(|(_, refusals)| !refusals.is_empty());
+                for (index, refusals) in results {
+                    if refusals.is_empty() {
+                        self.note_applied(index);
+                    } else if refusals.iter().all(|verdict| verdict.code == Some(RejectCode::Busy))
+                    {
+                        self.apply(index).await?;
+                    }
+                }
+                Ok(())
+            }
+        }
+    }
+
+    fn waiting(&self, index: usize) -> &Waiting {
+        self.plans[index].as_ref().unwrap()
+    }
+
+    async fn apply(&mut self, index: usize) -> Checked {
+        let refusals = self.estate.apply(&self.waiting(index).saved).await;
+        if refusals.is_empty() {
+            self.note_applied(index);
+            return Ok(());
+        }
+        self.check_refusal(index, &refusals)
+    }
+
+    fn note_applied(&mut self, index: usize) {
+        self.applied.push((index, self.waiting(index).saved.plan.changes_anything()));
+        for plan in self.plans.iter_mut().flatten() {
+            plan.applied_since.push(index);
+        }
+    }
+
+    /// A refusal needs a cause, and names the plan's commit and that of a cause.
+    fn check_refusal(&self, index: usize, refusals: &[Verdict]) -> Checked {
+        let mut causes = self.waiting(index).applied_since.clone();
+        causes.retain(|other| {
+            *other > index
+                || self.applied.contains(&(*other, true))
+                || !self.story.shows_order(*other, index)
+        });
+        require(!causes.is_empty(), Fault::NeedlessRefusal, format!("{index}: {refusals:?}"))?;
+        let text = String::from_iter(refusals.iter().map(ToString::to_string));
+        let names = |commit: &usize| text.contains(&self.repository.hashes[*commit][..7]);
+        require(names(&index) && causes.iter().any(names), Fault::UnclearMessage, &text)
+    }
+
+    async fn snapshot(&self) -> Snapshot {
+        Snapshot::new(self.estate.cloud(), &*self.estate.state().await)
+    }
+
+    /// A new plan of a commit applies, and warns if it goes back.
+    async fn check_new_plan(&self, index: usize) -> Checked {
+        let (saved, warnings) = self.plan(index).await;
+        let (last, _) = self.applied[self.applied.len() - 1];
+        let warns = warnings.contains("rollback");
+        if index < last && self.story.shows_order(index, last) && saved.plan.changes_anything() {
+            require(warns, Fault::UnclearMessage, format!("no warning for {index} after {last}"))?;
+        }
+        let is_latest = self.applied.iter().all(|(applied, _)| *applied <= index);
+        require(!(warns && is_latest), Fault::UnclearMessage, &warnings)?;
+        let refusals = self.estate.apply(&saved).await;
+        require(refusals.is_empty(), Fault::NeedlessRefusal, format!("{index}: {refusals:?}"))?;
+        self.snapshot().await.check_matches(&self.story.commits[index])
+    }
+}
+
+async fn check(base: &Base, seed: u64) -> Checked {
+    let mut dice = Dice::new(seed);
+    let story = &Story::new(&base.commit, &mut dice);
+    println!("{:?}, {:?}, {:?}", story.times, story.checkouts, story.steps);
+    let mut run = Run {
+        story,
+        repository: story.repository(),
+        estate: base.estate.copy(dice.fork()).await,
+        plans: story.commits.iter().map(|_| None).collect(),
+        applied: Vec::new(),
+    };
+    let mut refusals = Ok(());
+    for step in &story.steps {
+        refusals = refusals.and(Box::pin(run.perform(*step)).await);
+    }
+    let latest = story.commits.len() - 1;
+    if run.applied.iter().any(|(index, _)| *index == latest) {
+        run.snapshot().await.check_matches(&story.commits[latest])?;
+    }
+    refusals?;
+    require(!run.applied.is_empty(), Fault::NeedlessRefusal, "every plan")?;
+    Box::pin(run.check_new_plan(dice.below(latest + 1))).await
+}
+
+#[tokio::test]
+async fn the_latest_commit_wins() {
+    search(seeds(0..20), async |base, seed| Box::pin(check(base, seed)).await).await;
+}
