@@ -1,0 +1,214 @@
+"""One seed: a killed apply, a user who trusts the printed advice, and the comparison with moto's objects."""
+
+import json
+import random
+import signal
+import time
+
+from account import MAIN_TABLE, SIDE_EFFECTS, Account, RemoteObject
+from advice import Advice, read_advice
+from catalogue import Configuration
+from estate import flat
+from workspace import Kill, Workspace
+
+# Plumbline allows for a difference between clocks, so an object of the last few seconds is not known to be older than a call.
+LOOKALIKE_AGE_SECONDS = 20
+DISMISS_SECONDS = 400
+APPLIES = 6
+
+
+class StuckError(Exception):
+    """The user cannot go on. The fault has been reported."""
+
+
+def last_error(output: str) -> str:
+    return flat(output).rpartition("Error: ")[2][:300]
+
+
+class Trial:
+    def __init__(self, seed: int, account: Account, workspace: Workspace) -> None:
+        self.chance = random.Random(seed)
+        self.account = account
+        self.workspace = workspace
+        self.configuration = Configuration(account, self.chance)
+        self.units = self.configuration.units
+        self.foreign: set[RemoteObject] = set()
+        self.faults: dict[str, str] = {}  # The first example of each kind.
+        self.notes: list[str] = []
+        self.decisions: list[str] = []  # What a person had to do.
+        self.moment = ""
+
+    def fault(self, kind: str, example: object) -> None:
+        self.faults.setdefault(kind, str(example))
+
+    def run(self) -> None:
+        self.configuration.make_older_lookalikes()
+        self.foreign = self.account.objects()
+        self.workspace.configure(self.configuration.text())
+        time.sleep(LOOKALIKE_AGE_SECONDS)
+        uses_saved_plan = self.chance.random() < 0.3
+        if uses_saved_plan:
+            self.workspace.must("plan", "-out=plan.bin")
+        target = "plan.bin" if uses_saved_plan else "-auto-approve"
+        self.kill_apply(target)
+        try:
+            self.converge(target)
+        except StuckError:
+            self.check_records()
+            self.check_foreign_objects()
+            return
+        self.check_records()
+        self.check_foreign_objects()
+        self.check_our_objects()
+        self.destroy()
+
+    def kill_apply(self, target: str) -> None:
+        errors: list[Exception] = []
+
+        def act_as_other_estate() -> None:
+            try:
+                before = self.account.objects()
+                self.configuration.make_simultaneous_lookalikes()
+                self.foreign |= self.account.objects() - before
+            except Exception as error:  # noqa: BLE001 - This runs in the gateway's thread, and is raised below.
+                errors.append(error)
+
+        changes = sum(unit.changes for unit in self.units.values())
+        kill = Kill(self.chance.randint(1, changes), self.chance.random() < 0.6, act_as_other_estate)
+        parallelism = self.chance.choice([1, 2, 4, 10])
+        status, output = self.workspace.run("apply", f"-parallelism={parallelism}", target, kill=kill)
+        if errors:
+            raise errors[0]
+        assert kill.request and status == -signal.SIGKILL, f"the apply ended before the kill: {last_error(output)}"
+        self.moment = f"{'after' if kill.is_after else 'before'} {kill.request}"
+
+    def converge(self, target: str) -> None:
+        """Applies and follows advice until an apply succeeds and a plan is empty."""
+        for _ in range(APPLIES):
+            status, output = self.workspace.run("apply", target)
+            target = "-auto-approve"
+            if "panicked" in output:
+                self.fault("panic", last_error(output))
+            if status == 0:
+                # The apply may have settled what its plan warned of, so only a new plan's advice counts.
+                status, output = self.workspace.run("plan", "-detailed-exitcode")
+            doubts = read_advice(output, self.units)
+            if status == 0 and not doubts:
+                return
+            for advice in doubts:
+                self.follow(advice)
+            if doubts:
+                self.check_records()
+        self.fault("never converges", last_error(output))
+        raise StuckError
+
+    def our_objects(self) -> list[RemoteObject]:
+        """What the requests of this estate have made, as CloudTrail would show it."""
+        return sorted((found for found in self.account.objects() - self.foreign if found.kind not in SIDE_EFFECTS), key=str)
+
+    def follow(self, advice: Advice) -> None:
+        address = advice.address
+        if self.units[address].is_identified:
+            self.fault("a person for a type that its arguments identify", address)
+        if advice.command:
+            self.decisions.append(f"adopt as printed {address}")
+            self.run_printed(*advice.command)
+        elif advice.to_delete:
+            self.decisions.append(f"delete and dismiss {address}")
+            self.delete_and_dismiss(advice)
+        elif made := [found for found in self.our_objects() if self.units[address].describes(found)]:
+            self.decisions.append(f"check and adopt {address}")
+            self.adopt(advice, made[0])
+        else:
+            self.decisions.append(f"check and dismiss {address}")
+            self.dismiss(address)
+
+    def run_printed(self, *command: str) -> None:
+        status, output = self.workspace.run(*command)
+        if status != 0:
+            self.fault("a printed command fails", f"{' '.join(command)}: {last_error(output)}")
+            raise StuckError
+
+    def adopt(self, advice: Advice, made: RemoteObject) -> None:
+        for named in advice.named_ids:
+            if named in (made.id, made.import_id):
+                self.run_printed("adopt", advice.address, named)
+                return
+        self.fault("had to look up an ID", advice.address)
+        status, output = self.workspace.run("adopt", advice.address, made.import_id)
+        if status != 0:
+            self.fault("cannot be adopted", f"{advice.address}: {last_error(output)}")
+            raise StuckError
+
+    def delete_and_dismiss(self, advice: Advice) -> None:
+        keys = {found.id: found for found in self.account.objects() if found.kind == "access key"}
+        for named in dict.fromkeys(advice.to_delete):
+            if named in keys:
+                self.account.delete_access_key(keys[named])
+            else:
+                self.fault("told to delete something other than an access key", named)
+        self.dismiss(advice.address)
+
+    def dismiss(self, address: str) -> None:
+        deadline = time.monotonic() + DISMISS_SECONDS
+        while True:
+            status, output = self.workspace.run("dismiss", address)
+            if status == 0:
+                return
+            if "may still complete" not in flat(output) or time.monotonic() > deadline:
+                self.fault("a printed command fails", f"dismiss {address}: {last_error(output)}")
+                raise StuckError
+            time.sleep(5)
+
+    def check_records(self) -> None:
+        _, output = self.workspace.run("state", "pull")
+        self.workspace.transcript.pop()
+        if "{" not in output:
+            return
+        state, _ = json.JSONDecoder().raw_decode(output[output.index("{"):])
+        not_ours = self.foreign | {found for found in self.account.objects() if found.kind in SIDE_EFFECTS}
+        for resource in state.get("resources", []):
+            address = f"{resource['type']}.{resource['name']}"
+            for instance in resource["instances"]:
+                attributes = instance["attributes"]
+                for found in not_ours:
+                    if found.id == attributes["id"] and found.kind in SIDE_EFFECTS:
+                        self.fault("a VPC's own object is recorded", f"{found} as {address}")
+                    elif found.id == attributes["id"] and found.kind == self.units[address].kind:
+                        self.fault("a foreign object is recorded", f"{found} as {address}")
+                if resource["type"] == "aws_iam_access_key" and not attributes.get("secret"):
+                    self.fault("an access key is recorded without its secret", attributes["id"])
+
+    def check_foreign_objects(self) -> None:
+        current = {found: found.facts for found in self.account.objects()}
+        for found in self.foreign:
+            if found not in current:
+                self.fault("a foreign object is deleted", found)
+            elif current[found] != found.facts:
+                self.fault("a foreign object is changed", f"{found}: {found.facts} became {current[found]}")
+        for found, facts in current.items():
+            if found.kind == MAIN_TABLE and json.loads(facts)["additions"]:
+                self.fault("a main route table is changed", f"{found}: {facts}")
+
+    def check_our_objects(self) -> None:
+        ours = self.our_objects()
+        for address, unit in self.units.items():
+            made = [found.id for found in ours if unit.describes(found)]
+            if len(made) > 1:
+                self.fault("an object is doubled", f"{address}: {made}")
+            elif not made:
+                self.fault("an object is missing", address)
+        # The provider revokes this rule in the second request of a group's create, and no plan shows it.
+        if any(found.kind == "default egress" for found in ours):
+            self.notes.append("a security group keeps AWS's default egress rule")
+
+    def destroy(self) -> None:
+        # With someone else's object in the state, the provider may retry a refused delete for many minutes.
+        if self.faults.keys() & {"a foreign object is recorded", "a VPC's own object is recorded"}:
+            return
+        status, output = self.workspace.run("destroy", "-auto-approve", "-refresh=false")
+        if status != 0:
+            self.fault("destroy fails", last_error(output))
+        elif left := self.our_objects():
+            self.fault("an object is lost", ", ".join(map(str, left)))
+        self.check_foreign_objects()
