@@ -149,7 +149,7 @@ def access_key(order: Order) -> None:
 
 def kms_key(order: Order) -> None:
     tags = [{"TagKey": key, "TagValue": value} for key, value in order.tags.items()]
-    order.account.client("kms").create_key(Description="data", Tags=tags)
+    order.account.client("kms").create_key(Description="data", KeyUsage="ENCRYPT_DECRYPT", Tags=tags)
 
 
 def topic(order: Order) -> str:
