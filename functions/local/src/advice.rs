@@ -15,6 +15,8 @@ use views::product::{COMMAND, shell_word};
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Advice {
     options: String,
+    /// Its `-var-file` options, each after a space. `adopt` needs them to configure a provider.
+    variable_files: String,
 }
 
 impl Advice {
@@ -23,7 +25,7 @@ impl Advice {
         let chdir = directory.map(|path| format!("-chdir={}", shell_word(&path)));
         let estate = invocation.estate.as_ref().map(|name| format!("-estate={}", shell_word(name)));
         let options: Vec<String> = chdir.into_iter().chain(estate).collect();
-        Advice { options: options.join(" ") }
+        Advice { options: options.join(" "), variable_files: variable_files(invocation) }
     }
 
     /// Runs `command` so that the remedies in its messages are rendered with these options.
@@ -50,10 +52,26 @@ impl Advice {
 impl Audience for Advice {
     fn render(&self, remedy: Remedy<'_>) -> String {
         match remedy {
+            Remedy::Adopt(_, Some(_)) => remedy.default_text(self) + &self.variable_files,
             Remedy::Program if !self.options.is_empty() => format!("{COMMAND} {}", self.options),
             remedy => remedy.default_text(self),
         }
     }
+}
+
+fn variable_files(invocation: &Invocation) -> String {
+    let mut options = String::new();
+    let mut arguments = invocation.arguments.iter().map(String::as_str);
+    while let Some(argument) = arguments.next() {
+        let file = match argument.strip_prefix('-').map(|flag| flag.trim_start_matches('-')) {
+            Some("var-file") => arguments.next(),
+            flag => flag.and_then(|flag| flag.strip_prefix("var-file=")),
+        };
+        if let Some(file) = file {
+            options += &format!(" -var-file={}", shell_word(file));
+        }
+    }
+    options
 }
 
 /// Like [`Advice`], with the plan file and the flags that applying it needs.

@@ -11,6 +11,7 @@ use engine_model::environment::stop::StopLevel;
 use engine_model::record_format::body::TransactionBody;
 use engine_transaction::estate::Estate;
 use jiff::{SignedDuration, Timestamp};
+use std::sync::OnceLock;
 use std::time::Duration;
 
 const FLAG: &str = "lock-timeout";
@@ -18,25 +19,34 @@ const FLAG: &str = "lock-timeout";
 /// The pause between two looks at the estate.
 const PAUSE: Duration = Duration::from_secs(1);
 
-/// The time until which a command waits. `None` if it does not wait.
-#[derive(Clone, Copy, Default)]
-pub(crate) struct LockTimeout(Option<Timestamp>);
+#[derive(Default)]
+pub(crate) struct LockTimeout {
+    /// The time until which the command waits. `None` if it does not wait.
+    end: Option<Timestamp>,
+    /// The estate's serial when the command first had to wait.
+    waited_from: OnceLock<u64>,
+}
 
 impl LockTimeout {
     /// Reads the flags. An invalid duration gets only a note, because releases have accepted it.
     pub(crate) fn from_flags(flags: &Flags, now: Timestamp) -> LockTimeout {
-        let Some(text) = flags.value(FLAG) else { return LockTimeout(None) };
+        let Some(text) = flags.value(FLAG) else { return LockTimeout::default() };
         if text == "0" || !flags.switch("lock", true) {
-            return LockTimeout(None);
+            return LockTimeout::default();
         }
         let Ok(duration) = text.parse::<SignedDuration>() else {
             to_stderr(&format!(
                 "Note: -{FLAG}={} has no effect: give a duration with a unit, such as 90s or 5m.\n",
                 text.escape_debug()
             ));
-            return LockTimeout(None);
+            return LockTimeout::default();
         };
-        LockTimeout(Some(now.saturating_add(duration).unwrap_or(Timestamp::MAX)))
+        let end = now.saturating_add(duration).unwrap_or(Timestamp::MAX);
+        LockTimeout { end: Some(end), waited_from: OnceLock::new() }
+    }
+
+    pub(crate) fn waited_from(&self) -> Option<u64> {
+        self.waited_from.get().copied()
     }
 }
 
@@ -78,8 +88,29 @@ pub(crate) async fn wait_for_any(session: &Session, estate: &Estate) -> Result<b
     }
 }
 
+/// Waits until these plans' applies, which have given up, no longer count as running. That needs no
+/// flag, because it ends with their leases.
+///
+/// # Errors
+/// As [`wait_for_all`].
+pub(crate) async fn wait_for_leases(
+    session: &Session,
+    estate: &Estate,
+    plans: &[PlanId],
+) -> Result<(), Failure> {
+    let mut is_announced = false;
+    while running(session, estate).await?.iter().any(|apply| plans.contains(&apply.plan)) {
+        if !is_announced {
+            session.reporter.say("Waiting for the lease of the interrupted apply to end...\n");
+            is_announced = true;
+        }
+        pause(session).await?;
+    }
+    Ok(())
+}
+
 fn has_time(session: &Session) -> bool {
-    session.lock_timeout.0.is_some_and(|end| session.clock.now() < end)
+    session.lock_timeout.end.is_some_and(|end| session.clock.now() < end)
 }
 
 async fn running(session: &Session, estate: &Estate) -> Result<Vec<TransactionBody>, Failure> {
@@ -87,7 +118,11 @@ async fn running(session: &Session, estate: &Estate) -> Result<Vec<TransactionBo
         return Ok(Vec::new());
     };
     let terms = session.project()?.project.terms();
-    Ok(estate.running_transactions(&header, &terms).await.map_err(RunError::from)?)
+    let running = estate.under_way(&header, &terms).await.map_err(RunError::from)?.running;
+    if !running.is_empty() {
+        session.lock_timeout.waited_from.get_or_init(|| header.serial);
+    }
+    Ok(running)
 }
 
 fn announce(session: &Session, running: &[TransactionBody], announced: &mut Vec<PlanId>) {

@@ -8,7 +8,7 @@ use crate::invocation::Invocation;
 use crate::parallelism::Parallelism;
 use crate::resolver::Purpose;
 use crate::session::Session;
-use crate::variables;
+use crate::{saved_results, variables};
 use engine_model::environment::identifiers::RunId;
 use engine_model::state::existing_state::NewEstate;
 use engine_transaction::estate::{Adopted, Estate};
@@ -49,9 +49,8 @@ async fn adopt(session: &Session, flags: &Flags) -> Result<u8, Failure> {
             None => return Ok(1),
         },
         (None, Some(file)) => {
-            let content = std::fs::read(session.directory.path.join(file)).map_err(|error| {
-                Failure::error("Failed to read the file", format!("{file}: {error}."))
-            })?;
+            let path = session.directory.path.join(file);
+            let content = saved_results::read(&path).map_err(|error| *error)?;
             adopt::adopt_file(&estate(session).await?, &address, file, &content, &principal).await?
         }
         (None, None) => {

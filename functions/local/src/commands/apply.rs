@@ -10,8 +10,8 @@ use crate::handover;
 use crate::invocation::Invocation;
 use crate::reporter::OutputFormat;
 use crate::resolver::{CommandFacts, Purpose};
+use crate::saved_results::{self, ResultFolder};
 use crate::session::Session;
-use crate::spill::SpillFolder;
 use crate::{
     local_records, lock_timeout, mirror, plan_file, plan_keys, prompt, signals, variables,
 };
@@ -96,6 +96,7 @@ pub(super) async fn apply(session: &Session, flags: &Flags, kind: Kind) -> Resul
                 started: Some(session.clock.now()),
                 deadline: deadline::parse(flags, &*session.clock)?,
             };
+            Box::pin(saved_results::take_over(session)).await?;
             return saved(session, &operation, path, &apply_settings, flags).await;
         }
         (Kind::Destroy, Some(_)) => {
@@ -130,6 +131,7 @@ pub(super) async fn apply(session: &Session, flags: &Flags, kind: Kind) -> Resul
         let detail = "Plumbline cannot ask for interactive approval when -json is set. You can either apply a saved plan file, or enable the -auto-approve option.";
         return Err(Diagnostic::error("Plan file or auto-approve required", detail).into());
     }
+    Box::pin(saved_results::take_over(session)).await?;
     let mut attempt = 1;
     loop {
         let planned = operation::plan(session, &operation, Purpose::Change).await?;
@@ -314,6 +316,7 @@ async fn execute(
         settings: session.project()?.project.durations,
         handover: Duration::ZERO,
     };
+    let results = Arc::new(ResultFolder::in_directory(session.directory.origin()));
     let request = ApplyRequest {
         plan,
         run: RunId::new(&*session.random),
@@ -322,7 +325,7 @@ async fn execute(
         deadline: apply_settings.deadline,
         ephemeral,
         waivers: &apply_settings.waivers,
-        spill: Some(Arc::new(SpillFolder(session.directory.origin().to_owned()))),
+        spill: Some(results.clone()),
         timing: Some(timing),
     };
     let resolution = session.resolve().await?;
@@ -332,7 +335,8 @@ async fn execute(
         Registration { lookup: facts.lookup(), terraform, new_estate: operation.new_estate };
     let outcome = handlers::apply::register_and_apply(context, request, Some(registration)).await;
     session.reporter.work_ended();
-    let outcome = outcome?;
+    let mut outcome = outcome?;
+    results.summarize_outage(&mut outcome);
     // The changes are recorded, and the next plan warns about a missing pointer.
     if let Some(header) = &outcome.header
         && Box::pin(handover::renew_pointer(session, &context.estate, header)).await.is_err()
@@ -353,7 +357,7 @@ fn rejection(outcome: &ApplyOutcome) -> Option<RejectCode> {
 /// which only a new command may do.
 async fn is_superseded(context: &OperationContext, plan: &SavedPlan) -> Result<bool, RunError> {
     let header = context.estate.read_header().await?;
-    Ok(header.is_some_and(|header| commit_order::is_superseded(plan, &header)))
+    Ok(header.is_some_and(|header| commit_order::superseded(plan, &header).is_some()))
 }
 
 /// Reports the outcome of an apply and returns the exit code.

@@ -14,6 +14,7 @@ use backends::checkout;
 use engine_model::plan::PlanMode;
 use engine_model::plan::clean::RefreshScope;
 use engine_model::plan::deferral::Deferral;
+use engine_model::saved_plan::PlannedCommit;
 use engine_model::state::existing_state::NewEstate;
 use engine_model::target::Target;
 use engine_model::verdict::{Outcome, RejectCode, Stage, Verdict};
@@ -336,7 +337,10 @@ async fn load_and_plan(
         expiry: plans.expiry.0,
         refresh,
         suspected_drift,
-        commit: commit.map(Into::into),
+        commit: commit.map(|commit| PlannedCommit {
+            waited_from: session.lock_timeout.waited_from(),
+            ..commit.into()
+        }),
     };
     let outcome = handlers::plan::plan(&context, request).await;
     session.reporter.work_ended();

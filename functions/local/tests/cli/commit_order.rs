@@ -153,7 +153,12 @@ fn a_killed_apply_cannot_resume_after_a_later_commit() {
 
     checkout.commit(&[BASE, many].concat());
     checkout.succeed("apply -auto-approve");
-    assert_eq!(checkout.run("apply older").code, 1);
+    let refused = checkout.run("apply -verdict-exitcode older");
+    assert!(
+        refused.code == 3 && flat(&refused.stderr).contains("later commit"),
+        "{}",
+        refused.stderr
+    );
     assert_eq!(checkout.run("plan -detailed-exitcode").code, 0);
 }
 
@@ -186,4 +191,30 @@ fn a_busy_saved_plan_is_checked_again_after_the_wait() {
         checkout.start_until("apply -verdict-exitcode -lock-timeout=10m second", "Waiting for");
     checkout.open_gate();
     assert_eq!([running, waiting].map(|child| finish(child).0), [0, 3]);
+}
+
+#[test]
+fn a_job_that_waits_for_a_later_commit_does_not_undo_it() {
+    let checkout = Checkout::new(&[BASE, DATABASE].concat());
+    checkout.commit(BASE);
+    checkout.commit(&[BASE, DATABASE, SLOW].concat());
+    let later = checkout.start_until("apply -auto-approve", "Executing");
+    checkout.git(&["checkout", "-q", "HEAD~"]);
+    let older = checkout.start_until("apply -auto-approve -lock-timeout=10m", "Waiting for");
+    checkout.open_gate();
+    assert_eq!([later, older].map(|child| finish(child).0), [0, 1]);
+    assert_eq!(checkout.resources(), "base database slow");
+}
+
+#[test]
+fn a_revert_of_an_outputs_sensitivity_is_stale() {
+    let output =
+        |sensitive: bool| format!("output \"o\" {{\nvalue = 1\nsensitive = {sensitive}\n}}\n");
+    let checkout = Checkout::new(&output(true));
+    for (sensitive, plan) in [(false, "mistake"), (true, "revert")] {
+        checkout.commit(&output(sensitive));
+        checkout.succeed(&format!("plan -out={plan}"));
+    }
+    checkout.succeed("apply mistake");
+    assert_eq!(checkout.run("apply -verdict-exitcode revert").code, 3);
 }

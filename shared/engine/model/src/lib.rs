@@ -10,6 +10,7 @@ pub mod address_prefix;
 pub mod applied;
 pub mod checks;
 pub mod difference;
+pub mod doubts;
 pub mod durations;
 pub mod environment;
 pub mod hashing;

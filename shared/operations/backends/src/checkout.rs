@@ -78,8 +78,12 @@ const CI_SYSTEMS: [CiSystem; 8] = [
 pub fn commit_in(directory: &Path, variables: Variables<'_>) -> Option<SourceCommit> {
     let job = CI_SYSTEMS.iter().find_map(|system| system.commit_of_job(variables));
     let Some(mut head) = head_of_clone(directory) else { return job };
-    // A job can check out another commit than the one that has started it.
-    if let Some(job) = job.filter(|job| head.hash.starts_with(&job.hash)) {
+    let Some(job) = job else { return Some(head) };
+    // A job can check out another commit than the one that has started it. For a pull request,
+    // that is usually its head instead of its test merge.
+    let is_pull_request =
+        job.branch.as_ref().is_some_and(|branch| branch.name.starts_with("refs/"));
+    if head.hash.starts_with(&job.hash) || is_pull_request && head.branch.is_none() {
         head.branch = job.branch.or(head.branch);
         head.repository = head.repository.or(job.repository);
     }

@@ -5,14 +5,16 @@ use backends::RunError;
 use engine_model::environment::clock::moment;
 use engine_model::plan::{Plan, PlanMode};
 use engine_model::record_format::body::fields::CommitApply;
-use engine_model::record_format::body::{Claim, ClaimState, Phase, ProvisionersStanding};
+use engine_model::record_format::body::{
+    Claim, ClaimState, Phase, ProvisionersStanding, TransactionBody,
+};
 use engine_model::source_commit::SourceCommit;
 use engine_transaction::estate::EstateReading;
 use engine_transaction::transaction::commit_order::rolled_back_by;
 use engine_transaction::transaction::{CutOffInvocation, Others, TransactionStatus};
 use language::diagnostics::{Diagnostic, Diagnostics};
 use language::module::Configuration;
-use values::remedy::{PLUMB, Remedy};
+use values::remedy::PLUMB;
 
 pub(crate) async fn warnings(
     context: &OperationContext,
@@ -30,10 +32,9 @@ pub(crate) async fn warnings(
         )
     }));
     diagnostics.extend(reading.field_warnings());
-    diagnostics.extend(doubts(reading));
+    diagnostics.extend(reading.doubts().to_error().map(|error| error.as_warning()));
     diagnostics.extend(cut_off(context, reading).await?);
     diagnostics.extend(cut_off_actions(context, reading, configuration).await?);
-    diagnostics.extend(running_applies(context, reading).await?);
     Ok(diagnostics)
 }
 
@@ -58,39 +59,14 @@ pub(crate) fn rollback(
     ))
 }
 
-/// Warns of the applies that were under way when the records were read, and still are.
-async fn running_applies(
-    context: &OperationContext,
-    reading: &EstateReading,
-) -> Result<Vec<Diagnostic>, RunError> {
-    let Some(header) = &reading.header else { return Ok(Vec::new()) };
-    let mut warnings = Vec::new();
-    for apply in context.estate.running_transactions(header, &context.terms).await? {
-        let detail = format!(
-            "Run {} by {} is changing this estate, and this plan may not show all of its changes. \
-             To see them, plan again when it has ended.",
-            apply.run, apply.principal
-        );
-        warnings.push(Diagnostic::warning("Another apply is under way", detail));
-    }
-    Ok(warnings)
-}
-
-/// Warns of creates in doubt, even if the plan does not touch them.
-fn doubts(reading: &EstateReading) -> impl Iterator<Item = Diagnostic> {
-    let doubted = reading.records.iter().filter(|(_, facts)| facts.doubt.is_some());
-    doubted.map(|(address, _)| {
-        let advice: String = reading
-            .candidates(address)
-            .iter()
-            .map(|candidate| format!("\n\n{}", candidate.advice(address)))
-            .collect();
-        let detail = format!(
-            "The creation of {address} was interrupted or failed, so an object may exist that this plan does not show. If it exists, run `{adopt}`. If it does not, or after you delete it or import it at another address, run `{dismiss}`.{advice}",
-            adopt = Remedy::Adopt(&address, Some("ID")), dismiss = Remedy::Dismiss(&address)
-        );
-        Diagnostic::warning("A create is in doubt", detail)
-    })
+/// Warns of an apply that was under way when the records were read, and still is.
+pub(crate) fn running_apply(apply: &TransactionBody) -> Diagnostic {
+    let detail = format!(
+        "Run {} by {} is changing this estate, and this plan may not show all of its changes. To see \
+         them, plan again when it has ended.",
+        apply.run, apply.principal
+    );
+    Diagnostic::warning("Another apply is under way", detail)
 }
 
 /// Warns of calls that a dead transaction had in flight, because this plan may not show their

@@ -20,6 +20,7 @@ use engine_plan::planner::{PlanOptions, ignored_paths};
 use engine_plan::sets;
 use engine_plan::validation::check_snapshot;
 use engine_transaction::estate::EstateReading;
+use engine_transaction::transaction::UnderWay;
 use futures::future::join_all;
 use language::diagnostics::{Diagnostic, Diagnostics};
 use language::module::Configuration;
@@ -159,6 +160,11 @@ async fn make_plan(
         plan.variables.remove(name);
     }
     diagnostics.extend(other_runs::warnings(context, &reading, configuration).await?);
+    let under_way = match &reading.header {
+        Some(header) => context.estate.under_way(header, &context.terms).await?,
+        None => UnderWay::default(),
+    };
+    diagnostics.extend(under_way.running.iter().map(other_runs::running_apply));
     if let Some(planned) = &commit {
         diagnostics.extend(other_runs::rollback(&planned.commit, &plan, &reading));
     }
@@ -194,7 +200,7 @@ async fn make_plan(
         inputs.store(&mut saved.bundle);
     }
     if let Some(commit) = commit {
-        commit.store(&mut saved.bundle);
+        PlannedCommit { dead_applies: under_way.dead, ..commit }.store(&mut saved.bundle);
     }
     Ok(PlanOutcome { saved, diagnostics, verdicts })
 }

@@ -97,12 +97,17 @@ fn the_lookup_keys_are_generated() {
     keys.sort_by_key(|(ty, _)| *ty);
     assert!(keys.windows(2).all(|pair| pair[0].0 != pair[1].0), "a type has two rules");
     let section = |is_repeatable: bool| {
-        let rows = keys.iter().filter(|(_, rule)| rule.is_repeatable == is_repeatable).map(
+        let rows = keys.iter().filter(|(_, rule)| rule.is_repeatable() == is_repeatable).map(
             |(ty, rule)| {
                 let mut method = match &rule.method {
-                    LookupMethod::DataSource { arguments, .. } => {
+                    LookupMethod::DataSource(_) => {
+                        let arguments = rule.method.alternatives().concat();
                         format!("Its data source, with `{}`", arguments.join("` and `"))
                     }
+                    LookupMethod::Listing(arguments) => {
+                        format!("A listing, with `{}`", arguments.join("`, `"))
+                    }
+                    LookupMethod::Repeating(_) => "Nothing".to_owned(),
                     LookupMethod::ImportId(ids) => format!("An import of `{}`", ids.join("` or `")),
                 };
                 if !rule.unless.is_empty() {

@@ -42,6 +42,9 @@ def mentions(facts: Json) -> Iterator[Mention]:
         yield Mention(row["types"], row.get("paths", []))
     for ty, paths in [*rest.pop("alternatives", {}).items(), *rest.pop("empty_at_first", {}).items()]:
         yield Mention([ty], paths)
+    for ty, paths in rest.pop("side_effects", {}).items():
+        yield Mention([ty], paths)
+    yield Mention(rest.pop("optional_secrets", []), [])
     for ty, row in rest.pop("computed_fields", {}).items():
         yield Mention([ty], [row["argument"], row["configured"], row["result"]])
     for row in rest.pop("parents", {}).values():
@@ -53,10 +56,13 @@ def mentions(facts: Json) -> Iterator[Mention]:
     for row in placeholders.values():
         yield Mention([row["data_source"]], [row["attribute"], *optional(row, "flag")], DATA)
     for row in rest.pop("lookups", []):
-        names = re.findall(r"\{(.*?)\}", "".join(row["by"].get("import_id", [])))
-        if source := row["by"].get("data_source"):
-            names = source["arguments"]
-            yield Mention(row["types"], [*names, source["id"]], DATA)
+        by = row["by"]
+        source = by.get("data_source", {})
+        templates = [*by.get("import_id", []), *source.get("values", {}).values(), *source.get("filters", {}).values()]
+        names = re.findall(r"\{([^:}]*)", "".join(templates)) + source.get("arguments", [])
+        names += by.get("listing", []) + by.get("repeating", [])
+        if source:
+            yield Mention(row["types"], [*source.get("arguments", []), *source.get("values", {}), source["id"]], DATA)
         yield Mention(row["types"], {*names, *row.get("unless", []), *optional(row, "cleared")} - set(placeholders))
     assert not rest, f"this test does not know the sections {list(rest)}"
 

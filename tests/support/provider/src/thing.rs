@@ -47,7 +47,20 @@ pub(crate) fn schema() -> Schema {
     if std::env::var_os("TEST_PROVIDER_ENGINE_VERSION").is_some() {
         attributes.insert("engine_version".into(), plain(Type::String).optional());
     }
+    if issues_keys() {
+        let key = Attribute { sensitive: true, ..plain(Type::String).computed() };
+        attributes.insert("issued_key".into(), key);
+    }
     Schema { version: 1, block: Block { attributes, ..Block::default() } }
+}
+
+/// Whether a create returns a secret that no read returns again.
+fn issues_keys() -> bool {
+    std::env::var_os("TEST_PROVIDER_ISSUES_KEYS").is_some()
+}
+
+fn with_issued_key(object: &Value, key: Value) -> Value {
+    with(object, issues_keys().then_some(("issued_key", key)))
 }
 
 /// The identity attribute: the generated `id`, or the configured `name` if
@@ -154,6 +167,7 @@ fn plan_new(proposed: &Value, config: &Value, default_zone: Option<&str>) -> Val
         proposed,
         [("id", unknown_not_null(Type::String)), ("revision", unknown_not_null(Type::Number))],
     );
+    let planned = with_issued_key(&planned, Value::unknown(Type::String));
     if config.attribute("zone").is_some_and(|zone| !zone.is_null()) {
         return planned;
     }
@@ -198,6 +212,7 @@ pub(crate) async fn create(
                     ("zone", zone.unwrap_or_else(|| Value::string("zone-a"))),
                 ],
             );
+            let object = with_issued_key(&object, Value::string("issued-once"));
             if let Some(ripe) = duration(planned, "ripe_ms") {
                 world.ripen(&id, ripe)?;
             }
@@ -224,6 +239,8 @@ pub(crate) async fn create(
 /// If `TEST_PROVIDER_CANNOT_READ_KIND` is set, simulates a provider that cannot read `kind`, and
 /// takes it from `known`.
 pub(crate) fn as_readable(object: &Value, known: Option<&Value>) -> Value {
+    let key = known.and_then(|known| known.attribute("issued_key"));
+    let object = &with_issued_key(object, key.unwrap_or_else(|| Value::null(Type::String)));
     let kind = known.and_then(|known| known.attribute("kind"));
     match std::env::var_os("TEST_PROVIDER_CANNOT_READ_KIND") {
         Some(_) => with(object, [("kind", kind.unwrap_or_else(|| Value::null(Type::String)))]),

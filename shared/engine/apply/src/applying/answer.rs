@@ -1,8 +1,8 @@
 //! Checks and records a provider's response to a create or update.
 
 use super::ApplyWalk;
-use super::adoption::{Objection, PlannedObject};
-use super::lookup::{Lookup, Search};
+use super::adoption::{CallTime, Objection, PlannedObject};
+use super::lookup::{Lookup, Search, aws};
 use super::settling::Settling;
 use super::target::{FinalPlan, Target};
 use engine_evaluate::change_rules::{
@@ -29,13 +29,6 @@ pub(super) const STOPPED: &str =
     "stopped before it finished; the next attempt of this apply resumes it";
 
 const INVALID_RESULT: &str = "Provider returned invalid result object after apply";
-
-/// Explains that a failed create may have left an object that no doubt names.
-fn unchecked(cause: &str) -> String {
-    format!(
-        "{cause}, so Plumbline could not check whether this create left an object. If the request may have arrived, as after a timeout or a lost connection, an unrecorded object may exist. Look for it before you apply again, and import or delete it."
-    )
-}
 
 /// Whether the result of a cancelled call is needed to find its object again. Any other result is
 /// dropped: many providers return the planned values of an update that they have not made.
@@ -96,6 +89,7 @@ impl Target {
         answer: Answer,
     ) -> Taken {
         let cut_short = self.walk.has_cut_short();
+        let mut is_denied = false;
         let (mut ok, error, returned) = match answer {
             None => return self.put_off(plan),
             Some(Err(_)) if cut_short => return self.put_off(plan),
@@ -108,7 +102,7 @@ impl Target {
                 }
                 (false, Some(text), None)
             }
-            Some(Ok(mut response)) => {
+            Some(Ok(response)) => {
                 let first = response.diagnostics.iter().find(|diagnostic| diagnostic.is_error());
                 let error = first.map(|diagnostic| diagnostic.summary.clone());
                 let state = response.value.as_ref().and_then(|value| value.new_state.as_ref());
@@ -127,14 +121,7 @@ impl Target {
                 if is_cancelled && !state.is_some_and(|state| names_new_object(plan, state)) {
                     return self.put_off(plan);
                 }
-                if !has_result
-                    && matches!(search, Some(Search::Impossible))
-                    && let Some(first) =
-                        response.diagnostics.iter_mut().find(|diagnostic| diagnostic.is_error())
-                {
-                    let note = unchecked("Objects of this type cannot be listed");
-                    first.detail = format!("{}\n\n{note}", first.detail).trim_start().to_owned();
-                }
+                is_denied = first.is_some_and(aws::is_denied_create);
                 self.report(response.diagnostics);
                 (error.is_none(), error, response.value)
             }
@@ -147,7 +134,7 @@ impl Target {
         let identity =
             identity.as_ref().filter(|identity| !identity.is_null()).or(plan.identity.as_ref());
         let Some(state) = new_state else {
-            self.settle_without_result(change, plan, search).await;
+            self.settle_without_result(change, plan, search, is_denied).await;
             let error = error.unwrap_or_else(|| "no object returned".into());
             return Taken::failed(plan.prior.clone(), error);
         };
@@ -205,7 +192,7 @@ impl Target {
         }
         let error = error.or_else(|| (!ok).then(|| INVALID_RESULT.to_owned()));
         if state.is_null() {
-            self.settle_without_result(change, plan, search).await;
+            self.settle_without_result(change, plan, search, is_denied).await;
             return Taken { ok: false, value: state, error };
         }
         let status = if !ok && change.action != Action::Update {
@@ -226,12 +213,14 @@ impl Target {
 
     /// Ends a call that failed and returned no object. An error does not prove that a create made
     /// nothing, so its key is looked up, or its type is listed. That is immediate, so that an
-    /// ordinary failure is not delayed.
+    /// ordinary failure is not delayed. If the request that creates the object was denied, a check
+    /// that cannot be made is not missed.
     async fn settle_without_result(
         &self,
         change: &ResourceInstanceChange,
         plan: &FinalPlan,
         search: Option<&Search>,
+        is_denied: bool,
     ) {
         let settling = self.settling(change);
         let claim = self.walk.recorder.claim(&self.address).filter(|claim| {
@@ -240,7 +229,10 @@ impl Target {
         });
         let Some(claim) = claim else { return self.restore(plan.creates()).await };
         if matches!(search, Some(Search::Listing)) {
-            return self.settle_without_key(change, plan, &claim).await;
+            return self.settle_without_key(change, plan, &claim, is_denied).await;
+        }
+        if matches!(search, Some(Search::Impossible)) && !is_denied {
+            self.walk.creates.note_unchecked(&self.address);
         }
         if self.walk.keys.fail(&self.address.resource.ty, &claim) {
             return self.restore(true).await;
@@ -253,8 +245,13 @@ impl Target {
             // A create also fails if the provider's own retry or another client took the name, and
             // their object may be identical.
             Some(Lookup::Found(matched)) => {
-                let candidate = settling.candidate(&matched, &claim, &Objection::CreateFailed);
+                let planned = PlannedObject::new(&plan.config, &plan.planned);
+                let candidate =
+                    settling.candidate(&matched, &claim, Some(&planned), Objection::CreateFailed);
                 self.doubt(&claim, vec![candidate]).await;
+            }
+            Some(Lookup::Inconclusive(_) | Lookup::Failed(_)) if is_denied => {
+                self.restore(true).await
             }
             Some(Lookup::Inconclusive(_) | Lookup::Failed(_)) | None => {
                 self.doubt(&claim, Vec::new()).await;
@@ -267,33 +264,33 @@ impl Target {
         change: &ResourceInstanceChange,
         plan: &FinalPlan,
         claim: &Claim,
+        is_denied: bool,
     ) {
         let settling = self.settling(change);
-        let planned = PlannedObject::new(&plan.config, &plan.planned);
-        let search_result =
-            self.walk.answer(self.walk.creates.left_by(&settling, claim, &planned)).await;
-        let is_complete = search_result.as_ref().map(|leftovers| leftovers.is_complete);
-        if let Some(leftovers) = search_result.filter(|leftovers| !leftovers.objects.is_empty()) {
+        let left = self.walk.answer(self.walk.creates.left_by(&settling, &plan.config)).await;
+        let Some(left) = left else { return self.doubt(claim, Vec::new()).await };
+        let is_complete = left.is_complete;
+        if !left.objects.is_empty() {
             // Another run may have recorded such an object in the meantime.
             let now = self.walk.recorder.records_now().await.ok();
             let prior = now.as_ref().map_or(settling.prior, |now| &*now.state);
-            let candidates =
-                Settling { prior, ..settling }.unrecorded(claim, &planned, leftovers.objects);
-            if !candidates.is_empty() {
-                return self.doubt(claim, candidates).await;
+            let settling = Settling { prior, ..settling };
+            let planned = PlannedObject::new(&plan.config, &plan.planned);
+            let possible =
+                settling.possible_objects(CallTime::from_claim(claim), &planned, left).await;
+            if !possible.is_empty() {
+                return self
+                    .doubt(claim, settling.candidates(claim, &planned, possible).await)
+                    .await;
             }
         }
-        match is_complete {
-            Some(true) => self.restore(true).await,
-            Some(false) if !self.walk.has_cancelled() => {
-                let detail =
-                    unchecked("The provider did not list and read all objects of this type");
-                self.fail("A failed create could not be checked", detail);
-                self.restore(true).await;
+        if !is_complete && !is_denied {
+            if self.walk.has_cancelled() {
+                return self.doubt(claim, Vec::new()).await;
             }
-            // A stop has cut the check short.
-            _ => self.doubt(claim, Vec::new()).await,
+            self.walk.creates.note_unchecked(&self.address);
         }
+        self.restore(true).await;
     }
 
     /// Handles a call that was stopped without a usable result. Its record still shows it as in

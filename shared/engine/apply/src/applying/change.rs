@@ -467,7 +467,7 @@ impl Target {
             let estimate = self.walk.schedule.estimator().estimate_for_adoption(planned);
             let estimate = Some(estimate.duration.as_secs());
             let values = PlannedObject::store(&self.schema, config, &plan.planned);
-            CreateIntent { key, estimate, started: None, values }
+            CreateIntent { key, estimate, started: None, values, existing: None }
         };
         let create = match &search {
             Some(Search::Key(key)) => Some(intent(Some(key.clone()))),
@@ -477,10 +477,12 @@ impl Target {
         };
         let mut details = CallDetails { create, destination: None };
         // A create that cannot be looked up is in doubt wherever it went.
-        if details.create.is_some() && self.walk.recorder.claim(&self.address).is_some() {
+        if let Some(create) = &mut details.create
+            && self.walk.recorder.claim(&self.address).is_some()
+        {
             details.destination = self.walk.destinations.for_call(&settling, Some(config)).await;
             if matches!(search, Some(Search::Listing)) {
-                self.walk.creates.prepare(&settling, config).await;
+                create.existing = self.walk.creates.existing(&settling, config).await;
             }
         }
         let import_identity = details.to_stored();

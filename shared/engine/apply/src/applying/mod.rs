@@ -18,6 +18,7 @@ mod graph;
 mod instance_records;
 mod late_keys;
 mod leftovers;
+mod listing;
 mod lookup;
 mod lost_inputs;
 mod members;

@@ -30,7 +30,7 @@ pub(crate) fn warn_of_renames(context: &EvalContext, plan: &Plan) -> Vec<Diagnos
     let mut warnings = Vec::new();
     if !movable.is_empty() {
         let blocks = listed(&movable, |Rename { from, to }| {
-            let source = from.previous_address.as_ref().unwrap_or(&from.address);
+            let source = &from.address;
             format!("\n\n  moved {{\n    from = {source}\n    to   = {}\n  }}", to.address)
         });
         warnings.push(warning(&format!("If it was only renamed, add to the root module:{blocks}")));
@@ -39,8 +39,8 @@ pub(crate) fn warn_of_renames(context: &EvalContext, plan: &Plan) -> Vec<Diagnos
         let pairs = listed(&shifted, |Rename { from, to }| {
             format!("\n  - {} becomes {}", from.address, to.address)
         });
-        let advice = "This happens if elements shift in the list behind a `count`. To keep the \
-                      objects, use `for_each` with a `moved` block for each, or keep the positions:";
+        let advice = "To keep the objects, leave each at its address, or give them new addresses \
+                      with `moved` blocks, as when a `count` becomes a `for_each`:";
         warnings.push(warning(&format!("{advice}{pairs}")));
     }
     warnings

@@ -1,11 +1,11 @@
 //! Reports earlier failures and doubts at the end of an apply.
 
 use super::ApplyWalk;
-use engine_transaction::recorder::Recorder;
+use engine_model::doubts::Doubts;
 use language::diagnostics::Diagnostic;
 use std::collections::BTreeSet;
 use values::address::ResourceInstance;
-use values::remedy::{PLUMB, Remedy};
+use values::remedy::PLUMB;
 
 impl ApplyWalk {
     /// Reports all failures of earlier invocations in one error, and all doubts in another. They
@@ -27,35 +27,42 @@ impl ApplyWalk {
             self.context
                 .report([Diagnostic::error("An earlier attempt of this apply failed", detail)]);
         }
-        self.context.report_first(in_doubt(&doubted, &*self.recorder));
+        self.report_unchecked_creates();
+        let doubts = doubted.into_iter().map(|address| {
+            let candidates = self.recorder.candidates(&address);
+            (address, candidates)
+        });
+        self.context.report_first(Doubts::new(doubts.collect()).to_error());
+    }
+
+    /// Adds a note to the first error of the failed creates whose objects could not be looked for.
+    fn report_unchecked_creates(&self) {
+        let addresses = self.creates.unchecked();
+        if addresses.is_empty() {
+            return;
+        }
+        let note = format!(
+            "Plumbline could not check whether these failed creates left an object, because their \
+             types could not be listed:\n{}\n\nIf a request may have arrived, as after a timeout or a \
+             lost connection, an unrecorded object may exist. Look for it before you apply again, and \
+             import or delete it.",
+            list(&addresses)
+        );
+        let names: BTreeSet<String> = addresses.iter().map(ToString::to_string).collect();
+        let mut diagnostics = Vec::from_iter(self.context.take_diagnostics());
+        let first = diagnostics.iter_mut().find(|diagnostic| {
+            diagnostic.is_error()
+                && diagnostic.address.as_ref().is_some_and(|address| names.contains(address))
+        });
+        match first {
+            Some(error) => error.detail = format!("{}\n\n{note}", error.detail).trim_start().into(),
+            None => diagnostics.push(Diagnostic::error("A failed create was not checked", note)),
+        }
+        self.context.report_first(diagnostics);
     }
 }
 
 fn list(addresses: &BTreeSet<ResourceInstance>) -> String {
     let lines: Vec<String> = addresses.iter().map(|address| format!("  - {address}")).collect();
     lines.join("\n")
-}
-
-/// The error for creates that may have made an object, with the candidates that were found.
-fn in_doubt(addresses: &BTreeSet<ResourceInstance>, recorder: &dyn Recorder) -> Option<Diagnostic> {
-    let example = addresses.first()?;
-    let entry = |address: &ResourceInstance| {
-        let advice = recorder
-            .candidates(address)
-            .into_iter()
-            .map(|candidate| format!("\n    {}", candidate.advice(address)));
-        format!("  - {address}{}", advice.collect::<String>())
-    };
-    let detail = format!(
-        "The creation of these resources was interrupted or failed, and may have left an object:\n{}\n\nTo \
-         avoid duplicates, they are not created again, and plans that affect them are rejected. Check whether each \
-         create made an object. If it did, run \"{PLUMB} adopt ADDRESS ID\"; if not, run \"{PLUMB} dismiss ADDRESS\" (\"{}\").",
-        addresses.iter().map(entry).collect::<Vec<_>>().join("\n"),
-        Remedy::Dismiss(example)
-    );
-    let error = Diagnostic::error("An unrecorded object may exist", detail);
-    Some(match addresses.len() {
-        1 => error.for_address(example.to_string()),
-        _ => error,
-    })
 }

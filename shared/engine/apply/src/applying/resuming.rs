@@ -213,7 +213,13 @@ impl Target {
             None => self.final_plan(change, config).await.map(|plan| plan.planned),
         };
         let planned = planned.map(|planned| PlannedObject::new(config, &planned));
-        let create = UnansweredCreate { claim, estimate, planned: planned.as_ref(), is_own: true };
+        let create = UnansweredCreate {
+            claim,
+            estimate,
+            planned: planned.as_ref(),
+            is_own: true,
+            is_planned: true,
+        };
         // Another plan may have recorded an object of this name in the meantime.
         let records = walk.recorder.records_now().await.map_err(|_| walk.leave()).ok()?.state;
         let settling = Settling { prior: &records, ..self.settling(change) };

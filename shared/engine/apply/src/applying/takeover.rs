@@ -2,7 +2,7 @@
 //! provider configurations.
 
 use super::adoption::{
-    Decision, Finishing, Objection, PlannedObject, UnansweredCreate, Unfinished,
+    Decision, Finishing, Objection, PlannedObject, UnansweredCreate, Unfinished, contradicts,
 };
 use super::destination::{Destinations, Unreachable};
 use super::settling::{Outcome, Settling};
@@ -50,15 +50,24 @@ impl Takeover<'_> {
         }
     }
 
-    async fn settle_create(&self, settling: &Settling<'_>, mode: PlanMode) -> Settlement {
+    async fn settle_create(&self, settling: &Settling<'_>, plan: &Plan) -> Settlement {
         let InFlight { claim, recorded, .. } = self.in_flight;
         let values = claim.intent().values;
         let planned = values.and_then(|values| PlannedObject::load(settling.schema, &values));
+        let is_planned = planned.as_ref().is_some_and(|planned| {
+            plan.effective_changes().any(|change| {
+                change.address == *settling.address
+                    && change.action.creates()
+                    && settling.has_same_key(&planned.planned, &change.after.unmark_deep())
+                    && !contradicts(&planned.planned, &change.after.unmark_deep())
+            })
+        });
         let create = UnansweredCreate {
             claim,
             estimate: self.estimate,
             planned: planned.as_ref(),
             is_own: false,
+            is_planned,
         };
         let finishing = match settling.settle_create(&create).await {
             Decision::NotMade => return Settled::Known(Box::new(not_made(recorded, claim))).into(),
@@ -71,7 +80,7 @@ impl Takeover<'_> {
         // The create of a setting does not check first that none exists, so the one found may
         // belong to another owner.
         let was_free = claim.token.is_some() || !settling.is_repeatable(claim);
-        let may_update = was_free && mode != PlanMode::RefreshOnly;
+        let may_update = was_free && plan.mode != PlanMode::RefreshOnly;
         let reservation = match self.reservation {
             Some(reservation) if may_update => reservation,
             _ => return Settlement::doubt(vec![candidate(Objection::NeedsUpdate)]),
@@ -251,7 +260,7 @@ pub(crate) async fn settle(
         (Err(Unreachable::Elsewhere(difference)), _) => {
             Settlement::doubt(vec![Candidate::unchecked(difference)])
         }
-        (Ok(()), ClaimedAction::Create) => takeover.settle_create(&settling, plan.mode).await,
+        (Ok(()), ClaimedAction::Create) => takeover.settle_create(&settling, plan).await,
         (Ok(()), _) => takeover.settle_change(&settling).await.into(),
     }
 }

@@ -47,6 +47,10 @@ pub struct ProviderFacts {
     pub empty_at_first: BTreeMap<String, Vec<String>>,
     /// The arguments that identify an object without a lookup rule, if the first of them is set.
     pub object_key: Vec<String>,
+    /// By type, the paths that hold the IDs of objects which its create makes as a side effect.
+    pub side_effects: BTreeMap<String, Vec<String>>,
+    /// The types whose computed secrets can be read back, and are often empty.
+    pub optional_secrets: Vec<String>,
     clock_dependent: Types,
     computed_fields: BTreeMap<String, ComputedFields>,
     parts: Vec<Part>,

@@ -1,6 +1,7 @@
 //! The entries of a data file that say how to find the object of an unanswered create.
 
 use serde::Deserialize;
+use std::collections::BTreeMap;
 
 /// How to find an object of a type whose identity is missing, or chosen by the remote system.
 #[derive(Deserialize)]
@@ -12,9 +13,14 @@ pub struct LookupRule {
     /// Arguments that put the object where the method cannot find it.
     #[serde(default)]
     pub unless: Vec<String>,
-    /// Whether the create is idempotent, so that it can simply be sent again.
-    #[serde(default, rename = "repeatable")]
-    pub is_repeatable: bool,
+    #[serde(default)]
+    repeatable: bool,
+    /// An import that fails with one of these texts has found no object.
+    #[serde(default)]
+    pub not_found: Vec<String>,
+    /// A start of the import ID that the create leaves out of the object's `id`.
+    #[serde(default)]
+    pub omitted_prefix: String,
     /// A set that the remote system fills on creation and the provider then empties.
     pub cleared: Option<String>,
     /// Whether the object is read by its id without an import, because the import refuses ids of
@@ -23,14 +29,41 @@ pub struct LookupRule {
     pub skips_import: bool,
 }
 
+impl LookupRule {
+    /// Whether the create is idempotent, so that it can simply be sent again.
+    pub fn is_repeatable(&self) -> bool {
+        self.repeatable || matches!(self.method, LookupMethod::Repeating(_))
+    }
+}
+
 #[derive(Deserialize)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
 pub enum LookupMethod {
     /// Import with the first of these templates whose `{placeholders}` all have values.
     ImportId(Vec<String>),
-    /// Read the data source of the same type with these attributes, and import by its attribute
-    /// `id`. A data source can report absence only by an error, which contains one of `not_found`.
-    DataSource { arguments: Vec<String>, id: String, not_found: Vec<String> },
+    DataSource(DataSourceLookup),
+    /// List the type. A new object that agrees in these arguments is the create's.
+    Listing(Vec<String>),
+    /// The object cannot be found, but sending the create again with these arguments returns it.
+    Repeating(Vec<String>),
+}
+
+/// Reads the data source of the same type, and imports by its attribute `id`.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct DataSourceLookup {
+    /// The arguments that get the object's attribute of the same name.
+    #[serde(default)]
+    pub arguments: Vec<String>,
+    /// Templates for further arguments.
+    #[serde(default)]
+    pub values: BTreeMap<String, String>,
+    /// Templates for `filter` blocks, by the filter's name.
+    #[serde(default)]
+    pub filters: BTreeMap<String, String>,
+    pub id: String,
+    /// A data source can report absence only by an error, which contains one of these.
+    pub not_found: Vec<String>,
 }
 
 impl LookupMethod {
@@ -38,13 +71,26 @@ impl LookupMethod {
     pub fn alternatives(&self) -> Vec<Vec<&str>> {
         match self {
             LookupMethod::ImportId(ids) => {
-                ids.iter().map(|id| id.split(['{', '}']).skip(1).step_by(2).collect()).collect()
+                ids.iter().map(|id| placeholders(id).collect()).collect()
             }
-            LookupMethod::DataSource { arguments, .. } => {
-                vec![arguments.iter().map(String::as_str).collect()]
+            LookupMethod::DataSource(DataSourceLookup { arguments, values, filters, .. }) => {
+                let templates = values.values().chain(filters.values());
+                let named = templates.flat_map(|template| placeholders(template));
+                vec![arguments.iter().map(String::as_str).chain(named).collect()]
+            }
+            // Only the first argument is always set.
+            LookupMethod::Listing(arguments) | LookupMethod::Repeating(arguments) => {
+                let all = Vec::from_iter(arguments.iter().map(String::as_str));
+                vec![all.iter().copied().take(1).collect(), all]
             }
         }
     }
+}
+
+/// The names in a template. `{name:SEPARATOR}` joins the elements of a list.
+fn placeholders(template: &str) -> impl Iterator<Item = &str> {
+    let inner = template.split(['{', '}']).skip(1).step_by(2);
+    inner.map(|placeholder| placeholder.split_once(':').map_or(placeholder, |(name, _)| name))
 }
 
 /// A value that a data source reports about a provider configuration, such as its account.

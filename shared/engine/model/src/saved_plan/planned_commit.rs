@@ -1,6 +1,7 @@
 //! The commit that a saved plan was made from.
 
 use super::{Bundle, SavedPlan};
+use crate::environment::identifiers::PlanId;
 use crate::source_commit::SourceCommit;
 use serde::{Deserialize, Serialize};
 
@@ -13,6 +14,12 @@ pub struct PlannedCommit {
     pub commit: SourceCommit,
     /// Whether the plan only reverts drift. Its apply then makes no other commit's plan stale.
     pub reverts_drift: bool,
+    /// The estate's serial when the command began to wait for other applies. A later commit that is
+    /// applied during that wait supersedes the plan, so that no waiting job turns into a rollback.
+    pub waited_from: Option<u64>,
+    /// The applies that had died when the plan was made. The plan has seen their changes, although
+    /// they end only with a takeover.
+    pub dead_applies: Vec<PlanId>,
 }
 
 impl PlannedCommit {
@@ -31,6 +38,6 @@ impl PlannedCommit {
 
 impl From<SourceCommit> for PlannedCommit {
     fn from(commit: SourceCommit) -> PlannedCommit {
-        PlannedCommit { commit, reverts_drift: false }
+        PlannedCommit { commit, reverts_drift: false, waited_from: None, dead_applies: Vec::new() }
     }
 }

@@ -2,9 +2,10 @@
 //! conflict), at a user's request. Each decision is journaled before it takes effect. Records are
 //! written by compare-and-swap, as in a transaction with an empty read set.
 
-use super::{Estate, EstateError, Swapped, swap_instance};
+use super::{Estate, EstateError, SavedResult, Swapped, swap_instance};
 use crate::estate::TransactionConfig;
 use crate::estate::history::Checkpoint;
+use engine_model::doubts;
 use engine_model::durations::has_remote_effects;
 use engine_model::environment::clock::moment;
 use engine_model::environment::identifiers::{PlanId, Principal, RunId, WriteId, hexadecimal};
@@ -38,10 +39,9 @@ pub enum AdoptionError {
     NoSuchStray { address: Box<ResourceInstance>, run: RunId },
     /// A create is in doubt, and the ID of its object is unknown.
     #[error(
-        "a create of {address} is in doubt, and the ID of its object is unknown. Check whether the \
-         object exists. If it does, run `{adopt}`; if not, run `{dismiss}`",
-        adopt = Remedy::Adopt(.address, Some("ID")),
-        dismiss = Remedy::Dismiss(.address)
+        "a create of {address} is in doubt, and no ID was given. `{PLUMB} plan` shows any objects \
+         that were found. To fix this: {}",
+        doubts::remedy(.address, &[])
     )]
     IdentityNeeded { address: Box<ResourceInstance> },
     /// The instance already has a current object.
@@ -204,9 +204,9 @@ impl Estate {
             file: file.to_owned(),
             problem,
         };
-        let existing = self.instance_record(address).await?;
-        let kept: InstanceBody = serde_json::from_slice(content)
-            .map_err(|_| other("it is not a result file written by a run".into()))?;
+        let saved = SavedResult::parse(content)
+            .ok_or_else(|| other("it is not a result file written by a run".into()))?;
+        let kept = &saved.body;
         if kept.format != FORMAT {
             return Err(other(format!(
                 "it has format {}, but this version supports {FORMAT}",
@@ -216,7 +216,17 @@ impl Estate {
         if kept.address != address.to_string() {
             return Err(other(format!("it belongs to {}", kept.address)));
         }
-        self.take(address, existing, kept, Decided::AdoptFile(file.to_owned()), by).await
+        let decision = Decided::AdoptFile(file.to_owned());
+        // Fails if the estate is sealed.
+        self.read_header().await?;
+        let key = self.keys.instance(address)?;
+        if let Some(record) = saved.open_record(self, &key).await? {
+            let run = self.record_decision(address, decision, by).await?;
+            saved.replace(self, &key, &record).await?;
+            return Ok(Adopted { run, replaced: None });
+        }
+        let existing = self.instance_record(address).await?;
+        self.take(address, existing, saved.body, decision, by).await
     }
 
     /// Records an object that a provider has found, for a create that is in doubt. It is never

@@ -20,6 +20,7 @@ mod pushing;
 mod reading;
 mod removing;
 mod run_history;
+mod saved_results;
 mod snapshot;
 mod snapshot_renewal;
 mod sweep;
@@ -38,6 +39,7 @@ pub use pushing::{PushError, PushRules};
 pub use reading::{DamagedRecord, EstateReading, RecordFacts, StrayFacts};
 pub use removing::RemovalError;
 pub use run_history::RunHistory;
+pub use saved_results::{SavedResult, SavedResultStatus};
 pub use taking_over::TakeOverError;
 pub use transaction_config::TransactionConfig;
 

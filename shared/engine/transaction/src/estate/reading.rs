@@ -2,6 +2,7 @@ use super::checks::read_checks;
 use super::outputs::read_output;
 use super::snapshot::Part;
 use super::{Estate, EstateError, EstateHeader};
+use engine_model::doubts::Doubts;
 use engine_model::hashing::HashSet;
 use engine_model::object::DeposedKey;
 use engine_model::record_format::body::fields::{
@@ -106,10 +107,22 @@ impl EstateReading {
         warnings
     }
 
+    /// The creates in doubt, with the unrecorded objects that they may have made.
+    #[doc(hidden)]
+    pub fn doubts(&self) -> Doubts {
+        let doubted = self.records.iter().filter(|(_, facts)| facts.doubt.is_some());
+        let with_candidates = doubted.map(|(address, facts)| {
+            (address.clone(), Candidate::unrecorded(facts.found_candidates(), address, &self.state))
+        });
+        Doubts::new(with_candidates.collect())
+    }
+
     /// The unrecorded objects that an instance's create in doubt may have made.
     pub fn candidates(&self, address: &ResourceInstance) -> Vec<Candidate> {
-        let candidates = self.records.get(address).map(RecordFacts::found_candidates);
-        Candidate::unrecorded(candidates.unwrap_or_default(), address, &self.state)
+        if self.records.get(address).is_none_or(|facts| facts.found_candidates().is_empty()) {
+            return Vec::new();
+        }
+        self.doubts().into_candidates(address)
     }
 
     /// Whether an instance exists, and has appeared or changed since an earlier state.

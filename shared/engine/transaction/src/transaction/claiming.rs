@@ -8,8 +8,7 @@ use crate::estate::{EstateReading, Swapped, swap_instance};
 use crate::transaction::conflicts::{busy, doubtful, moved};
 use engine_model::environment::identifiers::{PlanId, WriteId};
 use engine_model::record_format::body::{
-    Claim, ClaimState, ClaimedAction, Doubt, InstanceBody, RecordKind, TransactionBody, decode,
-    encode,
+    Claim, ClaimState, ClaimedAction, InstanceBody, RecordKind, TransactionBody, decode, encode,
 };
 use engine_model::saved_plan::SavedPlan;
 use engine_model::verdict::{RejectCode, Verdict};
@@ -29,7 +28,7 @@ enum Outcome {
     Wait(Box<Verdict>),
     /// The record is claimed by another transaction, which has died.
     Dead(PlanId),
-    InDoubt(Box<Doubt>),
+    InDoubt,
     /// The plan saw no instance, but there is a live record. Other records show whether it is the
     /// leftover source of a move, which counts as absent.
     NeedsRecords,
@@ -110,8 +109,8 @@ impl Transaction {
                         verdicts.push(*verdict);
                         continue;
                     }
-                    Outcome::InDoubt(doubt) => {
-                        doubts.push((entry.0, doubt));
+                    Outcome::InDoubt => {
+                        doubts.push(entry.0);
                         continue;
                     }
                     Outcome::NeedsRecords => needs_records = true,
@@ -141,8 +140,8 @@ impl Transaction {
         if !doubts.is_empty() {
             // Other instances may have recorded some of the candidates.
             let reading = self.estate.read().await?;
-            for (address, doubt) in &doubts {
-                verdicts.push(doubtful(address, doubt, &reading.candidates(address)));
+            for address in &doubts {
+                verdicts.push(doubtful(address, &reading));
             }
         }
         verdicts.sort_by(|a, b| a.address.cmp(&b.address));
@@ -179,8 +178,8 @@ impl Transaction {
                     }
                 }
             }
-            if let Some(doubt) = body.doubt {
-                return Ok(Outcome::InDoubt(Box::new(doubt)));
+            if body.doubt.is_some() {
+                return Ok(Outcome::InDoubt);
             }
             let revision = match body.kind {
                 RecordKind::Live => body.revision.as_str(),

@@ -15,6 +15,7 @@ use engine_model::saved_plan::{PlannedCommit, SavedPlan};
 use engine_model::source_commit::{CommitOrder, SourceCommit};
 use engine_model::state::State;
 use engine_model::verdict::{PLAN_AGAIN, RejectCode, Stage, Verdict};
+use std::cell::LazyCell;
 use std::collections::BTreeSet;
 use values::address::ResourceMode;
 use values::remedy::Remedy;
@@ -29,7 +30,7 @@ pub struct AppliedCommit {
 impl AppliedCommit {
     /// `None` if the plan has no commit, or only refreshes or reverts drift.
     pub fn from_plan(saved: &SavedPlan) -> Option<AppliedCommit> {
-        let PlannedCommit { commit, reverts_drift } = PlannedCommit::from_plan(saved)?;
+        let PlannedCommit { commit, reverts_drift, .. } = PlannedCommit::from_plan(saved)?;
         let plan = &saved.plan;
         let has_changes = plan.changes_anything() || !saved.write_set.is_empty();
         let is_listed = plan.mode != PlanMode::RefreshOnly && !reverts_drift;
@@ -46,11 +47,12 @@ pub fn rolled_back_by(commit: &SourceCommit, header: &EstateHeader) -> Option<Co
     (last.commit.order(commit) == CommitOrder::Later).then_some(last)
 }
 
-/// Whether the apply of a commit that may be a later one has begun since the plan was made. A new
+/// The refusal of a plan if the apply of a commit that may be a later one has overlapped it. A new
 /// plan of the same commit would then be a rollback.
-pub fn is_superseded(plan: &SavedPlan, header: &EstateHeader) -> bool {
-    Rivals::find(plan, Some(header))
-        .is_some_and(|rivals| rivals.applies.iter().any(|rival| rivals.is_superseded_by(rival)))
+pub fn superseded(plan: &SavedPlan, header: &EstateHeader) -> Option<Verdict> {
+    let rivals = Rivals::find(plan, Some(header))?;
+    let rival = rivals.applies.iter().rfind(|rival| rival.supersedes())?;
+    Some(rivals.superseded_by(rival))
 }
 
 /// The applies that may make a plan stale: those of other commits of its line of history that had
@@ -69,12 +71,21 @@ struct Rival {
     apply: CommitApply,
     /// The order of its commit relative to the plan's.
     order: CommitOrder,
+    /// Whether it had died when the plan was made.
+    was_dead: bool,
+}
+
+impl Rival {
+    fn supersedes(&self) -> bool {
+        self.order != CommitOrder::Earlier && !self.was_dead
+    }
 }
 
 impl<'a> Rivals<'a> {
     /// `None` if there are none.
     pub(super) fn find(plan: &'a SavedPlan, header: Option<&EstateHeader>) -> Option<Rivals<'a>> {
-        let commit = PlannedCommit::from_plan(plan)?.commit;
+        let PlannedCommit { commit, waited_from, dead_applies, .. } =
+            PlannedCommit::from_plan(plan)?;
         let AppliedCommits { applies: listed, complete_from } = header?.applied_commits();
         let mut applies = Vec::new();
         let mut began = None;
@@ -84,13 +95,14 @@ impl<'a> Rivals<'a> {
                 continue;
             }
             let order = apply.commit.order(&commit);
-            let matters = match order {
-                CommitOrder::Later | CommitOrder::Unknown => true,
-                CommitOrder::Earlier => apply.has_changes,
-                CommitOrder::Same | CommitOrder::Sibling => false,
+            let since = match order {
+                CommitOrder::Later | CommitOrder::Unknown => waited_from.unwrap_or(plan.serial),
+                CommitOrder::Earlier if apply.has_changes => plan.serial,
+                CommitOrder::Earlier | CommitOrder::Same | CommitOrder::Sibling => continue,
             };
-            if matters && apply.ended.is_none_or(|ended| ended > plan.serial) {
-                applies.push(Rival { apply, order });
+            if apply.ended.is_none_or(|ended| ended > since) {
+                let was_dead = dead_applies.contains(&apply.plan);
+                applies.push(Rival { apply, order, was_dead });
             }
         }
         let is_incomplete = complete_from > plan.serial;
@@ -106,8 +118,13 @@ impl<'a> Rivals<'a> {
         open.map(|rival| &rival.apply.plan)
     }
 
-    fn is_superseded_by(&self, rival: &Rival) -> bool {
-        rival.order != CommitOrder::Earlier && rival.apply.began > self.plan.serial
+    /// The applies under way that may not resume after the plan's. Only a rollback with changes
+    /// stops a later commit.
+    fn to_stop(&self, own: &AppliedCommit) -> Vec<&PlanId> {
+        let stopped = self.applies.iter().filter(|rival| {
+            rival.apply.ended.is_none() && (own.has_changes || rival.order != CommitOrder::Later)
+        });
+        stopped.map(|rival| &rival.apply.plan).collect()
     }
 
     /// The refusal of the plan, if any. Of several causes, it names the one that is most final.
@@ -115,31 +132,28 @@ impl<'a> Rivals<'a> {
         let mut superseding = None;
         let mut changing = None;
         let mut running = None;
+        let has_changed = LazyCell::new(|| has_changed(&self.plan.plan.previous, &reading.state));
         for rival in &self.applies {
             let transaction = others.transaction(&rival.apply.plan);
             let is_running = others.is_running(&rival.apply.plan);
             let is_decided = transaction.is_none_or(|body| {
                 matches!(body.phase, Phase::Executing | Phase::Done | Phase::Fenced)
             });
-            if is_decided && self.is_superseded_by(rival) {
+            if is_decided && rival.supersedes() {
                 superseding = Some(rival);
             } else if is_running {
                 let will_yield = self.began.is_some_and(|began| began < rival.apply.began);
                 if is_decided || !will_yield {
                     running = Some(rival);
                 }
-            } else if is_decided && rival.apply.has_changes {
+            } else if is_decided && rival.apply.has_changes && (!rival.was_dead || *has_changed) {
                 changing = Some(rival);
             }
         }
 
         if let Some(rival) = superseding {
-            let remedy =
-                format!("use commit {} instead. Only to undo it, {PLAN_AGAIN}", rival.apply.commit);
-            Some(self.verdict(RejectCode::Stale, rival, "has applied").remedy(remedy))
-        } else if let Some(rival) = changing
-            && has_changed(&self.plan.plan.previous, &reading.state)
-        {
+            Some(self.superseded_by(rival))
+        } else if let Some(rival) = changing {
             Some(self.verdict(RejectCode::Stale, rival, "has made changes for").remedy(PLAN_AGAIN))
         } else if self.is_incomplete {
             let message = format!(
@@ -152,6 +166,15 @@ impl<'a> Rivals<'a> {
             let verdict = self.verdict(RejectCode::Busy, running?, "is applying");
             Some(verdict.remedy(Remedy::AwaitOtherRun))
         }
+    }
+
+    fn superseded_by(&self, rival: &Rival) -> Verdict {
+        let remedy = if rival.order == CommitOrder::Later {
+            format!("use commit {} instead. Only to undo it, {PLAN_AGAIN}", rival.apply.commit)
+        } else {
+            format!("for the latest commit of the branch, {PLAN_AGAIN}")
+        };
+        self.verdict(RejectCode::Stale, rival, "has applied").remedy(remedy)
     }
 
     fn verdict(&self, code: RejectCode, rival: &Rival, verb: &str) -> Verdict {
@@ -170,8 +193,7 @@ impl<'a> Rivals<'a> {
     }
 }
 
-/// Whether any object or output differs. A plan that was made after an apply had died has seen its
-/// changes, although that apply ends only later.
+/// Whether any object or output differs.
 fn has_changed(then: &State, now: &State) -> bool {
     let [revisions_then, revisions_now] = [then, now].map(|state| {
         let instances = state.instances.iter();
@@ -179,8 +201,11 @@ fn has_changed(then: &State, now: &State) -> bool {
             instances.filter(|(address, _)| address.resource.mode == ResourceMode::Managed);
         managed.map(|(address, instance)| (address, &instance.revision))
     });
-    let [outputs_then, outputs_now] = [then, now]
-        .map(|state| state.outputs.iter().map(|(name, output)| (name, output.value.unmark_deep())));
+    let [outputs_then, outputs_now] = [then, now].map(|state| {
+        state.outputs.iter().map(|(name, output)| {
+            (name, output.value.unmark_deep(), output.value.deep_marks().is_sensitive())
+        })
+    });
     revisions_then.ne(revisions_now) || outputs_then.ne(outputs_now)
 }
 
@@ -207,14 +232,14 @@ impl Transaction {
             if let Some(refusal) = rivals.refusal(&reading, &others) {
                 return Ok(Some(refusal));
             }
-            let dead =
-                rivals.under_way().filter_map(|plan| others.transaction(plan)).find(|body| {
-                    match body.phase {
-                        Phase::Claiming | Phase::Executing => !others.is_running(&body.plan),
-                        Phase::Fenced => !settled.contains(&body.plan),
-                        Phase::Waiting | Phase::Rejected | Phase::Done => false,
-                    }
-                });
+            let to_stop = AppliedCommit::from_plan(plan).map(|own| rivals.to_stop(&own));
+            let mut transactions =
+                to_stop.into_iter().flatten().filter_map(|plan| others.transaction(plan));
+            let dead = transactions.find(|body| match body.phase {
+                Phase::Claiming | Phase::Executing => !others.is_running(&body.plan),
+                Phase::Fenced => !settled.contains(&body.plan),
+                Phase::Waiting | Phase::Rejected | Phase::Done => false,
+            });
             let Some(dead) = dead else { return Ok(None) };
             // A call that cannot be settled stops this plan only if it needs that record.
             if let Err(error) = self.fence(&dead.plan, settler).await?.check(|_| true) {

@@ -11,11 +11,10 @@ use crate::transaction::output_definitions::Redefinitions;
 use crate::transaction::reads::{Difference, difference};
 use crate::transaction::references::DeletedInstances;
 use crate::transaction::{Others, TransactionStatus};
+use engine_model::doubts;
 use engine_model::plan::changes::Action;
 use engine_model::plan::dependents::Leaving;
-use engine_model::record_format::body::{
-    Candidate, Claim, ClaimState, Doubt, TransactionBody, WrittenBy,
-};
+use engine_model::record_format::body::{Claim, ClaimState, TransactionBody, WrittenBy};
 use engine_model::saved_plan::inputs::Assumptions;
 use engine_model::saved_plan::{SavedPlan, SetMember};
 use engine_model::state::InstanceState;
@@ -63,8 +62,8 @@ pub fn check_records(plan: &SavedPlan, reading: &EstateReading, others: &Others)
                 }
             }
         }
-        if let Some(doubt) = &facts.doubt {
-            verdicts.push(doubtful(address, doubt, &reading.candidates(address)));
+        if facts.doubt.is_some() {
+            verdicts.push(doubtful(address, reading));
         }
     }
     let deleted = deleted(plan, reading);
@@ -124,33 +123,9 @@ fn in_doubt(address: &ResourceInstance, message: String) -> Verdict {
 }
 
 /// The verdict for an instance whose create is in doubt.
-pub(crate) fn doubtful(
-    address: &ResourceInstance,
-    doubt: &Doubt,
-    candidates: &[Candidate],
-) -> Verdict {
-    let message =
-        format!("transaction {} may have created an unrecorded object", doubt.transaction);
-    with_candidates(address, message, candidates)
-}
-
-fn with_candidates(
-    address: &ResourceInstance,
-    message: String,
-    candidates: &[Candidate],
-) -> Verdict {
-    let findings: String =
-        candidates.iter().map(|candidate| format!("; {}", candidate.finding())).collect();
-    let mut commands: Vec<_> =
-        candidates.iter().map(|candidate| format!("`{}`", candidate.command(address))).collect();
-    if commands.is_empty() {
-        commands.push(format!("`{}`", Remedy::Adopt(address, Some("ID"))));
-    }
-    in_doubt(address, message + &findings).remedy(format!(
-        "if that transaction created it, run {}; if it created nothing, run `{}`",
-        commands.join(" or "),
-        Remedy::Dismiss(address)
-    ))
+pub(crate) fn doubtful(address: &ResourceInstance, reading: &EstateReading) -> Verdict {
+    let candidates = reading.candidates(address);
+    in_doubt(address, doubts::finding(&candidates)).remedy(doubts::remedy(address, &candidates))
 }
 
 fn moved_since(
@@ -264,12 +239,9 @@ fn doubtful_dependents(
         if plan.write_set.contains_key(address) || plan.read_set.contains_key(address) {
             continue;
         }
-        let message = format!(
-            "transaction {} may have created an unrecorded object that {}",
-            doubt.transaction,
-            depends_on_deleted(&on)
-        );
-        verdicts.push(with_candidates(address, message, &reading.candidates(address)));
+        let verdict = doubtful(address, reading);
+        let message = format!("{}. It {}", verdict.message, depends_on_deleted(&on));
+        verdicts.push(Verdict { message, ..verdict });
     }
     verdicts
 }
@@ -426,8 +398,8 @@ fn recorded_meanwhile(
         } else if is_newer {
             let and = format!("has the object that the plan would add as {of}");
             verdicts.push(written_since(reading, address, &and));
-        } else if let Some(doubt) = &facts.doubt {
-            verdicts.push(doubtful(address, doubt, &reading.candidates(address)));
+        } else if facts.doubt.is_some() {
+            verdicts.push(doubtful(address, reading));
         }
     }
     verdicts
@@ -449,8 +421,8 @@ fn survivors(plan: &SavedPlan, reading: &EstateReading, earlier: &[Verdict]) -> 
     for (address, facts) in reading.records.iter().filter(|(address, _)| is_open(address)) {
         let seen = plan.plan.previous.instances.get(address);
         let now = reading.state.instances.get(address);
-        if let Some(doubt) = &facts.doubt {
-            verdicts.push(doubtful(address, doubt, &reading.candidates(address)));
+        if facts.doubt.is_some() {
+            verdicts.push(doubtful(address, reading));
         } else if now.is_some_and(|now| seen.is_none_or(|seen| seen.revision != now.revision)) {
             verdicts.push(written_since(reading, address, "the plan would not destroy its object"));
         }

@@ -45,7 +45,7 @@ pub use impure_inputs::StoredImpureValues;
 pub use invocations::{CutOffInvocation, CutOffInvocations};
 pub(crate) use lease::Lease;
 pub use members::{Member, members};
-pub use others::{Others, TransactionStatus};
+pub use others::{Others, TransactionStatus, UnderWay};
 pub use progress::{ClaimStatus, MemberProgress, Progress};
 pub use result::Committed;
 pub use settling::{InFlight, Reservation, Settled, Settlement, Settler};

@@ -160,27 +160,34 @@ fn fate(claim: &Claim, body: &TransactionBody, dead: bool) -> TransactionStatus 
     }
 }
 
+/// The transactions of an estate that have not ended.
+#[derive(Default)]
+pub struct UnderWay {
+    pub running: Vec<TransactionBody>,
+    pub dead: Vec<PlanId>,
+}
+
 impl Estate {
-    /// The transactions that may still be running: one request for each that is under way.
+    /// Reads the transactions on the estate's list: one request for each.
     ///
     /// # Errors
     /// If the store fails or a record cannot be read.
     #[doc(hidden)]
-    pub async fn running_transactions(
+    pub async fn under_way(
         &self,
         header: &EstateHeader,
         config: &TransactionConfig,
-    ) -> Result<Vec<TransactionBody>, EstateError> {
-        let mut running = Vec::new();
+    ) -> Result<UnderWay, EstateError> {
+        let mut under_way = UnderWay::default();
         for plan in &header.under_way {
-            if let Some(body) = self.transaction(plan).await?
-                && is_unfinished(&body)
-                && !lease::is_dead(self, &body, config).await?
-            {
-                running.push(body);
+            let Some(body) = self.transaction(plan).await? else { continue };
+            if is_unfinished(&body) && !lease::is_dead(self, &body, config).await? {
+                under_way.running.push(body);
+            } else if is_unfinished(&body) || body.phase == Phase::Fenced {
+                under_way.dead.push(body.plan);
             }
         }
-        Ok(running)
+        Ok(under_way)
     }
 
     /// Reads a plan's transaction. Returns `None` if the plan was never used, or has expired and

@@ -8,7 +8,7 @@ use engine_model::record_format::body::{Phase, UNSAVED};
 use engine_model::saved_plan::authenticity::{AuthenticityFacts, authenticate};
 use engine_model::saved_plan::{ENGINE_VERSION, PlanVerifier, SavedPlan, UnverifiedPlan};
 use engine_model::verdict::Verdict;
-use engine_transaction::transaction::{Committed, Transaction};
+use engine_transaction::transaction::{Committed, Transaction, commit_order};
 use std::ops::ControlFlow::{self, Break, Continue};
 
 /// A plan that is authentic or was made by this process. The other stages may still reject it.
@@ -61,6 +61,13 @@ async fn admit_file(
         let outcome =
             ApplyOutcome { applied, diagnostics, progress, header, in_doubt, ..unchanged };
         return Ok(Break(Box::new(outcome)));
+    }
+    // A later commit ends an interrupted apply. A new plan of this commit would undo it.
+    if transaction.as_ref().is_some_and(|transaction| transaction.phase == Phase::Fenced)
+        && let Some(header) = context.estate.read_header().await?
+        && let Some(refusal) = commit_order::superseded(&contents, &header)
+    {
+        return Ok(Break(Box::new(rejected(contents, vec![refusal]))));
     }
     let facts = AuthenticityFacts {
         now: context.now(),

@@ -182,5 +182,6 @@ fn planned_commit(step: &Step<'_>) -> Option<PlannedCommit> {
         branch: Some(Branch { name: branch, is_at_host: true }),
         ..SourceCommit::default()
     };
-    Some(PlannedCommit { commit, reverts_drift: step.state.kind() == RunKind::AutomaticRevert })
+    let reverts_drift = step.state.kind() == RunKind::AutomaticRevert;
+    Some(PlannedCommit { reverts_drift, ..commit.into() })
 }

@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 use std::path::{Path, PathBuf};
 
 const IDENTITY: (&str, &str) = ("TEST_PROVIDER_NAME_IDENTITY", "1");
+const LISTING: (&str, &str) = ("TEST_PROVIDER_LISTS_EVERYTHING", "1");
 const RESUME: &[&str] = &["apply", "plan.bin"];
 const TAKE_OVER: &[&str] = &["apply", "-auto-approve"];
 const TAGS: &str = "tags = { team = \"search\" }";
@@ -40,17 +41,38 @@ fn id(estate: &Estate) -> String {
     estate.thing("new")["id"].as_str().unwrap().to_owned()
 }
 
-/// Asserts that this apply and the next one name the object and the reason, and leave the object
-/// unchanged.
+/// Asserts that this apply and the next one name the object, the reason and the command that adopts
+/// it, and leave the object unchanged.
 #[track_caller]
 fn assert_doubted(killed: &Estate, apply: &[&str], environment: &[(&str, &str)], reason: &str) {
+    assert!(offers_command(killed, apply, environment, reason), "{reason}");
+}
+
+/// Like [`assert_doubted`], for an object that may be somebody else's, and so gets no ready
+/// command.
+#[track_caller]
+fn assert_suspect(killed: &Estate, apply: &[&str], environment: &[(&str, &str)], reason: &str) {
+    assert!(!offers_command(killed, apply, environment, reason), "{reason}");
+}
+
+#[track_caller]
+fn offers_command(
+    killed: &Estate,
+    apply: &[&str],
+    environment: &[(&str, &str)],
+    reason: &str,
+) -> bool {
     let estate = killed.copy();
-    let command = format!("plumb adopt 'test_thing.a' '{}'", id(&estate));
-    for apply in [apply, TAKE_OVER] {
-        estate.run_with(apply, environment).assert_failed(&[reason, &command]);
-    }
+    let id = id(&estate);
+    let offers = [apply, TAKE_OVER].map(|apply| {
+        let output = estate.run_with(apply, environment);
+        output.assert_failed(&[reason, &id]);
+        output.flat().contains(&format!("plumb adopt 'test_thing.a' '{id}'"))
+    });
     assert_eq!(estate.things(), killed.things());
     assert!(estate.recorded().is_empty() && estate.in_doubt().len() == 1);
+    assert_eq!(offers[0], offers[1]);
+    offers[0]
 }
 
 #[test]
@@ -63,7 +85,7 @@ fn an_object_that_does_not_fit_the_call_is_a_candidate() {
         record["claim"]["started"] = json!(record["claim"]["started"].as_i64().unwrap() - 3601);
     });
     for apply in [RESUME, TAKE_OVER] {
-        assert_doubted(&foreign, apply, &[IDENTITY], "differs from the plan in tags");
+        assert_suspect(&foreign, apply, &[IDENTITY], "differs from the plan in tags");
         assert_doubted(&late, apply, &[IDENTITY], "more than an hour ago");
         assert_doubted(&killed, apply, &[IDENTITY, (FAST_THINGS.0, "40m")], "slow to create");
     }
@@ -139,7 +161,7 @@ fn content_that_cannot_be_read_needs_a_person_and_keeps_its_configured_value() {
     // Like a public key, this attribute may be the only difference between someone else's object
     // and the planned one.
     for apply in [RESUME, TAKE_OVER] {
-        assert_doubted(&killed, apply, &environment, "does not show the planned kind");
+        assert_suspect(&killed, apply, &environment, "does not show the planned kind");
     }
     killed.run_with(RESUME, &environment);
     let output = killed.run_with(&["adopt", "test_thing.a", &id(&killed)], &environment);
@@ -163,14 +185,14 @@ fn a_create_that_fails_is_in_doubt_only_if_its_key_is_taken() {
 
 #[test]
 fn the_doubt_of_an_object_without_a_key_lists_similar_objects() {
-    let environment = [("TEST_PROVIDER_LISTS_EVERYTHING", "1")];
+    let environment = [LISTING];
     let estate = Estate::new(&thing("").replace("new", "other"));
     assert!(estate.run_with(TAKE_OVER, &environment).status.success());
     estate.succeed(&["state", "rm", "test_thing.a"]);
     estate.configure(&thing(TAGS));
     estate.run_with(&["plan", "-out=plan.bin"], &environment);
     let killed = die_after_a_create(&estate, &environment);
-    assert_doubted(&killed, TAKE_OVER, &environment, "only its values resemble");
+    assert_doubted(&killed, TAKE_OVER, &environment, "a twin from another workspace");
     let output = killed.run_with(RESUME, &environment);
     output.assert_failed(&[&id(&killed)]);
     assert!(
@@ -178,6 +200,73 @@ fn the_doubt_of_an_object_without_a_key_lists_similar_objects() {
         "{}",
         output.printed()
     );
+}
+
+#[test]
+fn an_object_of_unknown_age_or_without_its_tags_gets_no_command() {
+    let killed = killed(TAGS, &[LISTING]);
+    let untagged = killed.copy();
+    untagged.drift("new", "tags", Value::Null);
+    assert_suspect(&untagged, TAKE_OVER, &[LISTING], "lacks some of the planned tags");
+    edit_record(&killed, |record| {
+        record["claim"]["import_identity"]["$create"].as_object_mut().unwrap().remove("existing");
+    });
+    assert_suspect(&killed, RESUME, &[LISTING], "unknown whether it is older");
+}
+
+#[test]
+fn a_create_is_sent_again_if_only_an_older_twin_exists() {
+    let estate = Estate::new(&thing(TAGS));
+    estate.succeed(TAKE_OVER);
+    estate.succeed(&["state", "rm", "test_thing.a"]);
+    let older = id(&estate);
+    estate.run_with(&["plan", "-out=plan.bin"], &[LISTING]);
+    let killed = die_after_a_create(&estate, &[LISTING]);
+    for id in killed.world().ids("test_thing").unwrap().iter().filter(|id| **id != older) {
+        killed.world().remove("test_thing", id).unwrap();
+    }
+    for apply in [RESUME, TAKE_OVER] {
+        let estate = killed.copy();
+        let output = estate.run_with(apply, &[LISTING]);
+        assert!(output.status.success(), "{}", output.printed());
+        assert_eq!(estate.things().len(), 2);
+    }
+}
+
+#[test]
+fn an_object_whose_secret_is_lost_is_to_be_deleted() {
+    for finding in [IDENTITY, LISTING] {
+        let environment = [finding, ("TEST_PROVIDER_ISSUES_KEYS", "1")];
+        let killed = killed("", &environment);
+        assert_suspect(&killed, TAKE_OVER, &environment, "Delete it, then run `plumb dismiss");
+        killed.run_with(RESUME, &environment).assert_failed(&["issued_key"]);
+        let output = killed.run_with(&["adopt", "test_thing.a", &id(&killed)], &environment);
+        assert!(output.flat().contains("secret is lost"), "{}", output.printed());
+    }
+}
+
+#[test]
+fn adopt_warns_of_a_replacement() {
+    let killed = killed("kind = \"ours\"", &[]);
+    killed.run(TAKE_OVER);
+    killed.drift("new", "kind", json!("theirs"));
+    let output = killed.succeed(&["adopt", "test_thing.a", &id(&killed)]);
+    assert!(output.flat().contains("The next plan replaces"), "{}", output.printed());
+}
+
+#[test]
+fn the_commands_of_twin_creates_work_together() {
+    let estate = Estate::new(&thing("count = 3\n slow_ms = 600000"));
+    let mut child = estate.command(TAKE_OVER).envs([LISTING]).spawn().unwrap();
+    eventually("all objects exist", || estate.names().len() == 3);
+    child.kill().unwrap();
+    RunOutput::from_child(child);
+    let output = estate.run_with(TAKE_OVER, &[LISTING]).flat();
+    for command in output.split('`').filter_map(|part| part.strip_prefix("plumb adopt ")) {
+        let arguments = command.split(' ').map(|word| word.trim_matches('\''));
+        estate.succeed(&Vec::from_iter(["adopt"].into_iter().chain(arguments)));
+    }
+    assert_eq!(estate.recorded().len(), 3, "{output}");
 }
 
 /// A copy of `killed` with the claim and the object of a record that release bdb9b435 wrote for the

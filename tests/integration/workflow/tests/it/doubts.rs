@@ -36,7 +36,7 @@ fn in_doubt(before: &str, after: &str) -> [Estate; 2] {
     let died = cut_off(before, after, &[]);
     ["plan.bin", "-auto-approve"].map(|next| {
         let estate = died.copy();
-        estate.run(&["apply", next]).assert_failed(&["may exist"]);
+        estate.run(&["apply", next]).assert_failed(&["may have created an unrecorded object"]);
         estate
     })
 }
@@ -89,7 +89,9 @@ fn what_had_the_identity_before_is_not_taken_for_the_new_object() {
     let doubled = format!("{OLD}{}", OLD.replace("\"a\"", "\"b\""));
     for after in [replaced, doubled] {
         let estate = cut_off(OLD, &after, &IDENTITY);
-        estate.run_with(&["apply", "plan.bin"], &IDENTITY).assert_failed(&["may exist"]);
+        estate
+            .run_with(&["apply", "plan.bin"], &IDENTITY)
+            .assert_failed(&["may have created an unrecorded object"]);
         assert_eq!(estate.things().len(), 2);
     }
 }
@@ -126,7 +128,7 @@ fn a_doubt_stops_a_destroy_and_keeps_its_workspace() {
     planned.succeed(&["workspace", "new", "w"]);
     planned.succeed(&["plan", "-out=plan.bin"]);
     let estate = die_after_a_create(&planned, &[]);
-    estate.run(&["apply", "plan.bin"]).assert_failed(&["may exist"]);
+    estate.run(&["apply", "plan.bin"]).assert_failed(&["may have created an unrecorded object"]);
     estate.run(&["destroy", "-auto-approve"]).assert_failed(&["A create is in doubt", "in_doubt"]);
     estate.succeed(&["workspace", "select", "default"]);
     estate.run(&["workspace", "delete", "w"]).assert_failed(&["test_thing.a (may exist)"]);

@@ -9,7 +9,7 @@ const APPLY: &[&str] = &["apply", "-auto-approve"];
 const DESTROY: &[&str] = &["destroy", "-auto-approve"];
 const LISTING: [(&str, &str); 1] = [("TEST_PROVIDER_LISTS_EVERYTHING", "1")];
 const IDENTITY: [(&str, &str); 1] = [("TEST_PROVIDER_NAME_IDENTITY", "1")];
-const UNCHECKED: &str = "could not check whether this create left an object";
+const UNCHECKED: &str = "an unrecorded object may exist";
 
 fn thing(label: &str, arguments: &str) -> String {
     format!("resource \"test_thing\" \"{label}\" {{\n  name = \"new\"\n  {arguments}\n}}\n")
@@ -39,6 +39,21 @@ fn a_failed_create_without_a_key_is_in_doubt_if_a_new_object_fits() {
     assert!(!output.flat().contains(&older), "{}", output.printed());
     estate.run_with(APPLY, &LISTING).assert_failed(&["may have created an unrecorded object"]);
     assert_eq!(estate.things().len(), 2);
+}
+
+#[test]
+fn objects_that_differ_only_in_an_updatable_argument_are_not_swapped() {
+    let arguments = "count = 4\n  size = count.index + 1\n  fail_on = \"response\"";
+    let estate = Estate::new(&format!("variable \"unused\" {{}}\n{}", thing("a", arguments)));
+    std::fs::write(estate.path().join("values.tfvars"), "unused = 1").unwrap();
+    let output = estate.run_with(&["apply", "-auto-approve", "-var-file=values.tfvars"], &LISTING);
+    assert_eq!(estate.things().len(), 4);
+    for thing in estate.things() {
+        let index = thing["size"].as_u64().unwrap() - 1;
+        let id = thing["id"].as_str().unwrap();
+        let command = format!("plumb adopt 'test_thing.a[{index}]' '{id}' -var-file=values.tfvars");
+        output.assert_failed(&[&command]);
+    }
 }
 
 #[test]
@@ -114,9 +129,11 @@ fn creates_that_succeed_share_one_listing() {
 }
 
 #[test]
-fn the_error_of_a_create_says_if_nothing_can_be_listed() {
-    let estate = Estate::new(&thing("a", "fail_on = \"response\""));
-    estate.run(APPLY).assert_failed(&["response was lost", UNCHECKED]);
+fn one_note_names_the_creates_that_cannot_be_checked() {
+    let estate = Estate::new(&thing("a", "count = 3\n  fail_on = \"response\""));
+    let output = estate.run(APPLY);
+    output.assert_failed(&["response was lost"]);
+    assert_eq!(output.flat().matches(UNCHECKED).count(), 1, "{}", output.printed());
     assert!(estate.in_doubt().is_empty());
 }
 

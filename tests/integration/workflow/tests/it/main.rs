@@ -43,6 +43,7 @@ mod released_plans;
 mod replacement;
 mod replanning;
 mod resumed;
+mod saved_results;
 mod schema_checks;
 mod secrets;
 mod served;

@@ -427,10 +427,9 @@ resource "test_thing" "failing" {
     let failed = crate::estate::RunOutput::from_child(apply);
     failed.assert_failed(&["The world refuses to create it", "plumb-unrecorded"]);
     let id = estate.thing("slow")["id"].as_str().unwrap().to_owned();
-    let kept: Vec<String> = std::fs::read_dir(estate.path())
+    let kept: Vec<String> = std::fs::read_dir(estate.path().join("plumb-unrecorded-results"))
         .unwrap()
         .map(|entry| entry.unwrap().path())
-        .filter(|path| path.to_string_lossy().contains("plumb-unrecorded"))
         .map(|path| std::fs::read_to_string(path).unwrap())
         .collect();
     assert!(kept.iter().any(|body| body.contains(&id)), "{kept:?}");
@@ -440,7 +439,6 @@ resource "test_thing" "failing" {
     std::fs::rename(&aside, &records).unwrap();
     estate.run(&["apply", "-auto-approve"]);
     assert!(estate.names().iter().filter(|name| *name == "slow").count() == 1);
-    estate.succeed(&["adopt", "test_thing.slow", &id]);
     assert!(estate.recorded().contains("test_thing.slow"));
 }
 

@@ -207,7 +207,9 @@ fn what_is_in_doubt_has_its_own_exit_code() {
     // Resuming the same plan cannot determine the result of its create.
     let resumed = estate.copy().run(&["apply", "-verdict-exitcode", "plan.bin"]);
     assert_eq!(resumed.status.code(), Some(IN_DOUBT), "{}", resumed.printed());
-    estate.run(&["apply", "plan.bin"]).assert_failed(&["test_thing.one", "may exist"]);
+    estate
+        .run(&["apply", "plan.bin"])
+        .assert_failed(&["test_thing.one", "may have created an unrecorded object"]);
     assert_eq!(estate.in_doubt().len(), 1);
     // A later apply cannot determine the result of the create either. A person has to resolve it.
     let refused = estate.run(&["apply", "-auto-approve", "-verdict-exitcode"]);

@@ -141,7 +141,12 @@ fn killed_in_every_slice_nothing_is_made_twice_or_lost() {
         assert_nothing_is_lost(&estate, &last, count, seed);
         // The last invocation reports every create that is in doubt, whichever invocation found it.
         for address in &estate.in_doubt() {
-            let says = [address.as_str(), "may exist", "plumb adopt", "plumb dismiss"];
+            let says = [
+                address.as_str(),
+                "may have created an unrecorded object",
+                "plumb adopt",
+                "plumb dismiss",
+            ];
             assert!(says.iter().all(|words| last.flat().contains(words)), "{}", last.printed());
         }
     });

@@ -9,6 +9,7 @@ use super::unreadable::Reread;
 use crate::applying::blank::is_blank;
 use crate::applying::settling::Settling;
 use engine_model::provider_facts::argument_at;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use values::{Kind, Value};
 
@@ -65,16 +66,17 @@ pub(super) fn unconfirmed(
         }
     }
     for (path, name) in FIRST_LABELS {
-        if has_labels(&create.planned, path) && !has_labels(actual, path) {
+        if !label_keys(&create.planned, path).is_subset(&label_keys(actual, path)) {
             names.push(name.into());
         }
     }
     names
 }
 
-fn has_labels(object: &Value, path: &str) -> bool {
+fn label_keys(object: &Value, path: &str) -> BTreeSet<Arc<str>> {
     let labels = argument_at(object, path).map(|labels| labels.unmark_deep());
-    labels.is_some_and(|labels| labels.is_known() && !is_blank(&labels))
+    let labels = labels.as_ref().and_then(Value::as_map).into_iter().flatten();
+    labels.filter(|(_, value)| !is_blank(value)).map(|(key, _)| key.clone()).collect()
 }
 
 /// The code of a Lambda function cannot be read back, but its checksum can.
@@ -148,7 +150,7 @@ mod tests {
             let flag = ("force_destroy", Value::from(true));
             Value::object([("key", text("ssh")), flag, ("delay", delay), ("tags_all", tags_all)])
         };
-        let planned = object(text("300"), tags(&[("a", "1")]));
+        let planned = object(text("300"), tags(&[("a", "1"), ("b", "2")]));
         let create = PlannedObject::new(&object(unset.clone(), tags(&[])), &planned);
         let unread = ["delay", "force_destroy", "key"].map(|name| (name.into(), unset.clone()));
         let reread = Reread {
@@ -158,6 +160,7 @@ mod tests {
         let names = |actual: &Value| unconfirmed(&reread, actual, &create).join(" ");
         assert_eq!(names(&planned), "key");
         assert_eq!(names(&object(unset.clone(), tags(&[]))), "key tags");
+        assert_eq!(names(&object(unset.clone(), tags(&[("a", "1")]))), "key tags");
     }
 
     #[test]

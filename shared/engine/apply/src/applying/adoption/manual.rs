@@ -5,8 +5,12 @@ use super::unreadable::Seeding;
 use crate::applying::settling::Settling;
 use engine_evaluate::objects::codec::mark_by_configuration;
 use engine_model::object::Object;
+use engine_plan::planner::ignored_paths;
 use language::diagnostics::Diagnostic;
+use std::collections::BTreeSet;
 use values::Value;
+use values::quote::shell_quoted;
+use values::remedy::PLUMB;
 
 /// The imported object with the configured values of the arguments that an import cannot read, and
 /// without write-only values. Also returns warnings about what the person has to check.
@@ -47,6 +51,41 @@ pub(crate) async fn complete_adopted(
         );
         warnings.push(Diagnostic::warning("The create had not finished", detail));
     }
+    let secrets = settling.lost_secrets(&reread.object.value, &create);
+    if !secrets.is_empty() {
+        let detail = format!(
+            "Only the create of {address} returned {}, so it is recorded as empty, and everything that uses it gets an empty value. To have the next apply replace the object, run `{PLUMB} taint {}`.",
+            secrets.join(", "),
+            shell_quoted(address)
+        );
+        warnings.push(Diagnostic::warning("The object's secret is lost", detail));
+    }
+    warnings.extend(replacement(settling, &reread.object, &create).await);
     let value = mark_by_configuration(settling.schema, config, &reread.object.value);
     Ok((Object { value, ..reread.object }, warnings))
+}
+
+/// Warns if the next plan would replace the object, which may then be somebody else's.
+async fn replacement(
+    settling: &Settling<'_>,
+    object: &Object,
+    create: &PlannedObject,
+) -> Option<Diagnostic> {
+    let address = settling.address;
+    let block = settling.context.configuration.resource(&address.config())?;
+    let ignored =
+        ignored_paths(&block.lifecycle.ignore_changes, &settling.schema.block, &object.value);
+    let mut paths = settling.plan_update(object, &create.config).await.ok()?.requires_replace;
+    paths.retain(|path| !ignored.iter().any(|ignored| path.starts_with(ignored)));
+    // Further steps may be keys of a sensitive map.
+    let names = BTreeSet::from_iter(paths.iter().filter_map(super::write_only::top_level_name));
+    if names.is_empty() {
+        return None;
+    }
+    let detail = format!(
+        "It differs from the configuration of {address} in {}, which no update can change, so the next apply deletes it and creates another. If it belongs to somebody else, run `{PLUMB} state rm {}` before you apply.",
+        Vec::from_iter(names).join(", "),
+        shell_quoted(address)
+    );
+    Some(Diagnostic::warning("The next plan replaces the adopted object", detail))
 }

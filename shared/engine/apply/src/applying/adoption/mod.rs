@@ -9,25 +9,29 @@ mod comparison;
 mod creation_time;
 mod finishing;
 mod manual;
+mod objection;
 mod planned_object;
+mod secrets;
 mod unreadable;
 mod write_only;
 
+pub(super) use candidates::CallTime;
 pub(super) use comparison::contradicts;
 pub(super) use creation_time::CreationTime;
 pub(super) use finishing::{Finishing, Unfinished};
 pub(crate) use manual::complete_adopted;
+pub(super) use objection::Objection;
 pub(super) use planned_object::PlannedObject;
 
 use super::lookup::{Lookup, MatchedObject};
 use super::settling::Settling;
+use candidates::PossibleObject;
 use comparison::{other_code, unconfirmed};
 use engine_model::durations::Estimate;
 use engine_model::object::Object;
 use engine_model::record_format::body::{Candidate, Claim};
 use language::diagnostics::Diagnostic;
-use std::fmt;
-use std::sync::Arc;
+use std::ops::ControlFlow::{self, Break, Continue};
 use unreadable::Seeding;
 
 /// The seconds after a call within which its object may be adopted. The longer a name was free, the
@@ -42,6 +46,8 @@ pub(crate) struct UnansweredCreate<'a> {
     pub(super) planned: Option<&'a PlannedObject>,
     /// Whether the provider is configured by the plan that sent the create.
     pub(super) is_own: bool,
+    /// Whether the plan that is being applied has the same create.
+    pub(super) is_planned: bool,
 }
 
 impl UnansweredCreate<'_> {
@@ -78,84 +84,62 @@ pub(super) enum Decision {
     NotNow(Vec<Diagnostic>),
 }
 
-/// Why a found object is not adopted.
-#[derive(Debug)]
-pub(super) enum Objection {
-    Contradicts(Vec<Arc<str>>),
-    CreatedAtAnotherTime(CreationTime),
-    CreateFailed,
-    HasNoKey,
-    NeedsReplacement,
-    NeedsUpdate,
-    NeedsWriteOnly(Vec<String>),
-    NoPlannedValues,
-    Provisioners,
-    RecordedAt(String),
-    Slow,
-    TooLate,
-    Unchecked(Vec<Diagnostic>),
-    Unconfirmed(Vec<Arc<str>>),
-    UpdateFailed,
-}
-
-impl Objection {
-    pub(super) fn against(&self, id: Option<String>) -> Candidate {
-        Candidate::found(id, self.to_string())
-    }
-}
-
-impl fmt::Display for Objection {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Objection::Contradicts(names) => {
-                write!(f, "it differs from the plan in {}", names.join(", "))
-            }
-            Objection::CreatedAtAnotherTime(time) => time.fmt(f),
-            Objection::CreateFailed => f.write_str(
-                "the create reported an error, so somebody else may have taken the name first",
-            ),
-            Objection::HasNoKey => f.write_str("only its values resemble the plan"),
-            Objection::NeedsReplacement => {
-                f.write_str("it would have to be replaced to match the plan")
-            }
-            Objection::NeedsUpdate => {
-                f.write_str("the update that finishes its create has not completed")
-            }
-            Objection::NeedsWriteOnly(names) => {
-                write!(f, "only the original plan can check and set {}", names.join(", "))
-            }
-            Objection::NoPlannedValues => {
-                f.write_str("the record does not have the planned values to compare it with")
-            }
-            Objection::Provisioners => f.write_str("its provisioners have not run"),
-            Objection::RecordedAt(address) => write!(f, "{address} already records it"),
-            Objection::Unconfirmed(names) => {
-                write!(
-                    f,
-                    "it reports no creation time, and does not show the planned {}",
-                    names.join(", ")
-                )
-            }
-            Objection::Slow => f.write_str("its type is slow to create, so it may be incomplete"),
-            Objection::TooLate => f.write_str("the create began more than an hour ago"),
-            Objection::Unchecked(_) => {
-                f.write_str("the provider could not compare it with the plan")
-            }
-            Objection::UpdateFailed => f.write_str("the update that finishes its create failed"),
-        }
-    }
-}
-
 impl Settling<'_> {
     /// Looks for the object of a create whose request cannot arrive any more, and decides what to
     /// do with it. The caller has checked that the provider does not look in another place.
     pub(super) async fn settle_create(&self, create: &UnansweredCreate<'_>) -> Decision {
+        let is_sent_again =
+            create.is_planned && !create.is_proven() && self.is_repeatable(create.claim);
+        match self.find_and_judge(create).await {
+            Decision::Doubt(..) if is_sent_again => Decision::NotMade,
+            Decision::Finish(_) if is_sent_again && !create.is_own => Decision::NotMade,
+            decision => decision,
+        }
+    }
+
+    /// Looks for an object without a key among the new ones of its type. Breaks with the decision,
+    /// unless the type's arguments identify one.
+    async fn find_by_listing(
+        &self,
+        create: &UnansweredCreate<'_>,
+    ) -> ControlFlow<Decision, Box<MatchedObject>> {
+        let claim = create.claim;
+        let Some(planned) = create.planned else {
+            return Break(Decision::Doubt(Vec::new(), Vec::new()));
+        };
+        let existing = claim.intent().existing;
+        let mut identities = self.list(&planned.config).await;
+        if let Some(existing) = &existing {
+            identities.remove_all(existing);
+        }
+        let new = self.read_new(identities, existing.is_some()).await;
+        let is_complete = new.is_complete;
+        let mut possible = self.possible_objects(CallTime::from_claim(claim), planned, new).await;
+        if self.context.stop.is_stopping() {
+            return Break(Decision::NotNow(Vec::new()));
+        }
+        if is_complete && possible.is_empty() {
+            return Break(create.not_found());
+        }
+        let is_identified = |possible: &mut PossibleObject| {
+            possible.reservation.is_none() && !self.identifying_arguments().is_empty()
+        };
+        if possible.len() == 1
+            && let Some(only) = possible.pop_if(is_identified)
+        {
+            return Continue(Box::new(self.with_import_id(only.object, planned).await.0));
+        }
+        Break(Decision::Doubt(self.candidates(claim, planned, possible).await, Vec::new()))
+    }
+
+    async fn find_and_judge(&self, create: &UnansweredCreate<'_>) -> Decision {
         let matched = match self.look_up(create.claim).await {
             Lookup::Found(matched) => matched,
             Lookup::Absent => return create.not_found(),
-            Lookup::NoKey => {
-                return Decision::Doubt(self.list_candidates(create).await, Vec::new());
-            }
+            Lookup::NoKey => match self.find_by_listing(create).await {
+                Continue(matched) => matched,
+                Break(decision) => return decision,
+            },
             Lookup::Refused(errors) | Lookup::Inconclusive(errors) => {
                 return Decision::Doubt(Vec::new(), errors);
             }
@@ -181,11 +165,12 @@ impl Settling<'_> {
                 Decision::NotNow(errors)
             }
             Err(objection) => {
-                let candidates = vec![self.candidate(&matched, create.claim, &objection)];
-                match objection {
-                    Objection::Unchecked(errors) => Decision::Doubt(candidates, errors),
-                    _ => Decision::Doubt(candidates, Vec::new()),
-                }
+                let errors = match &objection {
+                    Objection::Unchecked(errors) => errors.clone(),
+                    _ => Vec::new(),
+                };
+                let candidate = self.candidate(&matched, create.claim, create.planned, objection);
+                Decision::Doubt(vec![candidate], errors)
             }
         }
     }
@@ -241,6 +226,10 @@ impl Settling<'_> {
             if !unconfirmed.is_empty() {
                 return Err(Objection::Unconfirmed(unconfirmed));
             }
+        }
+        let secrets = self.lost_secrets(&reread.object.value, planned);
+        if !secrets.is_empty() {
+            return Err(Objection::LostSecrets(secrets));
         }
         let plan = self.plan_with_unread(&reread, &config).await?.unwrap_or(update);
         Ok(if plan.changes_nothing() {

@@ -24,7 +24,7 @@ fn configured(config: &Value, schema: &TypedSchema) -> Vec<(Path, Value)> {
     values.filter(|(_, value)| !value.is_null()).collect()
 }
 
-fn top_level_name(path: &Path) -> Option<Arc<str>> {
+pub(super) fn top_level_name(path: &Path) -> Option<Arc<str>> {
     match path.0.first()? {
         PathStep::Attribute(name) => Some(name.clone()),
         _ => None,

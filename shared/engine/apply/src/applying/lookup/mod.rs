@@ -9,24 +9,29 @@ mod found;
 mod initial;
 mod locator;
 mod shared_keys;
+mod templates;
 
 pub(super) use found::{Lookup, MatchedObject};
 
 pub(super) use shared_keys::SharedKeys;
 
+use super::blank::is_blank;
 use super::request_token;
 use super::settling::Settling;
 use engine_evaluate::objects::codec;
 use engine_evaluate::provider::diagnostics::{CallFailure, accepted, not_deferred};
 use engine_model::hashing::HashMap;
 use engine_model::object::Object;
-use engine_model::provider_facts::{LookupMethod, LookupRule, ProviderFacts, argument_at};
+use engine_model::provider_facts::{
+    DataSourceLookup, LookupMethod, LookupRule, ProviderFacts, argument_at,
+};
 use engine_model::record_format::body::Claim;
-use locator::Locator;
+use locator::{FILTER, Locator};
 use providers::{ImportResourceRequest, ProviderDiagnostic, ReadDataSourceRequest};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use values::address::ProviderConfigAddress;
+use values::convert::convert;
 use values::{Type, Value};
 
 /// A cache of the values, such as the account id, that one apply has read from data sources to
@@ -87,7 +92,32 @@ impl Settling<'_> {
     /// Whether an unanswered create can be sent again without making a second object.
     pub(super) fn is_repeatable(&self, claim: &Claim) -> bool {
         let is_named = claim.intent().key.is_some();
-        claim.token.is_some() || is_named && self.rule().is_some_and(|rule| rule.is_repeatable)
+        claim.token.is_some() || is_named && self.overwrites()
+    }
+
+    /// Whether a create of this type takes the place of an object with the same arguments.
+    fn overwrites(&self) -> bool {
+        self.rule().is_some_and(LookupRule::is_repeatable)
+    }
+
+    /// Whether two planned objects agree in all arguments of their key. A value that is not known
+    /// yet may well become another.
+    pub(super) fn has_same_key(&self, first: &Value, second: &Value) -> bool {
+        let names = self.rule().map(|rule| rule.method.alternatives().concat()).unwrap_or_default();
+        names.into_iter().all(|name| {
+            let [first, second] = [first, second].map(|object| {
+                argument_at(object, name).filter(|value| value.is_known() && !is_blank(value))
+            });
+            first == second
+        })
+    }
+
+    /// The arguments that identify an object among those that a listing returns.
+    pub(super) fn identifying_arguments(&self) -> &'static [String] {
+        match self.rule().map(|rule| &rule.method) {
+            Some(LookupMethod::Listing(arguments)) => arguments,
+            _ => &[],
+        }
     }
 
     /// The configuration that makes a found object equal to a newly created one.
@@ -113,10 +143,10 @@ impl Settling<'_> {
             {
                 None
             }
-            Some(rule) => self.locator_by(&rule.method, new).await,
+            Some(rule) => self.locator_by(rule, new).await,
             None => Locator::identity(self.schema, new.config),
         };
-        let is_repeatable = rule.is_some_and(|rule| rule.is_repeatable);
+        let is_repeatable = self.overwrites();
         // Do not list for an idempotent create, such as that of a setting. Earlier releases would
         // mistake its claim for one with a key, and send the create again.
         let without_key = || {
@@ -157,60 +187,6 @@ impl Settling<'_> {
         }
     }
 
-    async fn locator_by(&self, method: &LookupMethod, new: &NewObject<'_>) -> Option<Locator> {
-        match method {
-            LookupMethod::ImportId(templates) => {
-                for template in templates {
-                    if let Some(id) = self.fill(template, new).await {
-                        return Some(Locator::ImportId(in_region(id, new.region().as_ref())));
-                    }
-                }
-                None
-            }
-            LookupMethod::DataSource { arguments, .. } => {
-                let mut values = BTreeMap::new();
-                for name in arguments {
-                    values.insert(name.clone(), self.placeholder(name, new).await?);
-                }
-                values.extend(new.region().map(|region| (aws::REGION.to_owned(), region)));
-                Some(Locator::DataSource(values))
-            }
-        }
-    }
-
-    async fn fill(&self, template: &str, new: &NewObject<'_>) -> Option<String> {
-        let mut id = String::new();
-        let mut rest = template;
-        while let Some((literal, tail)) = rest.split_once('{') {
-            let (name, tail) = tail.split_once('}')?;
-            id.push_str(literal);
-            id.push_str(&self.placeholder(name, new).await?);
-            rest = tail;
-        }
-        Some(id + rest)
-    }
-
-    /// The value for `{name}` in an import id: the planned attribute of that name, or else a value
-    /// from a data source, such as the account id.
-    async fn placeholder(&self, name: &str, new: &NewObject<'_>) -> Option<String> {
-        if let Some(planned) = text(new.planned, name) {
-            return Some(planned);
-        }
-        let listed = &ProviderFacts::for_provider(&self.configured.provider).placeholders;
-        let (name, fact) = listed.get_key_value(name)?;
-        let region = if fact.flag.is_some() { new.region() } else { None };
-        let key = (self.configured.clone(), name.as_str(), region.clone());
-        if let Some(cached) = new.facts.known().get(&key) {
-            return Some(cached.clone());
-        }
-        let arguments = (fact.flag.as_deref().map(|flag| (flag, Value::from(true))).into_iter())
-            .chain(region.map(|region| (aws::REGION, Value::string(region))));
-        let read = self.read_data(&fact.data_source, arguments.collect()).await.ok()?;
-        let value = text(&read, &fact.attribute)?;
-        new.facts.known().insert(key, value.clone());
-        Some(value)
-    }
-
     async fn exists(&self, locator: &Locator) -> Result<bool, CallFailure> {
         match self.import_by(locator).await? {
             Some(imported) => self.is_readable(&imported).await,
@@ -231,6 +207,9 @@ impl Settling<'_> {
             (None, Some(json)) => Locator::from_claim(&json),
             (None, None) => return Lookup::NoKey,
         };
+        if locator == Locator::Repeat(()) {
+            return Lookup::NoKey;
+        }
         let imported = match (self.import_by(&locator).await, &locator) {
             (Ok(Some(imported)), _) => imported,
             (Ok(None), _) => return Lookup::Absent,
@@ -256,19 +235,23 @@ impl Settling<'_> {
             Locator::DataSource(arguments) => {
                 // The import may take another attribute than `id`.
                 let imported_by = match self.rule().map(|rule| &rule.method) {
-                    Some(LookupMethod::DataSource { id, .. }) => text(&object.value, id),
+                    Some(LookupMethod::DataSource(lookup)) => text(&object.value, &lookup.id),
                     _ => None,
                 };
                 imported_by.or(own_id).map(|id| in_region(id, arguments.get(aws::REGION)))
             }
-            Locator::Identity(_) => own_id,
+            Locator::Identity(_) | Locator::Repeat(()) => own_id,
         };
         Lookup::Found(Box::new(MatchedObject { object, id }))
     }
 
-    /// Reads the object that a listing has identified.
-    pub(super) async fn read_listed(&self, identity: Value) -> Result<Option<Object>, CallFailure> {
-        match self.import("", Some(identity)).await? {
+    /// Imports and reads the object with an ID, or with the identity from a listing.
+    pub(super) async fn read_imported(
+        &self,
+        id: &str,
+        identity: Option<Value>,
+    ) -> Result<Option<Object>, CallFailure> {
+        match self.import(id, identity).await? {
             Some(imported) => self.read_quietly(&imported).await,
             None => Ok(None),
         }
@@ -276,7 +259,17 @@ impl Settling<'_> {
 
     async fn import_by(&self, locator: &Locator) -> Result<Option<Object>, CallFailure> {
         match locator {
-            Locator::ImportId(id) => self.import(id, None).await,
+            Locator::ImportId(id) => {
+                let not_found =
+                    self.rule().map(|rule| rule.not_found.as_slice()).unwrap_or_default();
+                match self.import(id, None).await {
+                    Err(CallFailure::Refused(reported)) if mentions(&reported, not_found) => {
+                        Ok(None)
+                    }
+                    imported => imported,
+                }
+            }
+            Locator::Repeat(()) => Err(unsupported()),
             Locator::Identity(json) => {
                 let identity = self.schema.identity().and_then(|schema| {
                     values::json::from_json(json.to_string().as_bytes(), &schema.ty).ok()
@@ -295,20 +288,28 @@ impl Settling<'_> {
         &self,
         arguments: &BTreeMap<String, String>,
     ) -> Result<Option<String>, CallFailure> {
-        let Some(LookupMethod::DataSource { id, not_found, .. }) =
+        let Some(LookupMethod::DataSource(DataSourceLookup { id, not_found, .. })) =
             self.rule().map(|rule| &rule.method)
         else {
             return Err(unsupported());
         };
-        let is_not_found = |reported: &ProviderDiagnostic| {
-            not_found
-                .iter()
-                .any(|words| reported.summary.contains(words) || reported.detail.contains(words))
-        };
-        let arguments = arguments.iter().map(|(name, text)| (&**name, Value::string(text)));
-        match self.read_data(&self.address.resource.ty, arguments.collect()).await {
+        let mut values = Vec::new();
+        let mut filters = Vec::new();
+        for (name, text) in arguments {
+            match name.strip_prefix(FILTER) {
+                Some(filter) => filters.push(Value::object([
+                    ("name", Value::string(filter)),
+                    ("values", Value::list(Type::String, vec![Value::string(text)])),
+                ])),
+                None => values.push((name.as_str(), Value::string(text))),
+            }
+        }
+        if !filters.is_empty() {
+            values.push(("filter", Value::tuple(filters)));
+        }
+        match self.read_data(&self.address.resource.ty, values).await {
             Ok(result) => text(&result, id).map(Some).ok_or_else(unsupported),
-            Err(CallFailure::Refused(reported)) if reported.iter().any(is_not_found) => Ok(None),
+            Err(CallFailure::Refused(reported)) if mentions(&reported, not_found) => Ok(None),
             Err(failure) => Err(failure),
         }
     }
@@ -320,13 +321,15 @@ impl Settling<'_> {
     ) -> Result<Value, CallFailure> {
         let schemas = self.context.pool.schema(&self.configured.provider);
         let schema = schemas.as_ref().and_then(|schemas| schemas.data_sources.get(ty));
-        let has_arguments = |schema: &&providers::TypedSchema| {
-            arguments.iter().all(|(name, _)| schema.block.attributes.contains_key(*name))
-        };
-        let empty = schema.filter(has_arguments).ok_or_else(unsupported)?.block.empty_value();
+        let empty = schema.ok_or_else(unsupported)?.block.empty_value();
+        let mut converted = Vec::new();
+        for (name, value) in arguments {
+            let ty = empty.attribute(name).ok_or_else(unsupported)?.ty();
+            converted.push((name, convert(&value, &ty).map_err(|_| unsupported())?));
+        }
         let request = ReadDataSourceRequest {
             ty: ty.into(),
-            config: with_attributes(&empty, arguments),
+            config: with_attributes(&empty, converted),
             provider_meta: None,
             deferral_allowed: false,
         };
@@ -380,6 +383,12 @@ pub(super) fn with_attributes<'a>(
     let mut attributes: BTreeMap<Arc<str>, Value> = object.as_map().cloned().unwrap_or_default();
     attributes.extend(changes.into_iter().map(|(name, value)| (name.into(), value)));
     Value::object(attributes).with_marks(object.marks())
+}
+
+/// Whether an error contains one of these texts.
+fn mentions(reported: &[ProviderDiagnostic], texts: &[String]) -> bool {
+    let parts = reported.iter().flat_map(|diagnostic| [&diagnostic.summary, &diagnostic.detail]);
+    parts.into_iter().any(|part| texts.iter().any(|text| part.contains(text)))
 }
 
 fn unsupported() -> CallFailure {

@@ -58,7 +58,10 @@ impl Claim {
     /// Drops the create's values to make the claim smaller. Returns whether it had any.
     pub fn drop_intended_values(&mut self) -> bool {
         let mut details = self.details();
-        let had_values = details.create.as_mut().and_then(|create| create.values.take()).is_some();
+        let had_values = details.create.as_mut().is_some_and(|create| {
+            create.existing = None;
+            create.values.take().is_some()
+        });
         if had_values {
             self.import_identity = details.to_stored();
         }

@@ -86,6 +86,9 @@ struct Search<'a> {
     /// If it is set, it collects the resources of which only the keys are read. Their instances are
     /// then not added to `found`.
     counted: Option<BTreeSet<AbsoluteResource>>,
+    /// If it is set, it collects the repeated data sources that are read by key. Their `count` or
+    /// `for_each` is then not followed.
+    keyed_data: Option<Vec<AbsoluteResource>>,
     /// How many more reads and instances the search may follow. At zero, its result is incomplete.
     budget: usize,
 }
@@ -95,6 +98,7 @@ pub(super) fn reads(walk: &PlanWalk, plan: &Plan) -> (Reads, Assumptions) {
     let invocations = &plan.changes.actions.all;
     let logs = walk.context.logs.take();
     let mut search = Search::new(walk, &logs, Use::Planned);
+    search.keyed_data = Some(Vec::new());
     for change in plan.effective_changes() {
         search.arguments(change);
     }
@@ -143,6 +147,7 @@ impl<'a> Search<'a> {
             key_sets: BTreeSet::new(),
             module_sets: BTreeMap::new(),
             counted: None,
+            keyed_data: None,
             budget: usize::MAX,
         }
     }
@@ -169,6 +174,9 @@ impl<'a> Search<'a> {
         }
         self.run();
         self.counted = Some(BTreeSet::new());
+        for resource in self.keyed_data.take().unwrap_or_default() {
+            self.visit(Reader::Expansion(resource), Steps::new(), Extent::Keys);
+        }
         for change in with_counterparts {
             self.change(change);
         }
@@ -449,7 +457,12 @@ impl<'a> Search<'a> {
         if several && !keyed && !data {
             self.key_sets.insert(resource.clone());
         }
-        if data || !keyed {
+        if let Some(keyed_data) = &mut self.keyed_data
+            && data
+            && keyed
+        {
+            keyed_data.push(resource.clone());
+        } else if data || !keyed {
             self.visit(Reader::Expansion(resource.clone()), Steps::new(), Extent::Keys);
         }
         // If only the keys are read and the path ends at the instance, only its existence matters.

@@ -128,6 +128,7 @@ impl<'a> ReferenceFinder<'a> {
         let mut search = Search::new(self.walk, self.logs, Use::Configuring);
         search.budget = MAX_READS;
         search.counted = counted;
+        search.keyed_data = Some(Vec::new());
         search.visit(reader, Steps::new(), extent);
         search.run();
         (search.budget > 0).then_some(search)

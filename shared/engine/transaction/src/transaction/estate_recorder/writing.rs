@@ -6,7 +6,7 @@ use crate::estate::{EstateError, RecordFacts, Swapped, swap, swap_instance};
 use crate::recorder::RecordError;
 use bytes::Bytes;
 use engine_model::environment::identifiers::{RunId, WriteId, hexadecimal};
-use engine_model::record_format::body::fields::LAST_REVISION;
+use engine_model::record_format::body::fields::{LAST_REVISION, SAVED_FOR, SavedFor};
 use engine_model::record_format::body::{
     Claim, ClaimState, ClaimedAction, DoubtDetails, FORMAT, InstanceBody, JournalOutcome,
     ObjectBody, RecordKind, UnknownFields, WrittenBy, decode, encode,
@@ -164,7 +164,15 @@ impl EstateRecorder {
             }
             Err(error) => {
                 self.settle(address, JournalOutcome::Unrecorded);
-                Err(self.spilled(address, &key, &encoded, &error))
+                // The next plan reads the object again.
+                if yields {
+                    return Err(unwritable(address, &error.into()));
+                }
+                let mut body = body;
+                let saved_for = SavedFor { key: key.to_string(), version: expected.clone() };
+                SAVED_FOR.write(&mut body.unknown, Some(&saved_for));
+                let content = encode(&key, &body).unwrap_or(encoded);
+                Err(self.spilled(address, &key, &content, &error))
             }
         }
     }
@@ -270,8 +278,8 @@ impl EstateRecorder {
         let kept = self.spill.as_ref().map(|spill| spill.keep(key, body));
         let whereabouts = match kept {
             Some(Ok(location)) => format!(
-                "The result was saved to {location}. Once the store is writable, run `{PLUMB} adopt \
-                 {quoted} -from={}`; until then do not apply this estate.",
+                "The result was saved to {location}. Once the store is writable, `{PLUMB} apply` in \
+                 this directory records it. Elsewhere, first run `{PLUMB} adopt {quoted} -from={}`.",
                 shell_quoted(&location),
                 quoted = shell_quoted(&address)
             ),

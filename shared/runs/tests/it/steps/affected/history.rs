@@ -145,15 +145,18 @@ async fn a_rollout_names_the_pusher_if_the_check_came_first() {
     // The webhook of the first push is lost, and that of the second is late.
     service.advance(&[(MAIN, &second)]);
     let (before, after) = service.advance(&[("e1/main.tf", &second)]);
-    service.check().await;
+    service.start_check().await;
+    service.take_runs().await;
     let rollout = format!("/rollouts/{after}");
     let push = json!({
         "ref": "refs/heads/main", "before": before, "after": after,
         "commits": [{"id": after, "message": "Edit", "modified": ["e1/main.tf"]}],
     });
     service.deliver("push", push).await;
-    service.work().await.unwrap();
+    service.take_runs().await;
     let shown = service.json_at(&rollout).await;
-    assert_eq!(shown["estates"][0]["run"]["author"], "schedule");
+    let first = service.waiting("e0").await.unwrap();
+    assert_eq!(first.request.author, run_model::author::Author::Schedule);
+    assert_eq!(shown["estates"][0]["run"]["run"], first.id.to_string(), "{shown}");
     assert_eq!(shown["headline"]["who"], "ada");
 }

@@ -143,7 +143,10 @@ impl Layout {
                 // Without the local value, one new task would defer the reads of all instances.
                 root += "locals { tasks = PLAIN.task }\n";
                 let argument = format!("a = local.tasks[{settings}.task].id");
-                root += &block("data DOCUMENT task", &[all, &argument]);
+                root += &block(
+                    "data DOCUMENT task",
+                    &[&repeated.replace("PLAIN.task", "local.tasks"), &argument],
+                );
                 format!("trimsuffix(data.DOCUMENT.task[{key}].json, \",\")")
             }
             Route::Loop => {

@@ -1,5 +1,7 @@
-//! The stored intent of a create.
+//! The stored intent of a create, and the destination of a saved result.
 
+use super::ExistingObjects;
+use records::Version;
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 
@@ -18,6 +20,17 @@ pub struct CreateIntent {
     /// The values that the create was sent with. Absent if they do not fit into the record.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub values: Option<IntendedValues>,
+    /// For a create without a key, all objects that its type had before. Absent if the listing was
+    /// incomplete or too long.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub existing: Option<ExistingObjects>,
+}
+
+/// The record that a result was to replace.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct SavedFor {
+    pub key: String,
+    pub version: Version,
 }
 
 /// The values that a create was sent with, except write-only ones, as MessagePack in base64.

@@ -5,8 +5,7 @@ use crate::state::State;
 use crate::state::recorded_objects::{ObjectId, RecordedObjects};
 use serde::{Deserialize, Serialize};
 use values::address::ResourceInstance;
-use values::quote::{quoted, shell_quoted};
-use values::remedy::Remedy;
+use values::quote::quoted;
 
 /// An object that was found and not adopted, or that could not be looked for.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -21,6 +20,18 @@ pub struct Candidate {
     basis: Basis,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     object: Option<ObjectId>,
+    /// Why no command that adopts it is printed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub caution: Option<Caution>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Caution {
+    /// It may well be somebody else's, or its import ID is unknown.
+    Check,
+    /// It has a secret that only its create returned.
+    LostSecret,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -33,7 +44,7 @@ enum Basis {
 
 impl Candidate {
     pub fn found(id: Option<String>, reason: String) -> Candidate {
-        Candidate { id, reason, basis: Basis::Found, object: None }
+        Candidate { id, reason, basis: Basis::Found, object: None, caution: None }
     }
 
     /// Identifies the object, unless its ID must not be shown.
@@ -57,7 +68,7 @@ impl Candidate {
 
     /// The object that may exist in a place where the apply could not look.
     pub fn unchecked(reason: String) -> Candidate {
-        Candidate { id: None, reason, basis: Basis::Unchecked, object: None }
+        Candidate { id: None, reason, basis: Basis::Unchecked, object: None, caution: None }
     }
 
     /// The object that an earlier release recorded only because its name matched.
@@ -78,21 +89,9 @@ impl Candidate {
         format!("found {object}, which was not adopted because {}", self.reason)
     }
 
-    /// The command that adopts it.
-    pub fn command(&self, address: &ResourceInstance) -> String {
-        let id = self.id.as_ref().map_or_else(|| "ID".to_owned(), shell_quoted);
-        Remedy::Adopt(address, Some(&id)).into()
-    }
-
-    /// The finding and the command, as sentences.
-    pub fn advice(&self, address: &ResourceInstance) -> String {
-        let finding = self.finding();
-        let command = self.command(address);
-        let condition = match self.basis {
-            Basis::Found => "If it is the object of this create, run",
-            Basis::Unchecked => "If it does, configure the provider as for the create, and run",
-        };
-        format!("Plumbline {finding}. {condition} `{command}`.")
+    /// Whether it stands for a place where the apply could not look.
+    pub(crate) fn is_unchecked(&self) -> bool {
+        self.basis == Basis::Unchecked
     }
 }
 

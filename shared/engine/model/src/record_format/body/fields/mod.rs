@@ -7,6 +7,7 @@ mod applied_commits;
 mod call;
 mod doubt;
 mod drift;
+mod existing_objects;
 mod field;
 mod footprint;
 mod history;
@@ -17,9 +18,10 @@ mod result;
 mod updating;
 
 pub use applied_commits::{AppliedCommits, CommitApply};
-pub use call::{CreateIntent, IntendedValues};
-pub use doubt::{Candidate, DoubtDetails};
+pub use call::{CreateIntent, IntendedValues, SavedFor};
+pub use doubt::{Candidate, Caution, DoubtDetails};
 pub use drift::{ObjectDrift, ValueDrift};
+pub use existing_objects::ExistingObjects;
 pub use field::{Declaration, Field, Need};
 pub use footprint::{EarlierUses, Footprint};
 pub use history::{Digest, HistorySummary};
@@ -107,6 +109,8 @@ fields! { unreadable_in_instance:
     /// The revision at which the last object was deleted, forgotten or moved away.
     LAST_REVISION: String = "last_revision", Essential,
         "a plan that was saved earlier can undo a removal or a move, so discard such plans";
+    /// Only in the file of a result that could not be written.
+    SAVED_FOR: SavedFor = "saved_for", Optional, "only `adopt -from` records the result";
     DOUBT_DETAILS: DoubtDetails = "doubt_details", Essential,
         "the doubt lists no candidates, and does not wait for an apply that is adopting one";
 }

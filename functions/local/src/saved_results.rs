@@ -1,0 +1,266 @@
+//! Saves a provider's result to a local file if the store cannot be written, as when a session has
+//! expired. The next apply in the same directory records it.
+
+use crate::failure::Failure;
+use crate::session::Session;
+use crate::whole_file::{self, Readers};
+use crate::{lock_timeout, working_directory};
+use backends::RunError;
+use backends::git::{self, GitError};
+use engine_model::environment::identifiers::PlanId;
+use engine_model::record_format::key::{MAX_SEGMENT, encode};
+use engine_transaction::estate::{Estate, EstateError, SavedResult, SavedResultStatus};
+use engine_transaction::transaction::{Spill, TransactionError};
+use handlers::apply::ApplyOutcome;
+use handlers::state_edits::adopt::adopt_file;
+use language::diagnostics::Diagnostic;
+use language::files::own::UNRECORDED;
+use records::{Key, Opening};
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use values::address::ResourceInstance;
+use values::quote::shell_quoted;
+use values::remedy::PLUMB;
+
+/// Writes each result to a file in a folder that Git ignores. Only the owner may read the files.
+pub(crate) struct ResultFolder {
+    path: PathBuf,
+    saved: AtomicUsize,
+    has_failed: AtomicBool,
+}
+
+impl ResultFolder {
+    pub(crate) fn in_directory(directory: &Path) -> ResultFolder {
+        let path = directory.join(format!("{UNRECORDED}results"));
+        ResultFolder { path, saved: AtomicUsize::new(0), has_failed: AtomicBool::new(false) }
+    }
+
+    fn save(&self, key: &Key, body: &[u8]) -> io::Result<String> {
+        std::fs::create_dir_all(&self.path)?;
+        working_directory::ignore(&self.path);
+        let spelled = key.as_str().replace('/', "+");
+        // File names are limited to 255 bytes. A shortened name includes a digest, so that
+        // different keys never share a file.
+        let name = if spelled.len() <= MAX_SEGMENT { spelled } else { encode(key.as_str()) };
+        // An earlier file may be the only trace of another object.
+        let mut path = self.path.join(format!("{name}.json"));
+        let mut number = 1;
+        while path.exists() {
+            number += 1;
+            path = self.path.join(format!("{name}.{number}.json"));
+        }
+        whole_file::write(&path, body, Readers::Owner)?;
+        Ok(path.display().to_string())
+    }
+
+    /// Replaces the errors that follow from the loss of the store with one. They stay if one names
+    /// an object that is in no file.
+    pub(crate) fn summarize_outage(&self, outcome: &mut ApplyOutcome) {
+        let Some(RunError::Transaction(TransactionError::Estate(EstateError::Store(cause)))) =
+            &outcome.unended
+        else {
+            return;
+        };
+        if self.has_failed.load(Ordering::Relaxed) {
+            return;
+        }
+        let results = match self.saved.load(Ordering::Relaxed) {
+            0 => "No result is lost.".to_owned(),
+            count => format!(
+                "The results that could not be recorded ({count}) are saved in {}, and the next \
+                 apply in this directory records them. Keep that folder until then.",
+                self.path.display()
+            ),
+        };
+        let detail = format!(
+            "{cause}\n\nThe apply has stopped. {results} If your session has expired, sign in again. \
+             Then run `{PLUMB} apply`, or repeat this command."
+        );
+        let error = Diagnostic::error("The records can no longer be written", detail);
+        let others =
+            outcome.diagnostics.iter().filter(|other| !follows_from_outage(other)).cloned();
+        outcome.diagnostics = [error].into_iter().chain(others).collect();
+        outcome.unended = None;
+        outcome.applied = None;
+    }
+
+    fn files(&self) -> Vec<PathBuf> {
+        let entries = std::fs::read_dir(&self.path).into_iter().flatten().flatten();
+        let mut files = Vec::from_iter(entries.map(|entry| entry.path()));
+        files.retain(|path| path.extension().is_some_and(|extension| extension == "json"));
+        files.sort();
+        files
+    }
+
+    /// Removes the folder if only its `.gitignore` is left.
+    fn remove_if_empty(&self) -> io::Result<()> {
+        let ignore_file = self.path.join(".gitignore");
+        let mut entries = std::fs::read_dir(&self.path)?.flatten();
+        if entries.all(|entry| entry.path() == ignore_file) {
+            std::fs::remove_dir_all(&self.path)?;
+        }
+        Ok(())
+    }
+}
+
+/// Whether an error is about the records, or is a provider's about the same expired session.
+fn follows_from_outage(diagnostic: &Diagnostic) -> bool {
+    const ENDINGS: [&str; 2] = [" could not be recorded", " was not started"];
+    const CAUSES: [&str; 4] =
+        ["records could not be read", "ExpiredToken", "RequestExpired", "failed to refresh cached"];
+    let Diagnostic { summary, detail, .. } = diagnostic;
+    diagnostic.is_error()
+        && (ENDINGS.iter().any(|ending| summary.ends_with(ending))
+            || CAUSES.iter().any(|cause| summary.contains(cause) || detail.contains(cause)))
+}
+
+impl Spill for ResultFolder {
+    fn keep(&self, key: &Key, body: &[u8]) -> io::Result<String> {
+        let result = self.save(key, body);
+        if result.is_ok() {
+            self.saved.fetch_add(1, Ordering::Relaxed);
+        } else {
+            self.has_failed.store(true, Ordering::Relaxed);
+        }
+        result
+    }
+}
+
+/// Reads a saved result. A file that Git tracks is refused, because anyone who can commit could
+/// have written it.
+///
+/// # Errors
+/// If it is tracked or unreadable.
+pub(crate) fn read(path: &Path) -> Result<Vec<u8>, Box<Diagnostic>> {
+    let unreadable = |error: io::Error| {
+        let detail = format!("{}: {error}.", path.display());
+        Box::new(Diagnostic::error("Failed to read the file", detail))
+    };
+    let resolved = path.canonicalize().map_err(unreadable)?;
+    let unchecked = |error: GitError| {
+        let detail = format!(
+            "{} was not recorded, because it is unknown whether Git tracks it: {error}\n\nFix that and \
+             try again. Or, if you trust the file, move it out of the repository and run `{PLUMB} adopt \
+             ADDRESS -from=FILE`.",
+            path.display()
+        );
+        Box::new(Diagnostic::error("A saved result could not be checked", detail))
+    };
+    if is_tracked(path).map_err(unchecked)? || is_tracked(&resolved).map_err(unchecked)? {
+        let detail = format!(
+            "Git tracks {}, so it may not be a result of an apply, and was not recorded. It can also \
+             hold secrets. If you trust it, run `git rm --cached {}` and try again.",
+            path.display(),
+            shell_quoted(&path.display())
+        );
+        return Err(Box::new(Diagnostic::error("A saved result is in Git", detail)));
+    }
+    std::fs::read(resolved).map_err(unreadable)
+}
+
+fn is_tracked(path: &Path) -> Result<bool, GitError> {
+    let Some((folder, name)) = path.parent().zip(path.file_name()) else { return Ok(false) };
+    let folder = folder.canonicalize().unwrap_or_else(|_| folder.to_owned());
+    if !folder.ancestors().any(|ancestor| ancestor.join(".git").exists()) {
+        return Ok(false);
+    }
+    let name = name.to_string_lossy();
+    Ok(!git::run(&folder, &["--literal-pathspecs", "ls-files", "--", &name])?.is_empty())
+}
+
+/// Records the results that earlier applies in this directory have saved, deletes their files, and
+/// waits for the leases of those applies to end.
+///
+/// # Errors
+/// If the store fails, or the user interrupts the wait.
+pub(crate) async fn take_over(session: &Session) -> Result<(), Failure> {
+    let folder = ResultFolder::in_directory(session.directory.origin());
+    let files = folder.files();
+    if files.is_empty() {
+        return Ok(());
+    }
+    let Some((estate, _)) = session.estate(Opening::Existing).await? else { return Ok(()) };
+    let mut transactions = Vec::new();
+    for path in files {
+        transactions.extend(take_over_file(session, &estate, &path).await?);
+    }
+    if let Err(error) = folder.remove_if_empty() {
+        tracing::warn!("{} could not be removed: {error}", folder.path.display());
+    }
+    lock_timeout::wait_for_leases(session, &estate, &transactions).await
+}
+
+/// Returns the transaction of a result that is now recorded.
+async fn take_over_file(
+    session: &Session,
+    estate: &Estate,
+    path: &Path,
+) -> Result<Option<PlanId>, Failure> {
+    let content = match read(path) {
+        Ok(content) => content,
+        Err(error) => {
+            session.reporter.report([(*error).as_warning()]);
+            return Ok(None);
+        }
+    };
+    let parsed = SavedResult::parse(&content)
+        .and_then(|saved| Some((saved.body.address.parse::<ResourceInstance>().ok()?, saved)));
+    let Some((address, saved)) = parsed else {
+        let detail =
+            format!("{} is not a result that an apply has saved. Remove it.", path.display());
+        session.reporter.report([Diagnostic::warning("A saved result cannot be read", detail)]);
+        return Ok(None);
+    };
+    let file = path.display().to_string();
+    match saved.status(estate).await.map_err(RunError::from)? {
+        SavedResultStatus::OfAnotherEstate => return Ok(None),
+        SavedResultStatus::Outdated => {
+            let detail = format!(
+                "The record of {address} has changed since its result was saved in {file}. If the record \
+                 has the right object, delete that file. Otherwise run `{PLUMB} adopt {} -from={}`.",
+                shell_quoted(&address),
+                shell_quoted(&file)
+            );
+            session
+                .reporter
+                .report([Diagnostic::warning("A saved result was not recorded", detail)]);
+            return Ok(None);
+        }
+        SavedResultStatus::Awaited => {
+            adopt_file(estate, &address, &file, &content, &session.principal()).await?;
+            session
+                .reporter
+                .say(&format!("{address}: Recorded the result of an interrupted apply\n"));
+        }
+        SavedResultStatus::Recorded => {}
+    }
+    if let Err(error) = std::fs::remove_file(path) {
+        tracing::warn!("{file} is recorded, but could not be removed: {error}");
+    }
+    Ok(saved.transaction().cloned())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::ResultFolder;
+    use engine_transaction::transaction::Spill;
+    use records::Key;
+
+    #[test]
+    fn results_of_the_longest_keys_are_kept_and_not_under_one_name() {
+        let folder = tempfile::tempdir().unwrap();
+        let spill = ResultFolder::in_directory(folder.path());
+        let keep = |last: &str| {
+            let estate = "e".repeat(200);
+            let address = "a".repeat(199);
+            let key = Key::new(format!("{estate}/r/i/{address}{last}")).unwrap();
+            spill.keep(&key, last.as_bytes()).unwrap()
+        };
+        let first = keep("1");
+        let other = keep("2");
+        assert_ne!(keep("1"), first);
+        assert_eq!(std::fs::read(first).unwrap(), b"1");
+        assert_eq!(std::fs::read(other).unwrap(), b"2");
+    }
+}

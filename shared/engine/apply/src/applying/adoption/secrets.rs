@@ -1,0 +1,30 @@
+//! Recognises a secret that only the response to a create has, such as that of an access key.
+
+use super::PlannedObject;
+use crate::applying::blank::is_blank;
+use crate::applying::settling::Settling;
+use engine_model::provider_facts::ProviderFacts;
+use std::sync::Arc;
+use values::Value;
+
+impl Settling<'_> {
+    /// The sensitive attributes that the create was to return, and that are empty in an imported
+    /// object.
+    pub(super) fn lost_secrets(&self, imported: &Value, create: &PlannedObject) -> Vec<Arc<str>> {
+        let facts = ProviderFacts::for_provider(&self.configured.provider);
+        if facts.optional_secrets.iter().any(|ty| **ty == *self.address.resource.ty) {
+            return Vec::new();
+        }
+        let mut names = Vec::new();
+        for (name, attribute) in &self.schema.block.attributes {
+            let is_returned = attribute.computed && !attribute.optional && attribute.sensitive;
+            if is_returned
+                && create.planned.attribute(name).is_some_and(|planned| !planned.is_known())
+                && imported.attribute(name).is_some_and(|value| is_blank(&value.unmark_deep()))
+            {
+                names.push(name.clone());
+            }
+        }
+        names
+    }
+}
