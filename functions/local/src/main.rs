@@ -40,6 +40,7 @@ mod terminal;
 mod terragrunt;
 mod tested_modules;
 mod variables;
+mod waiting;
 mod whole_file;
 mod working_directory;
 

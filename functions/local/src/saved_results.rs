@@ -4,7 +4,7 @@
 use crate::failure::Failure;
 use crate::session::Session;
 use crate::whole_file::{self, Readers};
-use crate::{lock_timeout, working_directory};
+use crate::{waiting, working_directory};
 use backends::RunError;
 use backends::git::{self, GitError};
 use engine_model::environment::identifiers::PlanId;
@@ -188,7 +188,7 @@ pub(crate) async fn take_over(session: &Session) -> Result<(), Failure> {
     if let Err(error) = folder.remove_if_empty() {
         tracing::warn!("{} could not be removed: {error}", folder.path.display());
     }
-    lock_timeout::wait_for_leases(session, &estate, &transactions).await
+    waiting::wait_for_leases(session, &estate, &transactions).await
 }
 
 /// Returns the transaction of a result that is now recorded.

@@ -12,9 +12,7 @@ use crate::reporter::OutputFormat;
 use crate::resolver::{CommandFacts, Purpose};
 use crate::saved_results::{self, ResultFolder};
 use crate::session::Session;
-use crate::{
-    local_records, lock_timeout, mirror, plan_file, plan_keys, prompt, signals, variables,
-};
+use crate::{local_records, mirror, plan_file, plan_keys, prompt, signals, variables, waiting};
 use backends::RunError;
 use backends::resolver::Registration;
 use engine_apply::context::Variables;
@@ -175,7 +173,7 @@ pub(super) async fn apply(session: &Session, flags: &Flags, kind: Kind) -> Resul
                 .await?;
         let may_repeat = match rejection(&outcome) {
             Some(RejectCode::Stale) => needs_confirmation || attempt < ATTEMPTS,
-            Some(RejectCode::Busy) => lock_timeout::wait_for_any(session, &context.estate).await?,
+            Some(RejectCode::Busy) => waiting::wait_for_any(session, &context.estate).await?,
             _ => false,
         };
         if may_repeat && !is_superseded(&context, &outcome.plan).await? {
@@ -240,7 +238,7 @@ async fn saved(
             execute(session, operation, &context, plan, ephemeral.clone(), apply_settings);
         let mut outcome = advice.scope(applying).await?;
         if rejection(&outcome) == Some(RejectCode::Busy)
-            && lock_timeout::wait_for_any(session, &context.estate).await?
+            && waiting::wait_for_any(session, &context.estate).await?
         {
             continue;
         }

@@ -4,7 +4,7 @@ use crate::failure::Failure;
 use crate::flags::{Flags, UsageError};
 use crate::session::Session;
 use crate::whole_file::{self, Readers};
-use crate::{lock_timeout, prompt};
+use crate::{prompt, waiting};
 use backends::RunError;
 use backends::git::checked_out_commit;
 use backends::state_comparison::state_as_file;
@@ -42,7 +42,7 @@ impl Editable {
         session.require_migrated().await?;
         let editable = Editable::find_unchecked(session).await?;
         if let Some(editable) = &editable {
-            lock_timeout::wait_for_all(session, &editable.estate).await?;
+            waiting::wait_for_all(session, &editable.estate).await?;
         }
         Ok(editable)
     }

@@ -5,8 +5,8 @@ use crate::environment::ProcessEnvironment;
 use crate::failure::Failure;
 use crate::flags::{Flags, UsageError};
 use crate::invocation::Invocation;
-use crate::lock_timeout;
 use crate::session::Session;
+use crate::waiting;
 use backends::git::checked_out_commit;
 use backends::resolver::{Intent, Occasion};
 use engine_transaction::estate::PushRules;
@@ -33,7 +33,7 @@ async fn push(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     session.require_store(&session.resolve().await?).await?;
     let opened = session.estate(Opening::Create).await?;
     let (estate, contract) = opened.ok_or_else(record_edit::no_records)?;
-    lock_timeout::wait_for_all(session, &estate).await?;
+    waiting::wait_for_all(session, &estate).await?;
     let estate = estate.with_commit(checked_out_commit(&session.directory.path));
     let editor = Editor {
         estate: &estate,

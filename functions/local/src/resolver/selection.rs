@@ -4,10 +4,10 @@
 use super::answer::Answer;
 use super::{CommandFacts, saved_answer};
 use crate::failure::Failure;
-use crate::lock_timeout;
 use crate::parallelism::Parallelism;
 use crate::reporter::{OutputFormat, to_stderr};
 use crate::session::Session;
+use crate::waiting;
 use backends::RunError;
 use backends::error::StateSourceError;
 use backends::resolver::{Caller, Claim, Intent, Ownership, Resolution, Selection};
@@ -154,7 +154,7 @@ impl Session {
             _ => {}
         }
         let context = self.writable(&resolution, parallelism).await?;
-        lock_timeout::wait_for_all(self, &context.estate).await?;
+        waiting::wait_for_all(self, &context.estate).await?;
         Ok(PreparedEstate { context, new_estate, read_only: false })
     }
 

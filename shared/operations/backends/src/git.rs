@@ -129,22 +129,3 @@ pub fn repository_name(remote: &str) -> Option<String> {
     let path = path.trim_matches('/').trim_end_matches(".git");
     path.contains('/').then(|| format!("{host}/{path}"))
 }
-
-#[cfg(test)]
-mod tests {
-    use super::repository_name;
-
-    #[test]
-    fn a_remote_names_its_repository_without_credentials() {
-        for (remote, name) in [
-            ("git@github.com:acme/infra.git", Some("github.com/acme/infra")),
-            ("https://ada:secret@github.com/acme/infra/", Some("github.com/acme/infra")),
-            ("ssh://git@gitlab.example:2222/a/b/c.git", Some("gitlab.example/a/b/c")),
-            ("https://git.example:8443/a/b.git", Some("git.example:8443/a/b")),
-            ("file:///home/ada/infra", None),
-            ("../infra", None),
-        ] {
-            assert_eq!(repository_name(remote).as_deref(), name, "{remote}");
-        }
-    }
-}

@@ -5,12 +5,13 @@
 //! begins second therefore sees the other, and yields.
 
 use super::others::Others;
+use super::rivals::{Rival, Rivals};
 use super::{Settler, Transaction, TransactionError};
 use crate::estate::{EstateHeader, EstateReading};
 use engine_model::environment::identifiers::PlanId;
 use engine_model::plan::PlanMode;
 use engine_model::record_format::body::Phase;
-use engine_model::record_format::body::fields::{AppliedCommits, CommitApply};
+use engine_model::record_format::body::fields::CommitApply;
 use engine_model::saved_plan::{PlannedCommit, SavedPlan};
 use engine_model::source_commit::{CommitOrder, SourceCommit};
 use engine_model::state::State;
@@ -55,69 +56,7 @@ pub fn superseded(plan: &SavedPlan, header: &EstateHeader) -> Option<Verdict> {
     Some(rivals.superseded_by(rival))
 }
 
-/// The applies that may make a plan stale: those of other commits of its line of history that had
-/// not ended when it was made. An earlier commit without changes is left out.
-pub(super) struct Rivals<'a> {
-    plan: &'a SavedPlan,
-    commit: SourceCommit,
-    applies: Vec<Rival>,
-    /// The serial at which the plan's own transaction began, if it is listed.
-    began: Option<u64>,
-    /// Whether the header has dropped an apply that the plan has not seen.
-    is_incomplete: bool,
-}
-
-struct Rival {
-    apply: CommitApply,
-    /// The order of its commit relative to the plan's.
-    order: CommitOrder,
-    /// Whether it had died when the plan was made.
-    was_dead: bool,
-}
-
-impl Rival {
-    fn supersedes(&self) -> bool {
-        self.order != CommitOrder::Earlier && !self.was_dead
-    }
-}
-
-impl<'a> Rivals<'a> {
-    /// `None` if there are none.
-    pub(super) fn find(plan: &'a SavedPlan, header: Option<&EstateHeader>) -> Option<Rivals<'a>> {
-        let PlannedCommit { commit, waited_from, dead_applies, .. } =
-            PlannedCommit::from_plan(plan)?;
-        let AppliedCommits { applies: listed, complete_from } = header?.applied_commits();
-        let mut applies = Vec::new();
-        let mut began = None;
-        for apply in listed {
-            if apply.plan == plan.id {
-                began = Some(apply.began);
-                continue;
-            }
-            let order = apply.commit.order(&commit);
-            let since = match order {
-                CommitOrder::Later | CommitOrder::Unknown => waited_from.unwrap_or(plan.serial),
-                CommitOrder::Earlier if apply.has_changes => plan.serial,
-                CommitOrder::Earlier | CommitOrder::Same | CommitOrder::Sibling => continue,
-            };
-            if apply.ended.is_none_or(|ended| ended > since) {
-                let was_dead = dead_applies.contains(&apply.plan);
-                applies.push(Rival { apply, order, was_dead });
-            }
-        }
-        let is_incomplete = complete_from > plan.serial;
-        if applies.is_empty() && !is_incomplete {
-            return None;
-        }
-        Some(Rivals { plan, commit, applies, began, is_incomplete })
-    }
-
-    /// The plans whose applies had not ended when the header was read.
-    pub(super) fn under_way(&self) -> impl Iterator<Item = &PlanId> {
-        let open = self.applies.iter().filter(|rival| rival.apply.ended.is_none());
-        open.map(|rival| &rival.apply.plan)
-    }
-
+impl Rivals<'_> {
     /// The applies under way that may not resume after the plan's. Only a rollback with changes
     /// stops a later commit.
     fn to_stop(&self, own: &AppliedCommit) -> Vec<&PlanId> {
@@ -216,7 +155,6 @@ impl Transaction {
     ///
     /// # Errors
     /// If the store fails.
-    #[doc(hidden)]
     pub async fn check_commit_order(
         &self,
         plan: &SavedPlan,

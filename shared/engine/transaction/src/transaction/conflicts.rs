@@ -2,7 +2,6 @@
 //! was made.
 
 use crate::estate::{EstateReading, RecordFacts};
-use crate::transaction::commit_order::Rivals;
 use crate::transaction::cycles::closing_dependency;
 use crate::transaction::destroy_scope::DestroyScope;
 use crate::transaction::foreign_claims::{deleted, foreign_claims, overlaps, self_referring};
@@ -10,6 +9,7 @@ use crate::transaction::namesakes::{Namesake, namesakes};
 use crate::transaction::output_definitions::Redefinitions;
 use crate::transaction::reads::{Difference, difference};
 use crate::transaction::references::DeletedInstances;
+use crate::transaction::rivals::Rivals;
 use crate::transaction::{Others, TransactionStatus};
 use engine_model::doubts;
 use engine_model::plan::changes::Action;

@@ -31,6 +31,7 @@ mod reads;
 mod references;
 mod reservation;
 mod result;
+mod rivals;
 mod settling;
 mod takeover;
 mod turns;
@@ -156,7 +157,6 @@ impl Transaction {
     ///
     /// # Errors
     /// As [`Transaction::begin`].
-    #[doc(hidden)]
     pub async fn begin_commit(
         estate: &Estate,
         request: TransactionRequest,

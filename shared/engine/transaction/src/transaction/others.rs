@@ -1,7 +1,7 @@
 //! Finds out whether the claims of other transactions still hold.
 
-use super::commit_order::Rivals;
 use super::lease;
+use super::rivals::Rivals;
 use crate::estate::{Estate, EstateError, EstateHeader, EstateReading, TransactionConfig};
 use crate::transaction::foreign_claims::foreign_claims;
 use engine_model::environment::identifiers::PlanId;
@@ -172,7 +172,6 @@ impl Estate {
     ///
     /// # Errors
     /// If the store fails or a record cannot be read.
-    #[doc(hidden)]
     pub async fn under_way(
         &self,
         header: &EstateHeader,

@@ -1,5 +1,6 @@
 //! Which checkouts count as the repository that records belong to.
 
+use backends::git::repository_name;
 use backends::repository::{Relation, Repository, relation};
 
 fn repository(name: &str, root: &str, commit: &str) -> Repository {
@@ -26,5 +27,19 @@ fn an_address_or_an_applied_commit_proves_a_repository_and_a_common_root_does_no
         ("another repository", "", "other", "new", Relation::Unrelated),
     ] {
         assert_eq!(relation(&repository(name, root, commit), &recorded), expected, "{story}");
+    }
+}
+
+#[test]
+fn a_remote_names_its_repository_without_credentials() {
+    for (remote, name) in [
+        ("git@github.com:acme/infra.git", Some("github.com/acme/infra")),
+        ("https://ada:secret@github.com/acme/infra/", Some("github.com/acme/infra")),
+        ("ssh://git@gitlab.example:2222/a/b/c.git", Some("gitlab.example/a/b/c")),
+        ("https://git.example:8443/a/b.git", Some("git.example:8443/a/b")),
+        ("file:///home/ada/infra", None),
+        ("../infra", None),
+    ] {
+        assert_eq!(repository_name(remote).as_deref(), name, "{remote}");
     }
 }

@@ -157,8 +157,8 @@ impl Settling<'_> {
             || self.identifying_arguments().iter().any(|name| differs(name, are_unequal))
     }
 
-    /// Fails if an object contradicts the plan: with [`Objection::NeedsReplacement`] if no update can
-    /// change that.
+    /// Fails if an object contradicts the plan: with [`Objection::NeedsReplacement`] if no update
+    /// can change that.
     async fn compare_arguments(
         &self,
         object: &Object,

@@ -17,8 +17,8 @@ pub(crate) fn is_global(ty: &str) -> bool {
         && !ty.starts_with("aws_route53_resolver_")
 }
 
-/// Gives a listed security group rule the planned spelling of its protocol, which AWS normalizes and
-/// the provider keeps.
+/// Gives a listed security group rule the planned spelling of its protocol, which AWS normalizes
+/// and the provider keeps.
 pub(crate) fn with_planned_protocol(object: &Value, planned: &Value) -> Value {
     const PROTOCOL: &str = "ip_protocol";
     let normalize = |protocol: &str| match protocol {

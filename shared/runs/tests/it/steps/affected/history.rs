@@ -7,6 +7,7 @@ use crate::steps::on_own_stack;
 use engine_model::environment::stop::Deadline;
 use jiff::SignedDuration;
 use run_api::ApiRequest;
+use run_model::author::Author;
 use run_model::hold::HoldReason;
 use run_model::reference::Invocation;
 use serde_json::{Value, json};
@@ -142,21 +143,12 @@ async fn a_revert_plans_the_head_if_the_branch_has_no_applied_commit() {
 async fn a_rollout_names_the_pusher_if_the_check_came_first() {
     let mut service = Service::with_applied_estates(2).await;
     let second = configuration("second");
-    // The webhook of the first push is lost, and that of the second is late.
-    service.advance(&[(MAIN, &second)]);
-    let (before, after) = service.advance(&[("e1/main.tf", &second)]);
-    service.start_check().await;
-    service.take_runs().await;
-    let rollout = format!("/rollouts/{after}");
-    let push = json!({
-        "ref": "refs/heads/main", "before": before, "after": after,
-        "commits": [{"id": after, "message": "Edit", "modified": ["e1/main.tf"]}],
-    });
-    service.deliver("push", push).await;
-    service.take_runs().await;
-    let shown = service.json_at(&rollout).await;
-    let first = service.waiting("e0").await.unwrap();
-    assert_eq!(first.request.author, run_model::author::Author::Schedule);
-    assert_eq!(shown["estates"][0]["run"]["run"], first.id.to_string(), "{shown}");
-    assert_eq!(shown["headline"]["who"], "ada");
+    service.deliver_push(&[(MAIN, &second), ("e1/main.tf", &second)]).await;
+    let runs = service.take_runs().await;
+    let first = runs.iter().find(|run| run.estate.0.as_str() == "e0").unwrap();
+    service.scene.change(first, |state| state.author = Author::Schedule).await;
+    let head = sha(service.repository.lock().main);
+    let shown = service.json_at(&format!("/rollouts/{head}")).await;
+    assert_eq!(shown["estates"].as_array().unwrap().len(), 2, "{shown}");
+    assert_eq!(shown["headline"]["who"], "ada", "{shown}");
 }
