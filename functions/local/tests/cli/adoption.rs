@@ -130,9 +130,7 @@ fn a_dismissed_stray_leaves_the_record_alone() {
 fn a_doubt_is_settled_by_an_object_that_exists() {
     let scene = applied();
     leave_doubt(&scene, "terraform_data.second");
-    scene
-        .run(&["adopt", "terraform_data.second"])
-        .assert_refused("the ID of its object is unknown");
+    scene.run(&["adopt", "terraform_data.second"]).assert_refused("no ID was given");
     scene.run(&["adopt", "terraform_data.first", "x"]).assert_refused("nothing to resolve");
     scene.succeed(&["adopt", "terraform_data.second", "made-by-hand"]);
     let (_, body) = record(&scene, "terraform_data.second");
