@@ -114,11 +114,14 @@ impl Service {
     fn has_newer_run(&self, stale: &Run) -> bool {
         let ledger = self.ledger(stale.estate);
         let open = ledger.runs().iter().filter(|open| open.scope.is_full());
-        let applied = ledger.applied().map(|applied| &applied.run).filter(|id| {
-            let facts = &self.runs[Self::position_of(id)].facts;
-            facts.commit.is_none() || ledger.is_current(facts) || !ledger.is_current(&stale.facts)
+        let applied = ledger.applied().filter(|applied| {
+            // The run has ended, and only the ledger has its commit.
+            let mut facts = stale.facts.clone();
+            facts.id = applied.run.clone();
+            facts.commit = Some(applied.commit.clone());
+            ledger.is_current(&facts) || !ledger.is_current(&stale.facts)
         });
-        let mut runs = open.map(|open| &open.run).chain(applied);
+        let mut runs = open.map(|open| &open.run).chain(applied.map(|applied| &applied.run));
         runs.any(|id| Self::position_of(id) > Self::position_of(&stale.facts.id))
     }
 
