@@ -160,10 +160,11 @@ fn fate(claim: &Claim, body: &TransactionBody, dead: bool) -> TransactionStatus 
     }
 }
 
-/// The transactions of an estate that have not ended.
+/// The transactions on an estate's list.
 #[derive(Default)]
 pub struct UnderWay {
     pub running: Vec<TransactionBody>,
+    /// The others, including one that died after its end, before it could leave the list.
     pub dead: Vec<PlanId>,
 }
 
@@ -179,11 +180,13 @@ impl Estate {
     ) -> Result<UnderWay, EstateError> {
         let mut under_way = UnderWay::default();
         for plan in &header.under_way {
-            let Some(body) = self.transaction(plan).await? else { continue };
-            if is_unfinished(&body) && !lease::is_dead(self, &body, config).await? {
-                under_way.running.push(body);
-            } else if is_unfinished(&body) || body.phase == Phase::Fenced {
-                under_way.dead.push(body.plan);
+            match self.transaction(plan).await? {
+                Some(body)
+                    if is_unfinished(&body) && !lease::is_dead(self, &body, config).await? =>
+                {
+                    under_way.running.push(body);
+                }
+                _ => under_way.dead.push(plan.clone()),
             }
         }
         Ok(under_way)
