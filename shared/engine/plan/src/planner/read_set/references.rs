@@ -90,8 +90,8 @@ impl<'a> ReferenceFinder<'a> {
         all
     }
 
-    /// Prefixes of all managed instances that this one may refer to. `None` if they say no more
-    /// than its dependencies do.
+    /// Prefixes of all managed instances that this one may refer to. `None` if they are no narrower
+    /// than its dependencies.
     fn references(&mut self, address: &ResourceInstance) -> Option<BTreeSet<AddressPrefix>> {
         let block = self.walk.context.configuration.resource(&address.config())?;
         let dependencies = self.dependencies_of(address.config());
