@@ -1,7 +1,7 @@
 //! `-deadline=DURATION`: the time limit for one invocation of a resumable apply.
 
 use crate::flags::{Flags, UsageError};
-use engine_model::durations::format;
+use engine_model::durations::{advice_for_unknown_types, format};
 use engine_model::environment::clock::Clock;
 use engine_model::environment::stop::Deadline;
 use handlers::apply::ApplyOutcome;
@@ -60,7 +60,9 @@ pub(super) fn too_short(outcome: &ApplyOutcome) -> Option<Diagnostic> {
     let mut detail = format!(
         "These calls cannot finish before the deadline:{list}\n\n{so_far}, and the plan is still usable. Run the same command with {longer}, or without a deadline."
     );
-    if longest.has_estimate() {
+    if let Some(advice) = advice_for_unknown_types(calls, "plumb.toml") {
+        detail += &format!("\n\n{advice}");
+    } else if longest.has_estimate() {
         let ty = &longest.ty;
         detail += &format!(
             " If you know that a type is faster, set its duration in plumb.toml:\n  [durations]\n  {ty} = \"DURATION\""

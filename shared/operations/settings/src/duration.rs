@@ -65,14 +65,15 @@ pub(crate) fn zero_or_more<'de, D: Deserializer<'de>>(deserializer: D) -> Result
     seconds(&text).ok_or_else(|| no_length(&text))
 }
 
-/// Deserializes a table with entries such as `aws_db_instance = "40m"`.
+/// Deserializes a table with entries such as `aws_db_instance = "40m"` and `"pagerduty_*" = "1m"`.
 pub fn durations_by_type<'de, D: Deserializer<'de>>(
     deserializer: D,
 ) -> Result<DurationSettings, D::Error> {
     let setting = |(ty, text): (String, String)| {
-        if !language::syntax::is_identifier(&ty) {
+        let name = ty.strip_suffix('*').unwrap_or(&ty);
+        if !language::syntax::is_identifier(name) {
             return Err(D::Error::custom(format!(
-                "{ty:?} is not a resource type. Durations are set per type, as in aws_db_instance = \"40m\""
+                "{ty:?} is not a resource type or a prefix. Write a type, as in aws_db_instance = \"40m\", or the start of one and a final *, as in \"pagerduty_*\" = \"1m\""
             )));
         }
         let seconds = seconds(&text).ok_or_else(|| no_length::<D::Error>(&text))?;

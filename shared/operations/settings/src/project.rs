@@ -39,7 +39,8 @@ pub struct Project {
     /// must use the same values.
     pub transactions: Transactions,
     /// [How long a provider call may take](docs/reference/durations.md#durations), by resource type
-    /// or action type: `aws_db_instance = "40m"`.
+    /// or action type: `aws_db_instance = "40m"`. A prefix such as `"pagerduty_*"` replaces only
+    /// the default of one hour.
     #[serde(deserialize_with = "durations_by_type")]
     #[schemars(with = "BTreeMap<String, crate::duration::Seconds>")]
     pub durations: DurationSettings,

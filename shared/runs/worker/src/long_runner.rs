@@ -1,7 +1,7 @@
 //! Moves a step to the long runner if it does not fit into one invocation.
 
 use crate::trial;
-use engine_model::durations::LongCall;
+use engine_model::durations::{LongCall, advice_for_unknown_types};
 use engine_model::environment::stop::StopCause;
 use handlers::OperationContext;
 use run_model::reference::Answer;
@@ -123,6 +123,10 @@ pub(crate) fn calls_too_long(calls: &[LongCall], runner: &Runner) -> StepError {
     reason.extend(calls.iter().take(NAMED_CALLS).map(|call| format!("\n  - {call}")));
     if calls.len() > NAMED_CALLS {
         reason.push_str(&format!("\n  - and {} more", calls.len() - NAMED_CALLS));
+    }
+    // A step that moves to the long runner shows only the reason.
+    if let Some(advice) = advice_for_unknown_types(calls, "deployment.toml") {
+        reason.push_str(&format!("\n\n{advice}"));
     }
     let remedy = format!(
         "{}. If an estimate is too high, correct it under [durations] in deployment.toml. Then plan again.",

@@ -51,6 +51,7 @@ def overrun(scene, estate):
     """A type that was fast in an earlier run takes longer than an invocation."""
     first, _ = scene.apply(estate, QUICK_THING)
     assert runners(first, "apply") == ["lambda", "codebuild"], "a type that nothing is known about counts as slow"
+    assert 'in deployment.toml:\n  test_thing = "1m"' in first["text"], first
 
     waiting, _ = scene.planned(estate, QUICK_THING + SLOW_THING % 600_000)
     failed = scene.wait(estate, scene.approve(waiting), "failed")

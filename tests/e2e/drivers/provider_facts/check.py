@@ -16,8 +16,18 @@ from names import RESOURCE, Json, matching, mentions, unknown_names
 
 FILES = Path(__file__).resolve().parents[4] / "shared/engine/model/providers"
 
-# Names that only an earlier major version has.
-EARLIER = {"helm": {"provider.registry.username", "provider.registry.password"}}
+# Names that only some major versions have.
+VERSION_SPECIFIC = {
+    "cloudflare": {
+        "cloudflare_access_service_token",
+        "cloudflare_certificate_pack.wait_for_active_status",
+        "cloudflare_custom_hostname.wait_for_ssl_pending_validation",
+        "cloudflare_teams_list",
+        "cloudflare_worker_version",
+    },
+    "github": {"github_actions_hosted_runner", "github_branch_default.wait_for_rename"},
+    "helm": {"provider.registry.username", "provider.registry.password"},
+}
 
 
 def newest_release(name: str, mirrors: list[str]) -> Path | None:
@@ -61,7 +71,7 @@ def main(plumb: str, *more_mirrors: str) -> int:
         unknown = unknown_aws_types(facts) if name == "aws" else set()
         if release := newest_release(name, [*mirrors, *more_mirrors]):
             schema = schema_of(plumb, release)
-            unknown |= unknown_names(facts, schema) - EARLIER.get(name, set())
+            unknown |= unknown_names(facts, schema) - VERSION_SPECIFIC.get(name, set())
             if name == "kubernetes":
                 check_planted_mistakes(schema)
             print(f"checked {file.name} against version {release.name}")

@@ -2,7 +2,7 @@
 
 use crate::harness::TestEstate;
 use engine_apply::applying::long_calls;
-use engine_model::durations::{Estimator, RecordedDurations};
+use engine_model::durations::{Estimator, LongCall, RecordedDurations, advice_for_unknown_types};
 use engine_model::plan::PlanMode;
 use engine_model::plan::changes::{Action, ResourceInstanceChange};
 use language::files::Memory;
@@ -31,28 +31,38 @@ struct Change {
     block: &'static str,
     recorded: &'static str,
     setting: Option<u64>,
+    prefixes: &'static [(&'static str, u64)],
     /// The other changes of the plan.
     others: Vec<Change>,
 }
 
 impl Change {
-    /// The estimate with its source; empty if it is zero.
-    async fn estimate(&self) -> String {
+    /// The calls of the plan that do not fit into an invocation.
+    async fn long_calls(&self, invocation: Duration) -> Vec<LongCall> {
         let plain = [("main.tf", "resource \"terraform_data\" \"a\" {}")];
         let (_, mut plan, _) = TestEstate::new().plan_in(&plain, &[], PlanMode::Normal).await;
         let template = plan.changes.resources.remove(0);
         plan.changes.resources.push(self.planned(&template));
         plan.changes.resources.extend(self.others.iter().map(|other| other.planned(&template)));
-        let text = format!("resource \"{}\" \"a\" {{\n{}\n}}", self.ty, self.block);
+        let mut text = String::new();
+        for change in std::iter::once(self).chain(&self.others) {
+            text += &format!("resource \"{}\" \"a\" {{\n{}\n}}\n", change.ty, change.block);
+        }
         let files: Memory = [("main.tf", text.as_str())].into_iter().collect();
         let (configuration, _) =
             load(&files, Path::new("."), Arc::new(Sources::new()), LoadOptions::default());
-        let setting =
-            self.setting.map(|seconds| (self.ty.to_owned(), Duration::from_secs(seconds)));
+        let exact = self.setting.map(|seconds| (self.ty, seconds));
+        let entries = self.prefixes.iter().copied().chain(exact);
+        let settings = entries.map(|(key, seconds)| (key.to_owned(), Duration::from_secs(seconds)));
         let recorded: RecordedDurations =
             serde_json::from_str(&format!("{{{}}}", self.recorded)).unwrap();
-        let estimator = Estimator::new(setting.into_iter().collect(), recorded);
-        let calls = long_calls(&configuration, &plan, &estimator, Duration::ZERO);
+        let estimator = Estimator::new(settings.collect(), recorded);
+        long_calls(&configuration, &plan, &estimator, invocation)
+    }
+
+    /// The estimate with its source; empty if it is zero.
+    async fn estimate(&self) -> String {
+        let calls = self.long_calls(Duration::ZERO).await;
         let call = calls.iter().find(|call| call.ty == self.ty);
         call.map_or_else(String::new, |call| {
             let shown = call.to_string();
@@ -373,4 +383,89 @@ async fn a_helm_release_may_wait_for_its_timeout_argument() {
     }
     let uninstall = delete("helm_release", &[limit(900)]);
     assert_eq!(uninstall.estimate().await, "16m (the waits that its timeout argument allows)");
+}
+
+#[tokio::test]
+async fn the_longest_prefix_setting_wins() {
+    let call = |ty| Change { prefixes: &[("other_*", 60), ("other_dns*", 5)], ..create(ty, &[]) };
+    assert_eq!(call("other_thing").estimate().await, "1m (set by a prefix in [durations])");
+    assert_eq!(call("other_dns_record").needs().await, "5s");
+    assert_eq!(call("another_thing").needs().await, "1h");
+}
+
+#[tokio::test]
+async fn a_prefix_replaces_only_the_default() {
+    let thing = || create("other_thing", &[text("name")]);
+    let block = "provisioner \"local-exec\" {\n command = \"make\"\n}";
+    for (change, expected) in [
+        (thing(), "5s"),
+        (create("aws_db_instance", &[]), "1h"),
+        (create("other_thing", &[timeout("create", "7m")]), "7m"),
+        (Change { private: DECLARED, ..thing() }, "20m"),
+        (Change { block, ..thing() }, "1h"),
+        (Change { setting: Some(2), ..thing() }, "2s"),
+        (thing().after_history(r#""other_thing": {"create": {"*": 60}}"#), "2m"),
+        (thing().after_history(r#""other_thing": {"create": {"*": 90, "name": 90}}"#), "3m"),
+    ] {
+        let call = Change { prefixes: &[("aws_*", 5), ("other_*", 5)], ..change };
+        assert_eq!(call.needs().await, expected);
+    }
+}
+
+#[tokio::test]
+async fn advice_names_only_unknown_types() {
+    let lambda = Duration::from_secs(15 * 60);
+    let others = vec![create("other_box", &[]), create("github_team", &[])];
+    let mut plan = Change { others, ..create("other_thing", &[]) };
+    let advice = advice_for_unknown_types(&plan.long_calls(lambda).await, "a.toml").unwrap();
+    assert!(advice.ends_with("a.toml:\n  other_box = \"1m\"\n  other_thing = \"1m\""), "{advice}");
+
+    plan.others.push(create("aws_db_instance", &[]));
+    assert_eq!(advice_for_unknown_types(&plan.long_calls(lambda).await, "a.toml"), None);
+}
+
+#[tokio::test]
+async fn chains_of_quick_apis_fit_lambda() {
+    for chain in [
+        "github_repository github_branch github_branch_default github_branch_protection",
+        "github_team github_team_members github_team_repository",
+        "cloudflare_zone cloudflare_dns_record cloudflare_certificate_pack cloudflare_ruleset",
+        "datadog_monitor datadog_service_level_objective datadog_dashboard",
+        "consul_acl_policy consul_acl_role consul_acl_token consul_keys",
+        "google_service_account google_project_iam_custom_role google_project_iam_member",
+        "google_storage_bucket google_pubsub_topic google_pubsub_topic_iam_binding",
+        "google_secret_manager_secret google_secret_manager_secret_version",
+        "google_dns_managed_zone google_dns_record_set",
+    ] {
+        // The worst case replaces each object, one after the other.
+        let mut total = Duration::ZERO;
+        for ty in chain.split(' ') {
+            for change in [delete(ty, &[]), create(ty, &[])] {
+                total += change.long_calls(Duration::ZERO).await[0].needs;
+            }
+        }
+        assert!(total <= Duration::from_secs(14 * 60), "{chain}: {total:?}");
+    }
+}
+
+#[tokio::test]
+async fn quick_apis_keep_their_slow_calls() {
+    let small_team = r#""github_team_members": {"create": {"*": 1}}"#;
+    for (change, expected) in [
+        (create("cloudflare_certificate_pack", &[flag("wait_for_active_status", true)]), "20m"),
+        (create("github_team_members", &[]).after_history(small_team), "5m"),
+        (delete("github_actions_hosted_runner", &[]), "10m"),
+        (delete("google_dns_managed_zone", &[flag("force_destroy", true)]), "1h"),
+        (delete("google_storage_bucket", &[flag("force_destroy", true)]), "1h"),
+        (create("google_storage_anywhere_cache", &[]), "1h"),
+    ] {
+        assert_eq!(change.needs().await, expected, "{}", change.ty);
+    }
+}
+
+#[tokio::test]
+async fn a_suffix_row_overrides_a_prefix_row() {
+    assert_eq!(create("google_secret_manager_secret", &[]).needs().await, "30s");
+    assert_eq!(create("google_secret_manager_secret_iam_member", &[]).needs().await, "1m");
+    assert_eq!(create("other_iam_member", &[]).needs().await, "1h");
 }

@@ -15,6 +15,8 @@ const FAST: Duration = Duration::from_secs(3 * 60);
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Source {
     Setting,
+    /// A setting such as `"pagerduty_*"`, which replaces only [`Source::Unknown`].
+    PrefixSetting,
     Recorded,
     Interrupted,
     Sleep,

@@ -8,12 +8,13 @@ use crate::durations::{RecordedDurations, table};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// How long calls may take, by resource type or action type, as the user has configured it.
+/// How long calls may take, by resource type, action type or `prefix*`, as the user has configured
+/// it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct DurationSettings(BTreeMap<String, Duration>);
 
 impl DurationSettings {
-    /// These settings, except for the types that `other` sets.
+    /// These settings, except for the types and prefixes that `other` sets.
     #[must_use]
     pub fn overridden_by(mut self, other: &DurationSettings) -> DurationSettings {
         self.0.extend(other.0.clone());
@@ -50,17 +51,18 @@ impl Estimator {
             Work::Remote(work) => work,
         };
         let history = self.recorded.history(work.subject(&call.ty), call.kind, &work.attributes);
+        let fallback = self.prefix_setting(&call.ty).unwrap_or(UNKNOWN);
         match history.longest {
-            Some(recorded) if history.is_complete => recorded.longer(minimum(work)),
+            Some(recorded) if history.is_complete => recorded.longer(minimum(work, fallback)),
             // A quick change of one attribute says nothing about a change of instance class, but a
             // slow call is a warning.
-            partial => without_history(work).longer(partial),
+            partial => without_history(work, fallback).longer(partial),
         }
     }
 
     /// The estimate that decides whether the object of an unanswered create may be adopted, and
-    /// after what wait. History can only raise it: an estimate that is too low would record an
-    /// object that is still being created as done.
+    /// after what wait. History and prefixes can only raise it: an estimate that is too low would
+    /// record an object that is still being created as done.
     pub fn estimate_for_adoption(&self, call: &PlannedCall) -> Estimate {
         let estimate = self.estimate(call);
         match &call.work {
@@ -68,7 +70,7 @@ impl Estimator {
                 // A short timeout ends the provider's wait, but not the creation of the object.
                 let listed = from(work.listing.usual, Source::Table);
                 let wait = from(work.wait.map(|wait| wait.duration), Source::Wait);
-                without_history(work).longer(listed).longer(wait).longer(Some(estimate))
+                without_history(work, UNKNOWN).longer(listed).longer(wait).longer(Some(estimate))
             }
             _ => estimate,
         }
@@ -97,15 +99,27 @@ impl Estimator {
     fn setting(&self, ty: &str) -> Option<Estimate> {
         self.settings.0.get(ty).map(|duration| Estimate::new(*duration, Source::Setting))
     }
+
+    /// The setting of the longest prefix that matches a type.
+    fn prefix_setting(&self, ty: &str) -> Option<Estimate> {
+        let matching =
+            self.settings.0.iter().filter(|(key, _)| {
+                key.strip_suffix('*').is_some_and(|prefix| ty.starts_with(prefix))
+            });
+        let (_, duration) = matching.max_by_key(|(key, _)| key.len())?;
+        Some(Estimate::new(*duration, Source::PrefixSetting))
+    }
 }
 
-fn without_history(work: &RemoteWork) -> Estimate {
+fn without_history(work: &RemoteWork, fallback: Estimate) -> Estimate {
     // A provisioner has no timeout.
-    provider_time(work).longer(from(work.provisioned.as_ref().map(|_| SLOW), Source::Provisioner))
+    provider_time(work, fallback)
+        .longer(from(work.provisioned.as_ref().map(|_| SLOW), Source::Provisioner))
 }
 
-/// The estimate for the provider's part of a call, from the plan and the table.
-fn provider_time(work: &RemoteWork) -> Estimate {
+/// The estimate for the provider's part of a call, from the plan and the table. `fallback` applies
+/// if neither has one.
+fn provider_time(work: &RemoteWork, fallback: Estimate) -> Estimate {
     if let Some(duration) = work.tag_update {
         let at_most = work.listing.usual.unwrap_or(duration);
         return Estimate::new(duration.min(at_most), Source::TagUpdate);
@@ -113,7 +127,7 @@ fn provider_time(work: &RemoteWork) -> Estimate {
     let estimate = from(work.configured_timeout, Source::ConfiguredTimeout)
         .or(from(work.listing.usual, Source::Table))
         .or(from(work.declared_timeout, Source::DeclaredTimeout))
-        .unwrap_or(UNKNOWN);
+        .unwrap_or(fallback);
     let estimate = estimate.longer(work.wait.and_then(|wait| waiting_time(work, wait)));
     // Providers extend the timeout in such cases, so a shorter one does not limit the call.
     estimate.longer(from(work.listing.conditional, Source::ConditionalRow))
@@ -134,7 +148,7 @@ fn waiting_time(work: &RemoteWork, wait: WaitLimit) -> Option<Estimate> {
 
 /// The estimate that quick earlier calls cannot lower, because they were made for other objects or
 /// in other circumstances.
-fn minimum(work: &RemoteWork) -> Option<Estimate> {
+fn minimum(work: &RemoteWork, fallback: Estimate) -> Option<Estimate> {
     if work.tag_update.is_some() {
         return None;
     }
@@ -142,7 +156,7 @@ fn minimum(work: &RemoteWork) -> Option<Estimate> {
         || work.wait.is_some()
         || work.listing.depends_on_size
         || work.listing.conditional.is_some();
-    is_binding.then(|| provider_time(work))
+    is_binding.then(|| provider_time(work, fallback))
 }
 
 fn from(duration: Option<Duration>, source: Source) -> Option<Estimate> {

@@ -4,6 +4,7 @@ use super::call::PlannedCall;
 use super::call_kind::CallKind;
 use super::estimate::{Estimate, SLOW, Source};
 use super::{Bond, GroupEstimate, format};
+use std::collections::BTreeSet;
 use std::fmt;
 use std::time::Duration;
 use values::address::ResourceInstance;
@@ -120,6 +121,7 @@ impl fmt::Display for LongCall {
         let by_argument: String;
         let source = match source {
             Source::Setting => "set in [durations]",
+            Source::PrefixSetting => "set by a prefix in [durations]",
             Source::Recorded => "twice as long as earlier calls took",
             Source::Interrupted => "an earlier call was interrupted at a deadline",
             Source::Sleep => "its configured sleep",
@@ -156,4 +158,19 @@ impl fmt::Display for LongCall {
         let call_duration = format(call_duration);
         write!(f, "{address} may take {call_duration} to {verb} ({source})")
     }
+}
+
+/// Says which lines to add to the settings `file`, if the calls are long only because no duration
+/// is known for their types. Otherwise the lines would not help, or would override a real estimate.
+pub fn advice_for_unknown_types(calls: &[LongCall], file: &str) -> Option<String> {
+    let is_unknown = |call: &LongCall| matches!(call.subject, Subject::Call(_, Source::Unknown));
+    if calls.is_empty() || !calls.iter().all(is_unknown) {
+        return None;
+    }
+    let types: BTreeSet<&str> = calls.iter().map(|call| call.ty.as_str()).collect();
+    let mut advice = format!(
+        "A type without a known duration counts as an hour. If you know that its calls take a minute at most, add its line under [durations] in {file}:"
+    );
+    advice.extend(types.iter().map(|ty| format!("\n  {ty} = \"1m\"")));
+    Some(advice)
 }

@@ -21,7 +21,7 @@ pub use call_kind::CallKind;
 pub use estimate::Estimate;
 pub use estimator::{DurationSettings, Estimator};
 pub use group::{Bond, GroupEstimate};
-pub use long_call::LongCall;
+pub use long_call::{LongCall, advice_for_unknown_types};
 pub use plan_facts::PlanFacts;
 pub use recorded::RecordedDurations;
 pub use schedule::CallSchedule;

@@ -45,11 +45,12 @@ pub(super) struct Listing {
 /// Looks up a call. `holds` says whether a condition is true of it.
 pub(super) fn lookup(ty: &str, kind: CallKind, holds: impl Fn(Condition) -> bool) -> Listing {
     let facts = ProviderFacts::for_type(ty);
+    let suffixes = ty.match_indices('_').map(|(at, _)| format!("*{}", &ty[at..]));
     let prefixes = ty.rmatch_indices('_').map(|(at, _)| format!("{}_*", &ty[..at]));
-    let by_prefix = prefixes.filter_map(|prefix| facts.durations.get(&prefix));
+    let by_pattern = suffixes.chain(prefixes).filter_map(|pattern| facts.durations.get(&pattern));
     let derived = if ty.starts_with("aws_") { DERIVED.get(ty) } else { None };
     // In order of precedence.
-    let rows = Vec::from_iter(facts.durations.get(ty).into_iter().chain(by_prefix).chain(derived));
+    let rows = Vec::from_iter(facts.durations.get(ty).into_iter().chain(by_pattern).chain(derived));
     let applying = facts
         .slow_cases
         .iter()

@@ -18,8 +18,8 @@ macro_rules! files {
 
 /// The name and text of each file. Forks and mirrors keep a provider's name, and so share its file.
 const FILES: &[(&str, &str)] = files! {
-    "acme" "archive" "aws" "awscc" "azapi" "azuread" "azurerm" "cloudflare" "cloudinit" "datadog"
-    "digitalocean" "github" "gitlab" "google" "grafana" "hcloud" "helm" "http" "kubectl"
+    "acme" "archive" "aws" "awscc" "azapi" "azuread" "azurerm" "cloudflare" "cloudinit" "consul"
+    "datadog" "digitalocean" "github" "gitlab" "google" "grafana" "hcloud" "helm" "http" "kubectl"
     "kubernetes" "local" "mongodbatlas" "postgresql" "tailscale" "time" "tls" "vault" "venafi"
 };
 
@@ -33,7 +33,7 @@ pub struct ProviderFacts {
     /// The arguments of the provider block that may differ between a plan and its apply.
     pub(crate) credentials: Option<Vec<String>>,
     pub(crate) effects: BTreeMap<String, Effect>,
-    /// By type, or by `prefix_*`.
+    /// By type, `*_suffix` or `prefix_*`.
     pub(crate) durations: BTreeMap<String, UsualDuration>,
     pub(crate) slow_cases: Vec<SlowCase>,
     pub(crate) waits: Vec<Wait>,

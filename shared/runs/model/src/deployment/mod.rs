@@ -89,7 +89,8 @@ pub struct Deployment {
     /// Rules that [mute drift findings](docs/reference/drift.md#mute).
     pub drift: DriftTable,
     /// [How long a provider call may take](docs/reference/durations.md#durations), by resource type
-    /// or action type: `aws_db_instance = "40m"`.
+    /// or action type: `aws_db_instance = "40m"`. A prefix such as `"pagerduty_*"` replaces only
+    /// the default of one hour.
     #[serde(deserialize_with = "durations_by_type")]
     #[schemars(with = "BTreeMap<String, project_settings::Seconds>")]
     pub durations: DurationSettings,
@@ -205,7 +206,8 @@ pub struct DeployedEstate {
     pub read_only: bool,
     /// Settings like those of `-backend-config`. Each overrides the same setting in `plumb.toml`.
     pub backend_config: BTreeMap<String, String>,
-    /// How long a provider call may take, by resource type. An entry overrides the deployment's.
+    /// How long a provider call may take, by resource type or prefix. An entry overrides the
+    /// deployment's entry with the same key.
     #[serde(deserialize_with = "durations_by_type")]
     #[schemars(with = "BTreeMap<String, project_settings::Seconds>")]
     pub durations: DurationSettings,

@@ -82,6 +82,18 @@ fn a_type_is_slow_until_the_estate_has_recorded_such_a_call() {
 }
 
 #[test]
+fn the_advised_line_or_a_prefix_makes_an_unknown_type_fit() {
+    let advised = "test_thing = \"1m\"";
+    for line in [advised, "\"test_*\" = \"1m\""] {
+        let estate = planned(&thing("one", ""), &[]);
+        apply_unset(&estate, "-deadline=10m").assert_failed(&["in plumb.toml:", advised]);
+        estate.write("plumb.toml", &format!("[durations]\n{line}\n"));
+        let output = apply_unset(&estate, "-deadline=10m");
+        assert!(output.status.success(), "{}", output.printed());
+    }
+}
+
+#[test]
 fn nothing_is_deleted_whose_replacement_could_not_be_created() {
     let estate = Estate::new(&(thing("one", "") + &thing("two", "")));
     estate.succeed(&["apply", "-auto-approve"]);

@@ -189,3 +189,15 @@ fn the_times_of_transactions_are_settings() {
         assert!(error.contains(says), "{error}");
     }
 }
+
+#[test]
+fn durations_take_types_and_prefixes() {
+    let table = |key: &str| format!("[durations]\n{key:?} = \"1m\"\n");
+    for key in ["github_team", "github_", "github_*", "github_team*"] {
+        assert!(parse(&table(key)).is_ok(), "{key}");
+    }
+    for key in ["", "*", "github_**", "*_team", "github_*_secret", "github_team.*"] {
+        let error = parse(&table(key)).unwrap_err().to_string();
+        assert!(error.contains("is not a resource type or a prefix"), "{key}: {error}");
+    }
+}
