@@ -16,6 +16,7 @@
 //! - `TEST_PROVIDER_GENERATES_CONFIGURATION`: generates the configuration of a `test_thing`.
 //! - `TEST_PROVIDER_ALL_CAPABILITIES`: plans deletes, and accepts objects that are moved from other
 //!   types.
+//! - `TEST_PROVIDER_GROUPS`: offers `test_group`, which has conditional reads, and `test_member`.
 //! - `TEST_PROVIDER_READ_MS`: makes every read of a resource take this long.
 
 #![allow(missing_docs, reason = "internal: items have a comment if it adds something")]
@@ -26,6 +27,7 @@ mod encoding;
 mod ephemeral;
 mod failure;
 mod functions;
+mod group;
 mod list;
 mod nested;
 mod offer;

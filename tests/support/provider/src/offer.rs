@@ -2,7 +2,7 @@
 
 use crate::encoding::provider_meta;
 use crate::schemas::{attributes, plain};
-use crate::{action, cloud, ephemeral, functions, list, nested, schemas, thing, unruly};
+use crate::{action, cloud, ephemeral, functions, group, list, nested, schemas, thing, unruly};
 use prost::Message;
 use providers::protocol::{tfplugin5, tfplugin6 as wire};
 use values::Type;
@@ -16,10 +16,13 @@ pub(crate) fn schemas(protocol: u8) -> wire::get_provider_schema::Response {
     // Protocol 5 has no nested attributes.
     let nested = (nested::TYPE.into(), schemas::to_wire(&nested::schema()));
     let nested = (protocol >= 6).then_some(nested);
+    let groups = group::offered_schemas()
+        .into_iter()
+        .map(|(name, schema)| (name.into(), schemas::to_wire(&schema)));
     wire::get_provider_schema::Response {
         provider: Some(schemas::to_wire(&provider_schema())),
         provider_meta: Some(schemas::to_wire(&provider_meta())),
-        resource_schemas: [thing, unruly].into_iter().chain(nested).collect(),
+        resource_schemas: [thing, unruly].into_iter().chain(nested).chain(groups).collect(),
         data_source_schemas: cloud::data_sources()
             .map(|name| (name, cloud::data_schema(name)))
             .chain([(thing::TYPE, thing::data_schema())])

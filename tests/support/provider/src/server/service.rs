@@ -11,7 +11,9 @@ use crate::failure::Failure;
 use crate::parent_killer::ParentKiller;
 use crate::stop::Stop;
 use crate::world::{LoggedCall, World};
-use crate::{action, ephemeral, functions, list, nested, offer, request_tokens, thing, unruly};
+use crate::{
+    action, ephemeral, functions, group, list, nested, offer, request_tokens, thing, unruly,
+};
 use providers::protocol::tfplugin6 as wire;
 use std::pin::Pin;
 use std::sync::{Arc, OnceLock};
@@ -87,6 +89,8 @@ impl Service {
             thing::TYPE => Ok(&self.thing),
             nested::TYPE => Ok(&self.nested),
             unruly::TYPE => Ok(&unruly::OBJECT),
+            group::TYPE => Ok(&group::OBJECT),
+            group::MEMBER_TYPE => Ok(&group::MEMBER),
             _ => Err(Status::invalid_argument(format!("no resource type {name}"))),
         }
     }
@@ -144,6 +148,8 @@ impl Service {
                 world.remove(ty, id)?;
                 Ok(Value::null(object_type.clone()))
             }
+            (group::TYPE, _) => group::write(world, prior, planned),
+            (group::MEMBER_TYPE, _) => group::write_member(world, planned),
             _ => nested::write(world, planned, object_type),
         }
     }
@@ -286,6 +292,7 @@ impl Provider for Service {
         }
         let read = match &*request.type_name {
             thing::TYPE => thing::read(self.world()?, &current, ty),
+            group::TYPE => group::read(self.world()?, &current),
             other => {
                 let id = current.attribute("id");
                 let id = id.as_ref().and_then(Value::as_str).unwrap_or_default();
@@ -331,6 +338,7 @@ impl Provider for Service {
                 let default_zone = self.default_zone.get().and_then(Option::as_deref);
                 thing::plan(&prior, &proposed, &config, default_zone)
             }
+            group::TYPE | group::MEMBER_TYPE => group::plan(&request.type_name, &prior, &proposed),
             _ => (nested::plan(&prior, &proposed), Vec::new()),
         };
         logged.end("finished")?;
