@@ -12,6 +12,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Write};
+use values::remedy::PLUMB;
 
 /// The note that replaces the list of drifted objects if none is known.
 const NO_DETAILS_NOTE: &str = "No drifted objects are listed: the details of the check have expired, or only outputs changed.";
@@ -153,10 +154,12 @@ impl DriftReport {
                 let line =
                     "\n[bold]{}[reset] [yellow]could not be checked[reset] (error code: {}){}";
                 let code = look.code.as_deref().unwrap_or_default();
-                let before = if estate.has_drifted() {
+                let before = if !estate.has_drifted() {
+                    ""
+                } else if estate.findings.is_empty() {
                     "; the last successful check found drift"
                 } else {
-                    ""
+                    "; this list of its drift is incomplete"
                 };
                 writeln!(out, "{}", colour.paint(line, &[&estate.estate, code, before]))?;
             } else if estate.is_unknown() {
@@ -193,6 +196,14 @@ impl DriftReport {
             if let Some(note) = estate.unlisted_note() {
                 writeln!(out, "  {note}")?;
             }
+        }
+        let quiet_estates = self.estates.iter().filter(|estate| !estate.has_drifted());
+        let unlisted: usize = quiet_estates.map(|estate| estate.findings.len()).sum();
+        if unlisted > 0 && !lists_quiet {
+            writeln!(
+                out,
+                "\nEstates without drift have differences that need no attention: {unlisted}. `{PLUMB} drift -all` lists them."
+            )?;
         }
         Ok(())
     }

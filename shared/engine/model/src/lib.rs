@@ -22,6 +22,7 @@ pub mod planned_upstream;
 pub mod provider_facts;
 pub mod record_format;
 pub mod saved_plan;
+mod shape;
 pub mod source_commit;
 pub mod stack;
 pub mod state;

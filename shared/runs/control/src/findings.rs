@@ -58,7 +58,7 @@ async fn record_check(
             finding.attribution = finding.attribution.take().or_else(|| calls.attribution(finding));
         });
         if deployment.reverts_automatically(&estate.0) {
-            record.choose_revert(&state.id, now);
+            record.choose_revert(&state.id, &check, now);
         }
     });
     Ok(recorded.await?.findings().any(Finding::needs_attention))

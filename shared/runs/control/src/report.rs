@@ -47,6 +47,13 @@ where
     if outcome == Outcome::Planned && run.mode == Mode::Drift {
         findings::settle(environment, &states, &run).await?;
     }
+    // An incomplete check has findings too, but the run must end even if they cannot be stored.
+    if outcome == Outcome::Failed
+        && run.mode == Mode::Drift
+        && let Err(error) = findings::settle(environment, &states, &run).await
+    {
+        tracing::warn!(%error, run = %run.run, "cannot store the findings of an incomplete check");
+    }
     if outcome == Outcome::Applied {
         // Ignore a failure to render the plan. The apply has already happened, so it must be
         // reported even if its plan cannot be shown.

@@ -3,6 +3,7 @@
 use crate::unconfigured_drift;
 use engine_model::saved_plan::SavedPlan;
 use handlers::OperationContext;
+use handlers::drift::Coverage;
 use run_model::deployment::Deployment;
 use run_model::reference::Answer;
 use run_model::run::lifecycle::{Event, PlanResult};
@@ -18,11 +19,13 @@ use values::remedy::Remedy;
 use views::PlanView;
 use views::findings::{self, Finding, FindingKind, QuietFindings, REVERT_FLAGS};
 
+/// `coverage` is set if the plan has errors. The run then fails, but its findings count.
 pub(crate) async fn conclude(
     step: &mut Step<'_>,
     deployment: &Deployment,
     context: &OperationContext,
     saved: &SavedPlan,
+    coverage: Option<Coverage>,
     output: StepOutput,
 ) -> Result<Answer, StepError> {
     let (unconfigured, warnings) =
@@ -36,7 +39,13 @@ pub(crate) async fn conclude(
     for finding in &mut drift_findings {
         finding.muted = deployment.drift.mutes(&step.run.estate.0, finding);
     }
-    let scope = masked.plan.is_partial().then(|| checked_addresses(&masked));
+    let scope = match &coverage {
+        Some(coverage) => {
+            coverage.restrict(&mut drift_findings);
+            Some(coverage.addresses().clone())
+        }
+        None => masked.plan.is_partial().then(|| checked_addresses(&masked)),
+    };
     // Collapse the same objects in the run's output as in the drift report.
     let outside: BTreeSet<&str> = drift_findings
         .iter()
@@ -57,11 +66,16 @@ pub(crate) async fn conclude(
         output = output.line(String::from_utf8_lossy(&text).trim_end());
     }
     let began = Some(masked.plan.timestamp);
-    let check = Check { began, ..Check::new(masked.created, drift_findings, scope) };
+    let is_incomplete = coverage.is_some();
+    let check = Check { began, is_incomplete, ..Check::new(masked.created, drift_findings, scope) };
     // Plain data always has a JSON form.
     let check = serde_json::to_vec(&check).unwrap_or_default();
     let check =
         artifact::put_by_digest(&*step.stores.artifacts, &keys::notes(), check.into()).await?;
+    if let Some(coverage) = coverage {
+        step.note(output, |state| state.progress.findings = Some(check.clone())).await?;
+        return step.failed("plan", StepOutput::default().line(&coverage.message())).await;
+    }
     let result = PlanResult::Checked { findings: check, needs_attention: has_changes };
     step.advance(output, Event::Planned { changes, result }).await?;
     Ok(Answer::NothingToDo { run: step.run.clone() })

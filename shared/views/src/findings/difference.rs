@@ -57,9 +57,22 @@ fn is_blank(value: &Value) -> bool {
         || matches!(value.kind(), Kind::Map(_, members) if members.is_empty())
 }
 
-/// The elements of a set, each as the values in it that are not blank.
+/// The elements of a set, each in a form in which null equals an empty value.
 fn elements(set: &Value) -> BTreeSet<BTreeSet<(Path, Value)>> {
-    set.as_slice().into_iter().flatten().map(|element| leaves(element).collect()).collect()
+    set.as_slice().into_iter().flatten().map(contents).collect()
+}
+
+/// The [`leaves`] of a value, and a null for each element within it, because an empty one has none.
+fn contents(value: &Value) -> BTreeSet<(Path, Value)> {
+    let mut contents: BTreeSet<_> = leaves(value).collect();
+    let mut open = vec![(Path::root(), value.clone())];
+    while let Some((path, value)) = open.pop() {
+        value.for_each_child(|step, child| open.push((path.child(step), child.clone())));
+        if !matches!(path.0.last(), None | Some(PathStep::Attribute(_))) {
+            contents.insert((path, Value::dynamic_null()));
+        }
+    }
+    contents
 }
 
 /// The strings, numbers, bools and unknowns in a value that are not blank.

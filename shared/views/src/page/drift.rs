@@ -143,7 +143,7 @@ fn estate_section(estate: &EstateDrift, served: Served<'_>, budget: &mut Budget)
                     "Could not be checked at " (time(failed.at))
                     " (error code: " (failed.code.as_deref().unwrap_or_default()) ")."
                     @if estate.has_drifted() || !estate.recovered.is_empty() {
-                        " The results below are from the last successful check."
+                        " The results below are incomplete, and some may be from an earlier check."
                     }
                 }
             }

@@ -23,6 +23,7 @@ class Mention:
 def mentions(facts: Json) -> Iterator[Mention]:
     rest = dict(facts)
     yield Mention([PROVIDER], rest.pop("credentials", []), PROVIDER)
+    rest.pop("creates_read_back", None)
     yield Mention([*rest.pop("clock_dependent", []), *rest.pop("holds_data", {})])
     if "object_key" in rest:
         yield Mention(["*"], rest.pop("object_key"))

@@ -11,6 +11,7 @@
 //! - `TEST_PROVIDER_NAME_IDENTITY`: identifies a `test_thing` by its name.
 //! - `TEST_PROVIDER_ENGINE_VERSION`: gives a `test_thing` the argument `engine_version`, which
 //!   services are known to set.
+//! - `TEST_PROVIDER_KNOWN_THING`: also offers `test_thing` as `vault_thing`.
 //! - `TEST_PROVIDER_IMPORTS_NOTHING`: returns no object and no error for the import of a missing
 //!   object.
 //! - `TEST_PROVIDER_GENERATES_CONFIGURATION`: generates the configuration of a `test_thing`.

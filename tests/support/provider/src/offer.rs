@@ -13,6 +13,8 @@ pub(crate) fn schemas(protocol: u8) -> wire::get_provider_schema::Response {
     let capable = std::env::var_os("TEST_PROVIDER_ALL_CAPABILITIES").is_some();
     let unruly = (unruly::TYPE.into(), schemas::to_wire(&unruly::schema()));
     let thing = (thing::TYPE.into(), schemas::to_wire(&thing::schema()));
+    let known_thing = std::env::var_os("TEST_PROVIDER_KNOWN_THING")
+        .map(|_| (thing::KNOWN_TYPE.into(), schemas::to_wire(&thing::schema())));
     // Protocol 5 has no nested attributes.
     let nested = (nested::TYPE.into(), schemas::to_wire(&nested::schema()));
     let nested = (protocol >= 6).then_some(nested);
@@ -22,7 +24,12 @@ pub(crate) fn schemas(protocol: u8) -> wire::get_provider_schema::Response {
     wire::get_provider_schema::Response {
         provider: Some(schemas::to_wire(&provider_schema())),
         provider_meta: Some(schemas::to_wire(&provider_meta())),
-        resource_schemas: [thing, unruly].into_iter().chain(nested).chain(groups).collect(),
+        resource_schemas: [thing, unruly]
+            .into_iter()
+            .chain(known_thing)
+            .chain(nested)
+            .chain(groups)
+            .collect(),
         data_source_schemas: cloud::data_sources()
             .map(|name| (name, cloud::data_schema(name)))
             .chain([(thing::TYPE, thing::data_schema())])

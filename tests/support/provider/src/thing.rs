@@ -13,6 +13,8 @@ use values::schema::{Attribute, Block, Schema};
 use values::{Path, Refinement, Type, Value};
 
 pub(crate) const TYPE: &str = "test_thing";
+/// The same resource, under a name for which Plumbline has facts. It has no identity.
+pub(crate) const KNOWN_TYPE: &str = "vault_thing";
 
 /// The schema, at version 1. In version 0, `name` was called `label`.
 ///

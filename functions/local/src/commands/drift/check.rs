@@ -5,6 +5,7 @@ use crate::commands::no_configuration;
 use crate::commands::operation::interrupted;
 use crate::failure::Failure;
 use crate::parallelism::Parallelism;
+use crate::reporter::to_stderr;
 use crate::resolver::Purpose;
 use crate::session::Session;
 use crate::{signals, variables};
@@ -12,7 +13,7 @@ use engine_model::environment::identifiers::RunId;
 use engine_model::plan::clean::RefreshScope;
 use engine_model::state::existing_state::NewEstate;
 use engine_plan::planner::PlanOptions;
-use handlers::drift::{Question, Suspect, suspects};
+use handlers::drift::{Coverage, Question, Suspect, suspects};
 use handlers::plan::{PlanOutcome, PlanRequest};
 use handlers::refresh::{IndexAccess, RefreshSettings, SuspectedDrift};
 use serde::{Deserialize, Serialize};
@@ -42,15 +43,11 @@ pub(super) struct Checked {
 
 impl Checked {
     pub(super) fn failed(session: &Session, estate: &str) -> Checked {
-        let check = DriftLook {
-            code: Some("plan".to_owned()),
-            ..new_check(session, DriftOutcome::NotChecked)
-        };
         Checked {
             target: String::new(),
             apply_command: String::new(),
             estate: estate.to_owned(),
-            check,
+            check: new_check(session, DriftOutcome::NotChecked),
             drift: Vec::new(),
             findings: Vec::new(),
             suspects: Vec::new(),
@@ -68,26 +65,42 @@ impl Checked {
             .map(|finding| finding.address.as_str())
             .collect();
         drift.retain(|change| addresses.contains(change.address.as_str()));
-        if !addresses.is_empty() {
+        check.objects = addresses.len();
+        if check.is_checked() && !addresses.is_empty() {
             check.outcome = DriftOutcome::Drifted;
-            check.objects = addresses.len();
         }
         EstateDrift { findings, ..EstateDrift::new(&estate, vec![(check, drift)]) }
     }
 }
 
+/// The plan of a check.
+struct Planned {
+    outcome: PlanOutcome,
+    /// The changes of attributes that the configuration does not set.
+    suspects: Vec<Suspect>,
+    /// Set if the plan has errors.
+    coverage: Option<Coverage>,
+}
+
 /// Prints a [`Checked`] as JSON, for the parent process.
 pub(super) async fn run(session: &Session) -> Result<u8, Failure> {
-    let (mut outcome, suspects) = plan(session).await?;
+    let Planned { mut outcome, suspects, coverage } = plan(session).await?;
     handlers::drift::mark_copies_of_secrets(&mut outcome.saved.plan);
     let suspected = unconfigured(&outcome.saved, suspects.iter().map(|suspect| &suspect.change));
+    let mut findings = classify(&outcome.saved);
+    let mut result = DriftOutcome::Clean;
+    if let Some(coverage) = coverage {
+        coverage.restrict(&mut findings);
+        to_stderr(&format!("{}\n", coverage.message()));
+        result = DriftOutcome::NotChecked;
+    }
     let checked = Checked {
         target: String::new(),
         apply_command: String::new(),
         estate: session.project()?.estate.name.as_str().to_owned(),
-        check: new_check(session, DriftOutcome::Clean),
+        check: new_check(session, result),
         drift: PlanReport::new(&PlanView::new(outcome.plan())).drift,
-        findings: classify(&outcome.saved),
+        findings,
         suspects: suspected
             .into_iter()
             .zip(suspects.into_iter().map(|suspect| suspect.question))
@@ -101,7 +114,8 @@ pub(super) async fn run(session: &Session) -> Result<u8, Failure> {
 fn new_check(session: &Session, outcome: DriftOutcome) -> DriftLook {
     let run = RunId::new(&*session.random).to_string();
     let at = session.clock.seconds();
-    DriftLook { run, at, outcome, objects: 0, code: None, link: None }
+    let code = (outcome == DriftOutcome::NotChecked).then(|| "plan".to_owned());
+    DriftLook { run, at, outcome, objects: 0, code, link: None }
 }
 
 /// Replaces the advice for a missing variable, which names flags that `plumb drift` does not have.
@@ -118,9 +132,8 @@ fn without_variable_flags(mut failure: Failure) -> Failure {
     failure
 }
 
-/// Makes a complete plan without showing or saving it. Also returns the changes that the refresh
-/// found in attributes which the configuration does not set.
-async fn plan(session: &Session) -> Result<(PlanOutcome, Vec<Suspect>), Failure> {
+/// Plans the whole estate, without showing or saving the plan.
+async fn plan(session: &Session) -> Result<Planned, Failure> {
     if !session.directory.has_configuration() {
         return Err(no_configuration(
             "A drift check plans the estate, which needs its configuration.",
@@ -152,10 +165,14 @@ async fn plan(session: &Session) -> Result<(PlanOutcome, Vec<Suspect>), Failure>
     if !outcome.plan().complete && !diagnostics.has_errors() {
         diagnostics.push(interrupted("Nothing was changed."));
     }
+    let mut coverage = None;
     if diagnostics.has_errors() {
-        return Err(Failure::Diagnostics(diagnostics, sources));
+        coverage = Coverage::from_failed_plan(outcome.plan());
+        if coverage.is_none() || session.stop.is_stopping() {
+            return Err(Failure::Diagnostics(diagnostics, sources));
+        }
     }
     session.reporter.diagnostics(&diagnostics, &sources);
     let suspects = suspects(&estate.context, &outcome.saved).await?;
-    Ok((outcome, suspects))
+    Ok(Planned { outcome, suspects, coverage })
 }

@@ -265,6 +265,9 @@ impl Target {
                 }
                 let done = self.call(change, &config, plan, token, &call).await;
                 parents.after_call(child);
+                if done && change.action.creates() {
+                    Box::pin(parents.after_create(&self.walk, &self.address)).await;
+                }
                 done
             }
             Some(Work::Accept(object)) => self.accept(change, *object).await,

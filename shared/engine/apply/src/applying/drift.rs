@@ -5,13 +5,14 @@
 //! it cannot have caused are compared.
 
 use super::ApplyWalk;
+use engine_evaluate::change_rules::changed_unset_paths;
 use engine_model::hashing::HashSet;
 use engine_model::object::{DeposedKey, Object};
 use engine_model::plan::changes::{Action, ResourceInstanceChange};
 use engine_model::plan::reads::LookedAt;
 use engine_model::plan::{Plan, Seen};
 use engine_model::saved_plan::configurable_attributes;
-use engine_model::unset::Arguments;
+use engine_model::unset::{Arguments, is_computed_change};
 use engine_model::value_paths::changed_paths;
 use engine_model::verdict::{RejectCode, Stage, Verdict};
 use engine_plan::planner::ignored_paths;
@@ -84,12 +85,14 @@ impl ApplyWalk {
         let resource = address.config();
         let (deposed, mut ignored) = match (intent, self.change(address)) {
             // Deleting one object can delete others, and the plan wants this one gone anyway.
-            (Intent::Delete(_), _) if now.is_none() => return false,
-            (Intent::Delete(deposed), _) => (deposed, filled_by_others(&schema.block)),
+            (Intent::Delete(deposed), _) => match now {
+                None => return false,
+                Some(now) => (deposed, filled_by_others(&schema.block, planned, now)),
+            },
             (Intent::Update(config), change) => {
-                let paths = change
-                    .zip(now)
-                    .map(|(change, now)| not_determined(change, config, planned, now));
+                let paths = change.zip(now).map(|(change, now)| {
+                    not_determined(&schema.block, change, config, planned, now)
+                });
                 (None, paths.unwrap_or_default())
             }
         };
@@ -128,31 +131,31 @@ impl ApplyWalk {
     }
 }
 
-/// The arguments that another resource may manage: computed attributes and all nested blocks, since
-/// the schema does not say which blocks are computed.
-fn filled_by_others(block: &Block) -> Vec<Path> {
-    block
-        .attributes
-        .iter()
-        .filter(|(_, attribute)| attribute.computed)
-        .map(|(name, _)| name)
-        .chain(block.blocks.keys())
-        .map(|name| Path::attribute(&**name))
-        .collect()
+/// The arguments that another resource or a service may manage: computed attributes and all nested
+/// blocks, since the schema does not say which blocks are computed.
+fn filled_by_others(block: &Block, old: &Object, new: &Object) -> Vec<Path> {
+    let old = old.value.unmark_deep();
+    let new = new.value.unmark_deep();
+    let mut paths = changed_paths(None, &old, &new);
+    paths.retain(|path| is_computed_change(block, &Arguments::default(), path, &old, &new));
+    // A sensitive attribute is compared whole, so a path into it would not cover it.
+    let computed = block.attributes.iter().filter(|(_, attribute)| attribute.computed);
+    let names = computed.map(|(name, _)| name).chain(block.blocks.keys());
+    paths.extend(names.map(|name| Path::attribute(&**name)));
+    paths
 }
 
 /// The changed paths that the configuration leaves to others, and the arguments that it takes from
 /// the results of this apply.
 fn not_determined(
+    schema: &Block,
     change: &ResourceInstanceChange,
     config: &Value,
     old: &Object,
     new: &Object,
 ) -> Vec<Path> {
     let ty = &change.address.resource.ty;
-    let arguments = Arguments::from_config(ty, config);
-    let mut paths = changed_paths(None, &old.value.unmark_deep(), &new.value.unmark_deep());
-    paths.retain(|path| arguments.at(ty, &path.0).is_left_to_others());
+    let mut paths = changed_unset_paths(ty, schema, config, &old.value, &new.value);
     let unknown =
         change.after.as_map().into_iter().flatten().filter(|(_, value)| !value.is_wholly_known());
     paths.extend(unknown.map(|(name, _)| Path::attribute(&**name)));

@@ -42,8 +42,7 @@ pub trait DriftLog: Send + Sync {
         records: &State,
     ) -> Result<(), RecordError>;
 
-    /// These changes, which were reported as [changed during calls](Self::changed_during_calls),
-    /// are not written to the records.
+    /// These changes are the apply's own work, and are not written to the records.
     async fn left_unrecorded(&self, changes: &[ObjectChange]) -> Result<(), RecordError>;
 }
 

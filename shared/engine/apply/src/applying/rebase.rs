@@ -49,25 +49,48 @@ impl<'a> Rebase<'a> {
                 Some((path, untouched))
             })
             .collect();
-        Rebase { schema, change, fresh, ignored, unset }.if_needed()
+        Rebase { schema, change, fresh, ignored, unset }.with_matching_entity_tag().if_needed()
+    }
+
+    /// If an argument keeps an outdated value, so do the computed-only attributes. A new entity tag
+    /// beside an old value would hide the difference from a provider with conditional reads.
+    fn with_matching_entity_tag(mut self) -> Self {
+        if self.keeps_outdated_argument() {
+            let old = self.arguments_of(&self.change.before);
+            let new = self.arguments_of(&self.fresh.value);
+            self.unset.retain(|(path, _)| path.get(&old) != path.get(&new));
+        }
+        self
     }
 
     /// If only computed-only attributes have changed, the plan's are used: a provider may rely on a
     /// revision or an entity tag to detect a concurrent change.
     fn if_needed(self) -> Option<Self> {
-        let [old, new] = [&self.change.before, &self.prior().value]
-            .map(|value| configurable_attributes(self.schema, &value.unmark_deep()));
+        let old = self.arguments_of(&self.change.before);
+        let new = self.arguments_of(&self.prior_value());
         (old != new).then_some(self)
     }
 
-    /// The object that the update starts from. Other differences, such as accepted drift, keep
-    /// their planned values.
-    pub(super) fn prior(&self) -> Object {
+    fn arguments_of(&self, object: &Value) -> Value {
+        configurable_attributes(self.schema, &object.unmark_deep())
+    }
+
+    fn keeps_outdated_argument(&self) -> bool {
+        self.arguments_of(&self.prior_value()) != self.arguments_of(&self.fresh.value)
+    }
+
+    /// The object that the update starts from. `seen` is the one that the plan read.
+    pub(super) fn prior(&self, seen: &Object) -> Object {
+        // Private data may hold an entity tag too.
+        let object = if self.keeps_outdated_argument() { seen } else { self.fresh };
+        Object { value: self.prior_value(), ..object.clone() }
+    }
+
+    /// Other differences, such as accepted drift, keep their planned values.
+    fn prior_value(&self) -> Value {
         let fresh = &self.fresh.value;
         let value = ignore_changes(fresh, &self.change.before, &self.ignored);
-        let value =
-            self.unset.iter().fold(value, |value, (path, _)| restore_path(&value, fresh, path));
-        Object { value, ..self.fresh.clone() }
+        self.unset.iter().fold(value, |value, (path, _)| restore_path(&value, fresh, path))
     }
 
     /// The saved update's planned values, changed to those that the provider may plan from
@@ -110,6 +133,6 @@ impl<'a> Rebase<'a> {
         if self.unset.len() == count {
             self.unset.clear();
         }
-        self.if_needed()
+        self.with_matching_entity_tag().if_needed()
     }
 }

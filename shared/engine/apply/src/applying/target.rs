@@ -215,8 +215,8 @@ impl Target {
         };
         let mut rebase =
             fresh.and_then(|fresh| Rebase::new(schema, change, config, &ignored, fresh));
-        while let Some(tried) = rebase {
-            let plan = self.plan_from(Some(&tried.prior()), config, &ignored).await?;
+        while let Some((tried, seen)) = rebase.zip(seen) {
+            let plan = self.plan_from(Some(&tried.prior(seen)), config, &ignored).await?;
             match inconsistencies(schema, &tried.expected(&plan.planned), &plan).first() {
                 None => return Some(plan),
                 Some(_) if tried.can_narrow() => rebase = tried.narrowed(&plan.planned),

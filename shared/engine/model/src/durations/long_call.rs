@@ -169,7 +169,7 @@ pub fn advice_for_unknown_types(calls: &[LongCall], file: &str) -> Option<String
     }
     let types: BTreeSet<&str> = calls.iter().map(|call| call.ty.as_str()).collect();
     let mut advice = format!(
-        "A type without a known duration counts as an hour. If you know that its calls take a minute at most, add its line under [durations] in {file}:"
+        "A type without a known duration counts as an hour. If you know that all its calls and provisioners take a minute at most, add its line under [durations] in {file}:"
     );
     advice.extend(types.iter().map(|ty| format!("\n  {ty} = \"1m\"")));
     Some(advice)

@@ -39,6 +39,8 @@ pub struct ProviderFacts {
     pub(crate) waits: Vec<Wait>,
     pub(crate) parents: Parents,
     pub(super) set_by_service: Option<Vec<ServiceValues>>,
+    /// Whether every create returns the object as a read would.
+    pub(super) creates_read_back: bool,
     /// Attributes of which the configuration sets one, and the provider copies it to the others.
     pub(super) alternatives: BTreeMap<String, Vec<PathPattern>>,
     pub lookups: Vec<LookupRule>,

@@ -16,4 +16,6 @@ pub use file::{ComputedFields, ProviderFacts, computed_fields, parts};
 pub use lookups::{DataSourceLookup, LookupMethod, LookupRule, Placeholder};
 pub use parts::{Child, Form, Manages, Part, ServiceDefault};
 pub use patterns::argument_at;
-pub use service_values::{is_always_set_by_service, is_set_by_service, lists_service_values};
+pub use service_values::{
+    is_always_set_by_service, is_set_by_service, lists_service_values, needs_read_after_create,
+};

@@ -22,6 +22,11 @@ pub fn lists_service_values(ty: &str) -> bool {
     ProviderFacts::for_type(ty).set_by_service.is_some()
 }
 
+/// Whether a create may leave values empty that a drift check would later take for outside changes.
+pub fn needs_read_after_create(ty: &str) -> bool {
+    lists_service_values(ty) && !ProviderFacts::for_type(ty).creates_read_back
+}
+
 /// Whether a value that the configuration does not set is the service's to change.
 pub fn is_set_by_service(ty: &str, path: &[PathStep]) -> bool {
     let mut alternatives = ProviderFacts::for_type(ty).alternatives.get(ty).into_iter().flatten();

@@ -7,13 +7,14 @@ use crate::plan::ImportKey;
 use crate::plan::actions::ActionInvocation;
 use crate::plan::changes::{Action, ResourceInstanceChange};
 use crate::saved_plan::input_digest::Parts;
+use crate::shape::Shape;
 use crate::stack::deep;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::Arc;
 use values::address::ResourceInstance;
 use values::msgpack::{from_msgpack, to_msgpack};
-use values::schema::{Attribute, AttributeType, Block, NestedBlock, Nesting};
+use values::schema::Block;
 use values::{Kind, Path, PathStep, Type, Value};
 
 /// The changes of one plan.
@@ -157,64 +158,6 @@ pub fn configurable_attributes(block: &Block, object: &Value) -> Value {
 
 fn whole(value: &Value) -> Value {
     project(Shape::Configurable, value, None, &[])
-}
-
-/// The attributes and nested blocks of a block or of a nested attribute.
-#[derive(Clone, Copy)]
-struct Members<'a> {
-    attributes: &'a BTreeMap<Arc<str>, Attribute>,
-    blocks: Option<&'a BTreeMap<Arc<str>, NestedBlock>>,
-}
-
-/// The part of the schema that applies to a value.
-#[derive(Clone, Copy)]
-enum Shape<'a> {
-    Object(Members<'a>),
-    Collection(Members<'a>),
-    Configurable,
-    ComputedOnly,
-}
-
-impl<'a> Shape<'a> {
-    fn from_block(block: &'a Block) -> Shape<'a> {
-        Shape::nested(&block.attributes, Some(&block.blocks), Nesting::Single)
-    }
-
-    fn nested(
-        attributes: &'a BTreeMap<Arc<str>, Attribute>,
-        blocks: Option<&'a BTreeMap<Arc<str>, NestedBlock>>,
-        nesting: Nesting,
-    ) -> Shape<'a> {
-        let members = Members { attributes, blocks };
-        match nesting {
-            Nesting::Single | Nesting::Group => Shape::Object(members),
-            Nesting::List | Nesting::Set | Nesting::Map => Shape::Collection(members),
-        }
-    }
-
-    fn element(self) -> Shape<'a> {
-        match self {
-            Shape::Collection(members) => Shape::Object(members),
-            other => other,
-        }
-    }
-
-    fn member(self, name: &str) -> Shape<'a> {
-        let Shape::Object(Members { attributes, blocks }) = self else { return self.element() };
-        if let Some(NestedBlock { block, nesting, .. }) = blocks.and_then(|blocks| blocks.get(name))
-        {
-            return Shape::nested(&block.attributes, Some(&block.blocks), *nesting);
-        }
-        match attributes.get(name) {
-            Some(Attribute { computed: true, optional: false, required: false, .. }) => {
-                Shape::ComputedOnly
-            }
-            Some(Attribute { ty: AttributeType::Nested(nested), .. }) => {
-                Shape::nested(&nested.attributes, None, nested.nesting)
-            }
-            _ => Shape::Configurable,
-        }
-    }
 }
 
 /// A value without its types, without the `ignored` paths, and without the computed-only parts that

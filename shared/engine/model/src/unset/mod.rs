@@ -4,9 +4,15 @@
 //! An argument is unset if it is absent, null or empty. Many providers do not distinguish these,
 //! and a provider that enforces an empty value shows that in its plan.
 
+mod computed;
 mod paths;
 
-use crate::provider_facts::{computed_fields, is_always_set_by_service, is_set_by_service};
+pub use computed::is_computed_change;
+
+use crate::provider_facts::{
+    computed_fields, is_always_set_by_service, is_set_by_service, lists_service_values,
+};
+use language::evaluate::constant;
 use language::syntax::ast::Body;
 use paths::{PathSet, field_steps};
 use serde::{Deserialize, Serialize};
@@ -62,11 +68,12 @@ impl Arguments {
     }
 
     /// The arguments of a `recorded` object that is deleted. A deletion evaluates none, so one
-    /// counts as set if the resource's `body` still exists and names it.
+    /// counts as set if the resource's `body` still exists and names it. Without facts about the
+    /// provider it must also be a constant, because modules often pass null.
     pub fn for_deleted(ty: &str, body: Option<&Body>, recorded: &Value) -> Arguments {
         let mut arguments = Arguments { is_deleted: true, ..Arguments::default() };
         if let Some(body) = body {
-            arguments.add_body(&Path::root(), body, recorded);
+            arguments.add_body(ty, &Path::root(), body, recorded);
         }
         arguments.add_manifest(ty, recorded);
         arguments
@@ -135,7 +142,7 @@ impl Arguments {
             let is_object = |value: &Value| matches!(value.kind(), Kind::Object(_));
             let has_members = match value.kind() {
                 Kind::Object(_) => true,
-                _ if is_empty(&value) || value.as_str() == Some("") => continue,
+                _ if is_blank(&value) => continue,
                 Kind::Map(_, members) => members.values().any(is_object),
                 _ => value.as_slice().unwrap_or_default().iter().any(is_object),
             };
@@ -155,30 +162,42 @@ impl Arguments {
         }
     }
 
-    fn add_body(&mut self, path: &Path, body: &Body, recorded: &Value) {
+    fn add_body(&mut self, ty: &str, path: &Path, body: &Body, recorded: &Value) {
         self.blocks.insert(&path.0);
         for (name, value) in recorded.as_map().into_iter().flatten() {
             let path = path.child(PathStep::Attribute(name.clone()));
+            if let Some(attribute) = body.attribute(name) {
+                let (configured, diagnostics) = constant(&attribute.expression);
+                if lists_service_values(ty) {
+                    self.set.insert(&path.0);
+                } else if !diagnostics.has_errors() {
+                    self.add_value(path, &configured);
+                }
+                continue;
+            }
             let mut dynamic = body.blocks.iter().filter(|block| &*block.type_name == "dynamic");
-            if body.attribute(name).is_some()
-                || dynamic.any(|block| block.labels.iter().any(|label| label.text == *name))
-            {
-                self.set.insert(&path.0);
+            if dynamic.any(|block| block.labels.iter().any(|label| label.text == *name)) {
+                self.add_unevaluated_blocks(ty, &path);
                 continue;
             }
             for (index, block) in
                 body.blocks.iter().filter(|block| block.type_name == *name).enumerate()
             {
                 match value.kind() {
-                    Kind::Object(_) => self.add_body(&path, &block.body, value),
+                    Kind::Object(_) => self.add_body(ty, &path, &block.body, value),
                     Kind::List(_, items) if index < items.len() => {
                         let path = path.child(PathStep::Index(index));
-                        self.add_body(&path, &block.body, &items[index]);
+                        self.add_body(ty, &path, &block.body, &items[index]);
                     }
-                    _ => self.set.insert(&path.0),
+                    _ => self.add_unevaluated_blocks(ty, &path),
                 }
             }
         }
+    }
+
+    fn add_unevaluated_blocks(&mut self, ty: &str, path: &Path) {
+        let paths = if lists_service_values(ty) { &mut self.set } else { &mut self.blocks };
+        paths.insert(&path.0);
     }
 
     /// A `kubernetes_manifest` is configured in one attribute, and read into another.
@@ -204,4 +223,9 @@ pub fn is_empty(value: &Value) -> bool {
     value.is_null()
         || value.as_slice().is_some_and(<[Value]>::is_empty)
         || value.as_map().is_some_and(|members| members.is_empty())
+}
+
+/// Whether a value is [empty](is_empty) or the empty string.
+pub fn is_blank(value: &Value) -> bool {
+    is_empty(value) || value.as_str() == Some("")
 }

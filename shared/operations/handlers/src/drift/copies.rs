@@ -12,10 +12,10 @@ use std::collections::BTreeSet;
 use values::{Marks, Path, Value};
 
 /// Marks a parent's attribute as sensitive if it repeats the content of separate resources (as a
-/// role's `inline_policy` does), and any resource of their type has a sensitive value in this plan.
-/// Also marks secret manifests.
+/// role's `inline_policy` does), and any resource of their type has a sensitive value in this plan
+/// or in its record. Also marks secret manifests.
 pub fn mark_copies_of_secrets(plan: &mut Plan) {
-    let secret: BTreeSet<_> = plan
+    let mut secret: BTreeSet<_> = plan
         .changes
         .resources
         .iter()
@@ -25,6 +25,12 @@ pub fn mark_copies_of_secrets(plan: &mut Plan) {
         })
         .map(|change| change.address.resource.ty.clone())
         .collect();
+    // A targeted or incomplete plan has no change for some instances.
+    for (address, instance) in &plan.prior.instances {
+        if instance.current.as_ref().is_some_and(|object| !object.sensitive_paths.is_empty()) {
+            secret.insert(address.resource.ty.clone());
+        }
+    }
     for change in plan.changes.resources.iter_mut().chain(&mut plan.drift) {
         mark_secret_manifest(change);
         let parts = parts_of(&change.address.resource.ty);

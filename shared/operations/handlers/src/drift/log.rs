@@ -3,6 +3,7 @@
 use super::acceptance::Accepted;
 use super::configured::Configured;
 use super::own::OwnExplanations;
+use super::parts::managed_parts_of;
 use super::snapshot::{Addition, Snapshot};
 use super::unaccepted::{add_accepted, add_unaccepted, by_instance};
 use super::watched::Watched;
@@ -234,6 +235,18 @@ impl EstateDriftLog {
         (ObjectAdditions { address, old, additions }, new)
     }
 
+    /// The rules and attachments that a change has removed, as the additions that would undo it.
+    fn removed_entries<'a>(&self, change: &'a ObjectChange) -> ObjectAdditions<'a> {
+        let (before, after) = snapshots(change);
+        let watched = self.watched(&change.address);
+        let additions = managed_parts_of(before.ty)
+            .flat_map(|part| before.additions(&after, &part.attribute.as_str().into()))
+            .filter(|addition| watched.is_unset(&addition.path))
+            .map(|addition| Addition { replaced: BTreeSet::new(), ..addition })
+            .collect();
+        ObjectAdditions { address: &change.address, old: after, additions }
+    }
+
     /// The additions that no resource of this estate accounts for.
     fn unexplained<'a>(
         &self,
@@ -364,6 +377,9 @@ impl DriftLog for EstateDriftLog {
                 object_additions
             })
             .collect();
-        self.list(&objects, add_accepted).await
+        self.list(&objects, add_accepted).await?;
+        // The record still has these entries, so a check would not notice if they came back.
+        let removed: Vec<_> = changes.iter().map(|change| self.removed_entries(change)).collect();
+        self.list(&removed, add_unaccepted).await
     }
 }

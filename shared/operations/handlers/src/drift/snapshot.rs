@@ -3,8 +3,9 @@
 
 use super::entries::{Entries, content, digest};
 use super::parts::{Part, parts_of};
-use engine_model::provider_facts::{computed_fields, lists_service_values};
+use engine_model::provider_facts::computed_fields;
 use engine_model::saved_plan::configurable_attributes;
+use engine_model::unset::is_blank;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use values::schema::{AttributeType, Block, Nesting};
@@ -65,19 +66,24 @@ impl<'a> Snapshot<'a> {
         }
     }
 
-    /// The values of each argument in a set of blocks, except null.
-    fn arguments_in(&self, set: &Path) -> BTreeMap<Path, Vec<Value>> {
+    /// The contents of each argument in a set of blocks.
+    fn arguments_in(&self, set: &Path) -> BTreeMap<Path, Vec<String>> {
         let mut by_path = BTreeMap::<_, Vec<_>>::new();
         let mut open =
             Vec::from_iter(set.get(&self.configurable).map(|value| (set.clone(), value)));
         while let Some((path, value)) = open.pop() {
             if let Some(elements) = value.as_slice() {
-                by_path.entry(path.clone()).or_default();
+                // An empty element has no argument that would show it.
+                let empty = elements.iter().map(content).filter(String::is_empty);
+                by_path.entry(path.clone()).or_default().extend(empty);
                 open.extend(elements.iter().map(|element| (path.clone(), element.clone())));
             } else if matches!(value.kind(), Kind::Object(_)) {
                 value.for_each_child(|step, child| open.push((path.child(step), child.clone())));
             } else if !value.is_null() {
-                by_path.entry(path).or_default().push(value);
+                by_path
+                    .entry(path)
+                    .or_default()
+                    .extend(has_content(&value).then(|| content(&value)));
             }
         }
         by_path
@@ -88,33 +94,44 @@ impl<'a> Snapshot<'a> {
         parts_of(self.ty).find(|part| attribute_of(path) == Some(part.attribute.as_str()))
     }
 
-    /// The digest of the value at a path, or those of its elements. Empty values have none.
+    /// The digest of the value at a path, or those of its elements. An empty argument has none,
+    /// but an empty element has one: `ingress: [{}]` admits all traffic.
     pub(super) fn digests(&self, path: &Path) -> BTreeSet<String> {
         if let Some(part) = self.part(path) {
             return part.entries(&self.value).into_iter().map(|entry| entry.digest).collect();
         }
-        let content_of = |value: &Value| {
-            Some(content(value)).filter(|text| !text.is_empty() || value.as_bool().is_some())
-        };
         let holder = self.holder(path);
+        let is_in_set = holder != *path;
+        let contents = if is_in_set {
+            self.arguments_in(&holder).remove(path).unwrap_or_default()
+        } else {
+            self.contents_at(path)
+        };
+        // Equal values are numbered, so that one more of them is a change. Stored digests have no
+        // number for the first one, except in a set.
         let name = path.to_string();
-        if holder != *path {
-            // Equal values are numbered, so that a block that takes another's value is a change.
-            let mut counts = BTreeMap::<String, usize>::new();
-            let values = self.arguments_in(&holder).remove(path).unwrap_or_default();
-            return values
-                .iter()
-                .filter_map(content_of)
-                .map(|content| {
-                    let count = counts.entry(content.clone()).or_default();
-                    *count += 1;
-                    digest(&[&name, &content, &count.to_string()])
-                })
-                .collect();
+        let mut counts = BTreeMap::<&str, usize>::new();
+        let mut digests = BTreeSet::new();
+        for content in &contents {
+            let count = counts.entry(content).or_default();
+            *count += 1;
+            if is_in_set || *count > 1 {
+                digests.insert(digest(&[&name, content, &count.to_string()]));
+            } else {
+                digests.insert(digest(&[&name, content]));
+            }
         }
-        let Some(value) = path.get(&self.configurable) else { return BTreeSet::new() };
-        let values = value.as_slice().unwrap_or(std::slice::from_ref(&value));
-        values.iter().filter_map(content_of).map(|content| digest(&[&name, &content])).collect()
+        digests
+    }
+
+    fn contents_at(&self, path: &Path) -> Vec<String> {
+        let Some(value) = path.get(&self.configurable) else { return Vec::new() };
+        let is_map_entry = matches!(path.0.last(), Some(PathStep::Key(_)));
+        match value.as_slice() {
+            Some(elements) if !elements.is_empty() => elements.iter().map(content).collect(),
+            _ if is_map_entry || has_content(&value) => vec![content(&value)],
+            _ => Vec::new(),
+        }
     }
 
     /// The values of an attribute that `old` lacks.
@@ -163,12 +180,20 @@ impl<'a> Snapshot<'a> {
         for path in whole_paths {
             // If a set has as many blocks as before, they were probably edited.
             let sizes = old.size_of_set(&path).zip(self.size_of_set(&path));
-            if lists_service_values(self.ty) && sizes.is_some_and(|(old, new)| old == new) {
+            if sizes.is_some_and(|(old, new)| old == new) {
                 paths.extend(old.arguments_in(&path).into_keys());
             }
             paths.insert(path);
         }
         paths
+    }
+}
+
+/// Whether a value is not blank, or is an object with such a member at any depth.
+fn has_content(value: &Value) -> bool {
+    match value.kind() {
+        Kind::Object(members) => members.values().any(has_content),
+        _ => !is_blank(value),
     }
 }
 

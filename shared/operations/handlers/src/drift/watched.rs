@@ -36,23 +36,18 @@ impl<'a> Watched<'a> {
         Watched { ty, arguments, planned: planned.collect(), stored }
     }
 
-    /// The part of a path that decides. If the values that a provider's services set are unknown,
-    /// any nested value may be one, so only whole attributes are watched.
-    fn deciding<'p>(&self, path: &'p Path) -> &'p [PathStep] {
-        if lists_service_values(self.ty) { &path.0 } else { path.0.get(..1).unwrap_or_default() }
-    }
-
-    fn setting(&self, path: &Path) -> Setting {
-        self.arguments.at(self.ty, self.deciding(path))
+    /// `None` if nothing is watched, because the values that the service sets are unknown.
+    fn setting(&self, path: &Path) -> Option<Setting> {
+        lists_service_values(self.ty).then(|| self.arguments.at(self.ty, &path.0))
     }
 
     fn is_planned(&self, path: &Path) -> bool {
-        overlaps(&self.planned, &Path(self.deciding(path).to_vec()))
+        overlaps(&self.planned, path)
     }
 
     /// Whether neither the configuration nor a service decides the value.
     pub(super) fn is_unset(&self, path: &Path) -> bool {
-        self.setting(path) == Setting::Unset
+        self.setting(path) == Some(Setting::Unset)
     }
 
     /// Whether a change needs attention although the plan would leave it.
@@ -64,9 +59,11 @@ impl<'a> Watched<'a> {
     /// because it remains if the call fails.
     pub(super) fn is_listed(&self, path: &Path) -> bool {
         match self.setting(path) {
-            Setting::Unset => true,
-            Setting::ByService => false,
-            Setting::Configured | Setting::Partial | Setting::Ignored => self.is_planned(path),
+            Some(Setting::Unset) => true,
+            Some(Setting::ByService) | None => false,
+            Some(Setting::Configured | Setting::Partial | Setting::Ignored) => {
+                self.is_planned(path)
+            }
         }
     }
 

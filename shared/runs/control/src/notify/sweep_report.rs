@@ -79,12 +79,13 @@ impl SweepReport {
     /// A one-line summary.
     pub fn line(&self) -> String {
         if let Some(estate) = &self.checked_estate {
-            if self.not_checked > 0 {
-                return format!("Drift: {estate} could not be checked");
-            }
             let new = self.new_findings;
             let resolved = self.resolved_findings;
-            return format!("Drift findings in {estate}: {new} new, {resolved} resolved");
+            if self.not_checked > 0 && new + resolved == 0 {
+                return format!("Drift: {estate} could not be checked");
+            }
+            let note = if self.not_checked > 0 { " (incomplete check)" } else { "" };
+            return format!("Drift findings in {estate}: {new} new, {resolved} resolved{note}");
         }
         let total = self.estates;
         let drifted = self.drifted;

@@ -27,6 +27,9 @@ pub struct Check {
     pub findings: Vec<Finding>,
     /// The addresses that the check has covered. `None` for all.
     pub scope: Option<BTreeSet<String>>,
+    /// Whether errors have kept it from covering all that it was asked to.
+    #[serde(default)]
+    pub is_incomplete: bool,
     /// Whether a run was about to apply the branch. That run reports the unapplied changes, so the
     /// check adds and announces no pending finding. Only `report` sets this.
     #[serde(skip)]
@@ -38,7 +41,7 @@ impl Check {
     pub fn new(at: i64, mut findings: Vec<Finding>, scope: Option<BTreeSet<String>>) -> Check {
         findings.truncate(MAX_FINDINGS);
         limit_rows(&mut findings, ROWS_ROOM);
-        Check { at, began: None, findings, scope, overlaps_run: false }
+        Check { at, began: None, findings, scope, is_incomplete: false, overlaps_run: false }
     }
 
     pub(crate) fn began(&self) -> i64 {
@@ -266,14 +269,17 @@ impl FindingsRecord {
     }
 
     /// Chooses the new findings of a check that are reverted automatically.
-    pub fn choose_revert(&mut self, check: &RunId, now: i64) {
-        let Some(recent) = self.recent.iter().find(|recent| recent.run == *check) else { return };
+    /// An incomplete check may have failed on `prevent_destroy`, which would fail the whole revert,
+    /// so it chooses no replacement.
+    pub fn choose_revert(&mut self, run: &RunId, check: &Check, now: i64) {
+        let Some(recent) = self.recent.iter().find(|recent| recent.run == *run) else { return };
         let new = self
             .entries
             .iter_mut()
             .map(|entry| &mut entry.finding)
-            .filter(|finding| recent.new.contains(&finding.id) && finding.needs_attention());
-        self.reverts.choose(check, new, now);
+            .filter(|finding| recent.new.contains(&finding.id) && finding.needs_attention())
+            .filter(|finding| !(check.is_incomplete && finding.action.is_replace()));
+        self.reverts.choose(run, new, now);
     }
 
     pub(super) fn transitions(&self, run: &RunId) -> Transitions {

@@ -35,7 +35,9 @@ impl Calls {
                 Some(scope) => marks.pacing.count_reads(&run.run, scope.len()),
                 None => marks.whole_checks.add_check(time),
             }
-            marks.recover(check.at);
+            if !check.is_incomplete {
+                marks.recover(check.at);
+            }
         };
         let marks = states.change_document(&keys::event_marks(&run.estate)?, note).await?;
         Ok(Calls(marks.unwrap_or_default()))

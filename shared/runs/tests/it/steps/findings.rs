@@ -8,7 +8,7 @@ mod waiting;
 
 use super::origin::without_approvals;
 use super::{PLUMB, Scene, success};
-use run_model::reference::{Mode, Outcome};
+use run_model::reference::{Answer, Mode, Outcome};
 use run_model::status::Status;
 use views::findings::{Finding, FindingKind};
 
@@ -56,4 +56,43 @@ async fn changes_on_the_branch_are_pending_until_they_are_applied() {
     for (first, other) in findings.iter().zip(&others) {
         assert!(first.id == other.id && first.fingerprint != other.fingerprint, "{other:?}");
     }
+}
+
+#[tokio::test]
+async fn an_incomplete_check_closes_only_what_it_has_checked() {
+    let main = |inputs: [&str; 3], is_broken: bool| {
+        let [added, resolved, unchecked] = inputs;
+        format!(
+            r#"
+resource "terraform_data" "added" {{ input = "{added}" }}
+resource "terraform_data" "resolved" {{ input = "{resolved}" }}
+resource "terraform_data" "unchecked" {{
+  input      = "{unchecked}"
+  depends_on = [data.terraform_remote_state.missing]
+}}
+data "terraform_remote_state" "missing" {{
+  count   = {is_broken} ? 1 : 0
+  backend = "local"
+  config  = {{ path = "main.tf" }}
+}}
+"#
+        )
+    };
+    let scene = without_approvals();
+    let files = [("plumb.toml", PLUMB), ("network/main.tf", &main(["old"; 3], false))];
+    let run = success(scene.fetch(&scene.begin("r1", Mode::Deploy).await, &files).await);
+    let run = success(scene.apply(&success(scene.plan(&run).await)).await);
+    scene.report(&run, Outcome::Applied, None).await;
+    check(&scene, "r2", &main(["old", "new", "new"], false)).await;
+
+    let files = [("plumb.toml", PLUMB), ("network/main.tf", &main(["new", "old", "old"], true))];
+    let run = success(scene.fetch(&scene.begin("r3", Mode::Drift).await, &files).await);
+    let Answer::Failed { run, code } = scene.plan(&run).await else { panic!("the check passed") };
+    let report = scene.report(&run, Outcome::Failed, Some(&code)).await;
+    assert_eq!(report.code.as_deref(), Some("plan"));
+    assert!(format!("{report:?}").contains("Not checked: terraform_data.unchecked."), "{report:?}");
+    let states = scene.environment.run_states().await.unwrap();
+    let findings = states.findings(&run.estate).await.unwrap();
+    let addresses = Vec::from_iter(findings.iter().map(|finding| &finding.address));
+    assert_eq!(addresses, ["terraform_data.added", "terraform_data.unchecked"]);
 }

@@ -9,6 +9,7 @@ use backends::RunError;
 use engine_model::plan::PlanMode;
 use engine_model::saved_plan::SavedPlan;
 use engine_model::verdict::{Outcome, Verdict};
+use handlers::drift::Coverage;
 use handlers::policy::PolicyGate;
 use modules::bundle::BundleFiles;
 use run_model::codes::TOO_LONG;
@@ -41,6 +42,14 @@ pub(super) async fn conclude(
         output = planned_outputs::describe(step, &overlay.upstream, &saved.plan, bundle, output);
     }
     if diagnostics.has_errors() {
+        if purpose == Purpose::Check
+            && let Some(coverage) = Coverage::from_failed_plan(&saved.plan)
+        {
+            let context = &prepared.context;
+            let check =
+                drift_check::conclude(step, deployment, context, &saved, Some(coverage), output);
+            return Box::pin(check).await;
+        }
         // The errors matter more than an incomplete plan that cannot be encoded.
         let output = show(step, &saved, output.clone()).await.unwrap_or(output);
         return step.failed("plan", output).await;
@@ -99,7 +108,7 @@ pub(super) async fn conclude(
         ),
         (None, Purpose::Check) => {
             let context = &prepared.context;
-            let check = drift_check::conclude(step, deployment, context, &saved, output);
+            let check = drift_check::conclude(step, deployment, context, &saved, None, output);
             return Box::pin(check).await;
         }
         _ if is_stored => return store(step, deployment, saved, changes, written, output).await,

@@ -8,8 +8,8 @@ const APPLY: [&str; 2] = ["apply", "-auto-approve"];
 
 fn server(arguments: &str) -> String {
     format!(
-        "resource \"test_thing\" \"server\" {{\nname = \"server\"\n{arguments}\n}}\n\
-         output \"zone\" {{ value = test_thing.server.zone }}\n"
+        "resource \"vault_thing\" \"server\" {{\nprovider = test\nname = \"server\"\n{arguments}\n}}\n\
+         output \"zone\" {{ value = vault_thing.server.zone }}\n"
     )
 }
 
@@ -21,7 +21,7 @@ fn release(number: u32) -> String {
 fn children(count: usize) -> String {
     format!(
         "resource \"test_thing\" \"child\" {{\ncount = {count}\nname = \"child${{count.index}}\"\n\
-         tags = {{ parent = test_thing.server.id }}\n}}\n"
+         tags = {{ parent = vault_thing.server.id }}\n}}\n"
     )
 }
 
@@ -29,7 +29,7 @@ fn children(count: usize) -> String {
 const ATTACHMENT: &str = r#"
 resource "test_thing" "attachment" {
   name = "attachment"
-  tags = { parent = test_thing.server.id }
+  tags = { parent = vault_thing.server.id }
   provisioner "local-exec" {
     command = "sed -i s/zone-a/zone-b/ world/test_thing/${self.tags.parent}.json"
   }
@@ -46,7 +46,7 @@ fn apply(estate: &Estate, configuration: &str) {
 }
 
 fn applied(configuration: &str) -> Estate {
-    let estate = Estate::new("");
+    let estate = Estate::with_facts("");
     apply(&estate, configuration);
     estate
 }
@@ -80,14 +80,14 @@ fn a_finding_outlasts_every_apply_but_the_one_that_accepts_it() {
         assert_eq!(findings(&estate), ["changed zone"], "{configuration}");
     }
     estate.succeed(&["refresh"]);
-    estate.succeed(&["state", "mv", "test_thing.server", "test_thing.moved"]);
+    estate.succeed(&["state", "mv", "vault_thing.server", "vault_thing.moved"]);
     estate.configure(&server("").replace("server\" {", "moved\" {").replace(".server", ".moved"));
     estate.succeed(&APPLY);
     let text = estate.succeed(&["drift"]).stdout;
     assert!(text.contains("\"zone-a\" -> \"zone-z\""), "{text}");
 
     let output =
-        estate.succeed(&["apply", "-auto-approve", "-refresh-only", "-target=test_thing.moved"]);
+        estate.succeed(&["apply", "-auto-approve", "-refresh-only", "-target=vault_thing.moved"]);
     assert!(output.stdout.contains("\"zone-a\" -> \"zone-z\""), "{}", output.stdout);
     assert_eq!(findings(&estate), [""; 0]);
 }
@@ -134,7 +134,7 @@ fn a_change_after_the_plan_is_not_accepted_by_its_apply() {
     // An update of the object, a new child, and a deleted child.
     for next in [server("size = 2") + &children(1), server("") + &children(2), server("")] {
         let estate = settled.copy();
-        estate.configure(&next.replace("value = test_thing.server.zone", "value = 1"));
+        estate.configure(&next.replace("value = vault_thing.server.zone", "value = 1"));
         estate.succeed(&["plan", "-out=plan.bin"]);
         estate.drift("server", "zone", json!("zone-z"));
         estate.succeed(&["apply", "plan.bin"]);
@@ -171,7 +171,7 @@ fn side_effects_on_a_parent_are_recorded_with_its_outputs() {
     assert_eq!(findings(&estate), [""; 0]);
     assert_eq!(estate.succeed(&["output", "-raw", "zone"]).stdout, "zone-b");
     estate.succeed(&["destroy", "-auto-approve", "-target=test_thing.attachment"]);
-    estate.configure(&server("").replace("test_thing.server.zone", "\"zone-b\""));
+    estate.configure(&server("").replace("vault_thing.server.zone", "\"zone-b\""));
     assert_eq!(findings(&estate), [""; 0]);
     assert_eq!(estate.shown()[0]["values"]["zone"], "zone-c");
 }
@@ -179,7 +179,7 @@ fn side_effects_on_a_parent_are_recorded_with_its_outputs() {
 #[test]
 fn side_effects_reach_an_output_that_another_plan_has_changed() {
     let output_block =
-        "output \"both\" { value = [test_thing.server.zone, terraform_data.release.input] }\n";
+        "output \"both\" { value = [vault_thing.server.zone, terraform_data.release.input] }\n";
     let config_with = |number: u32| server("") + &release(number) + output_block;
     let estate = applied(&config_with(1));
     estate.configure(&(config_with(1) + ATTACHMENT));
@@ -191,7 +191,7 @@ fn side_effects_reach_an_output_that_another_plan_has_changed() {
 
 #[test]
 fn an_output_that_fails_with_a_side_effect_keeps_its_value() {
-    let output = "output \"rack\" { value = { zone-a = \"r1\" }[test_thing.server.zone] }\n";
+    let output = "output \"rack\" { value = { zone-a = \"r1\" }[vault_thing.server.zone] }\n";
     let estate = applied(&(server("") + ATTACHMENT + output));
     assert_eq!(estate.succeed(&["output", "-raw", "rack"]).stdout, "r1");
 }
@@ -217,5 +217,22 @@ fn a_parent_is_read_twice_however_many_children_change() {
         apply(&estate, &configuration);
         // The plan reads it once.
         assert_eq!(reads_of_server(&estate) - before, 1 + extra);
+    }
+}
+
+#[test]
+fn a_parent_with_an_outside_change_keeps_its_whole_record() {
+    let settled = applied(&server("size = 1"));
+    for (attribute, value) in [("size", json!(2)), ("token", json!("added"))] {
+        let estate = settled.copy();
+        estate.configure(&(server("size = 1") + ATTACHMENT));
+        estate.succeed(&["plan", "-out=plan.bin"]);
+        let before = estate.succeed(&["state", "show", "vault_thing.server"]).stdout;
+        estate.drift("server", attribute, value);
+        estate.succeed(&["apply", "plan.bin"]);
+        assert_eq!(estate.succeed(&["state", "show", "vault_thing.server"]).stdout, before);
+        assert_eq!(findings(&estate), [format!("changed {attribute}"), "unmanaged zone".into()]);
+        estate.succeed(&APPLY);
+        assert_eq!(findings(&estate), [""; 0]);
     }
 }

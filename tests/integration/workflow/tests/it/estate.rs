@@ -54,6 +54,7 @@ resource "test_thing" "second" {{
 
 pub(crate) struct Estate {
     directory: TempDir,
+    has_facts: bool,
 }
 
 /// The exit status and output of one run of `plumb`.
@@ -82,10 +83,16 @@ pub(crate) fn directory() -> TempDir {
 impl Estate {
     /// An estate that uses the test provider directly from the build directory.
     pub(crate) fn new(configuration: &str) -> Estate {
-        let estate = Estate { directory: directory() };
+        let estate = Estate { directory: directory(), has_facts: false };
         estate.take_provider_from(programs::provider().parent().unwrap());
         estate.configure(configuration);
         estate
+    }
+
+    /// Like [`Estate::new`], but the provider also offers its thing as `vault_thing`, a type whose
+    /// data file says what its service sets.
+    pub(crate) fn with_facts(configuration: &str) -> Estate {
+        Estate { has_facts: true, ..Estate::new(configuration) }
     }
 
     pub(crate) fn take_provider_from(&self, folder: &Path) {
@@ -113,7 +120,7 @@ impl Estate {
     pub(crate) fn copy(&self) -> Estate {
         let directory = directory();
         copy(self.path(), directory.path());
-        Estate { directory }
+        Estate { directory, has_facts: self.has_facts }
     }
 
     pub(crate) fn path(&self) -> &Path {
@@ -140,6 +147,7 @@ impl Estate {
             .env("PLUMB__TRANSACTIONS__SKEW", "0s")
             .env(FAST_THINGS.0, FAST_THINGS.1)
             .env("PLUMB__DURATIONS__TEST_ACT", "0s")
+            .envs(self.has_facts.then_some(("TEST_PROVIDER_KNOWN_THING", "1")))
             .env("TF_CLI_CONFIG_FILE", "cli.tfrc")
             .stdin(Stdio::null())
             .stdout(Stdio::piped())

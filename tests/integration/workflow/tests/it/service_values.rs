@@ -11,7 +11,10 @@ fn only_an_unset_value_that_a_service_sets_may_change_before_its_object_is_delet
     for (arguments, option, attribute, passes) in [
         ("", replace, "engine_version", true),
         ("", destroy, "engine_version", true),
-        ("", replace, "zone", false),
+        ("", replace, "zone", true),
+        ("zone = terraform.workspace == \"\" ? 1 : null", destroy, "zone", true),
+        ("zone = 1", destroy, "zone", false),
+        ("", replace, "token", false),
         ("engine_version = 1", replace, "engine_version", false),
         ("engine_version = 1", destroy, "engine_version", false),
     ] {

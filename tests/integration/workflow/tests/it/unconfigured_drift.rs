@@ -10,14 +10,16 @@ variable "zone" {
   default = null
 }
 
-resource "test_thing" "server" {
+resource "vault_thing" "server" {
+  provider = test
+
   name = "server"
   zone = var.zone
 }
 "#;
 
 fn applied(configuration: &str) -> Estate {
-    let estate = Estate::new(configuration);
+    let estate = Estate::with_facts(configuration);
     estate.succeed(&["apply", "-auto-approve"]);
     estate
 }
@@ -61,7 +63,7 @@ fn a_change_is_reported_once_until_it_is_accepted() {
         assert!(text.contains(part), "{text}");
     }
     assert!(!text.contains("not managed"), "{text}");
-    estate.succeed(&["apply", "-auto-approve", "-refresh-only", "-target=test_thing.server"]);
+    estate.succeed(&["apply", "-auto-approve", "-refresh-only", "-target=vault_thing.server"]);
     assert_eq!(findings(&estate, &[]), [] as [Value; 0]);
 }
 
@@ -90,4 +92,44 @@ fn a_record_that_only_has_the_same_strings_explains_nothing() {
     estate.succeed(&["apply", "-auto-approve"]);
     estate.drift("server", "zone", json!("zone-z"));
     assert_eq!(findings(&estate, &[]).len(), 1);
+}
+
+#[test]
+fn without_facts_a_computed_value_is_only_counted() {
+    let estate = applied(&SERVER.replace("vault_thing", "test_thing"));
+    estate.drift("server", "zone", json!("zone-z"));
+    let counted = estate.succeed(&["drift", "-detailed-exitcode"]).stdout;
+    assert!(counted.contains("need no attention: 1"), "{counted}");
+    let listed = estate.succeed(&["drift", "-all"]).stdout;
+    assert!(listed.contains("test_thing.server: zone"), "{listed}");
+}
+
+#[test]
+fn a_failed_read_leaves_the_other_findings() {
+    let others = r#"
+resource "test_thing" "unreadable" {
+  name    = "unreadable"
+  fail_on = "read"
+}
+
+resource "terraform_data" "dependent" {
+  input = test_thing.unreadable.id
+}
+"#;
+    let estate = applied(&format!("{SERVER}{others}"));
+    estate.drift("server", "zone", json!("zone-z"));
+    estate.drift("server", "size", json!(2));
+    let output = estate.run(&["drift", "-detailed-exitcode"]);
+    assert_eq!(output.status.code(), Some(1));
+    for part in [
+        "vault_thing.server: size",
+        "vault_thing.server: zone",
+        "This drift check is incomplete",
+        "Not checked: terraform_data.dependent, test_thing.unreadable.",
+    ] {
+        assert!(output.printed().contains(part), "{}", output.printed());
+    }
+    let report = estate.run(&["drift", "-json"]).json();
+    assert_eq!(report["estates"][0]["looks"][0]["outcome"], "not_checked");
+    assert_eq!(report["estates"][0]["findings"].as_array().unwrap().len(), 2);
 }

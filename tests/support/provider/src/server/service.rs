@@ -86,7 +86,7 @@ impl Service {
 
     fn resource_type(&self, name: &str) -> Result<&Type, Status> {
         match name {
-            thing::TYPE => Ok(&self.thing),
+            thing::TYPE | thing::KNOWN_TYPE => Ok(&self.thing),
             nested::TYPE => Ok(&self.nested),
             unruly::TYPE => Ok(&unruly::OBJECT),
             group::TYPE => Ok(&group::OBJECT),
@@ -132,13 +132,13 @@ impl Service {
         let world = self.world().map_err(|e| Failure::nothing(e.message()))?;
         let stop = self.stop();
         match (ty, action) {
-            (thing::TYPE, "create") => {
+            (thing::TYPE | thing::KNOWN_TYPE, "create") => {
                 thing::create(world, planned, token, object_type, &stop).await
             }
-            (thing::TYPE, "update") => {
+            (thing::TYPE | thing::KNOWN_TYPE, "update") => {
                 thing::update(world, prior, planned, object_type, &stop).await
             }
-            (thing::TYPE, _) => {
+            (thing::TYPE | thing::KNOWN_TYPE, _) => {
                 thing::delete(world, prior, &stop).await?;
                 Ok(Value::null(object_type.clone()))
             }
@@ -291,7 +291,7 @@ impl Provider for Service {
             tokio::time::sleep(std::time::Duration::from_millis(delay)).await;
         }
         let read = match &*request.type_name {
-            thing::TYPE => thing::read(self.world()?, &current, ty),
+            thing::TYPE | thing::KNOWN_TYPE => thing::read(self.world()?, &current, ty),
             group::TYPE => group::read(self.world()?, &current),
             other => {
                 let id = current.attribute("id");
@@ -334,7 +334,7 @@ impl Provider for Service {
         logged.call.module = module(&meta(request.provider_meta.as_ref())?);
         let (planned, replace) = match &*request.type_name {
             _ if proposed.is_null() => (proposed, Vec::new()),
-            thing::TYPE => {
+            thing::TYPE | thing::KNOWN_TYPE => {
                 let default_zone = self.default_zone.get().and_then(Option::as_deref);
                 thing::plan(&prior, &proposed, &config, default_zone)
             }

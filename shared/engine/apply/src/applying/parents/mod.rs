@@ -3,15 +3,20 @@
 //! A call can change objects other than its own: adding a rule changes its security group. An
 //! object that a changed resource names is its *parent*. It is read before the first call of its
 //! children and after the last, however many there are. Differences from the record in the first
-//! read are outside changes. Differences between the two reads are recorded as the apply's work.
-//! The same holds for an updated object, whose second read is the update's result.
+//! read are outside changes. Differences between the two reads are the apply's work. The same holds
+//! for an updated object, whose second read is the update's result.
+//!
+//! The second read is recorded whole or not at all. A mix could pair a new entity tag with an old
+//! value, and a provider with conditional reads would then never correct that value.
 
+mod comparison;
 mod index;
 
 use super::ApplyWalk;
 use super::drift_log::{DriftLog, ObjectChange, decode_record};
 use super::instance_records::stored;
 use super::resource::schema;
+use comparison::Reads;
 use engine_evaluate::evaluation::provider_meta::running_at;
 use engine_evaluate::objects::read::read_unobserved;
 use engine_evaluate::provider::diagnostics::CallFailure;
@@ -20,10 +25,8 @@ use engine_model::environment::stop::StopLevel;
 use engine_model::hashing::HashSet;
 use engine_model::object::Object;
 use engine_model::plan::changes::{Action, ResourceInstanceChange};
-use engine_model::provider_facts::parts;
+use engine_model::provider_facts::needs_read_after_create;
 use engine_model::saved_plan::configurable_attributes;
-use engine_model::unset::Setting;
-use engine_model::value_paths::{changed_paths, restore_path};
 use engine_transaction::recorder::RecordError;
 use engine_transaction::transaction::EstateRecorder;
 use futures::stream::{self, StreamExt};
@@ -33,10 +36,10 @@ use providers::TypedSchema;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use tokio::sync::OnceCell;
+use values::Value;
 use values::address::{ProviderConfigAddress, ResourceInstance, ResourceMode};
 use values::quote::shell_quoted;
 use values::remedy::PLUMB;
-use values::{Path, Value};
 
 /// The reads of parents in one walk.
 pub(crate) struct Parents {
@@ -54,7 +57,7 @@ struct State {
     /// Each object before the first call that may have changed it. `None` if that is unknown.
     before: BTreeMap<ResourceInstance, Arc<OnceCell<Option<Value>>>>,
     /// Each parent after the last call of its children.
-    after: BTreeMap<ResourceInstance, Value>,
+    after: BTreeMap<ResourceInstance, Object>,
     /// The children whose calls have ended since parents were last read.
     ended: Vec<Child>,
     /// The parents that were changed themselves after they had been read.
@@ -120,7 +123,10 @@ impl Parents {
             }
             // The child's permit covers the read. If this fails, all that the second read finds
             // counts as an outside change.
-            let _ = self.log_changes_before_call(walk, &parent, self.read(walk, &parent)).await;
+            let reading = async { Some(self.read(walk, &parent).await?.value) };
+            if let Err(error) = self.log_changes_before_call(walk, &parent, reading).await {
+                tracing::warn!(%parent, error = error.detail, "cannot list outside changes");
+            }
         }
         Some(child)
     }
@@ -128,6 +134,18 @@ impl Parents {
     /// Notes that a call has ended, whatever its result.
     pub(super) fn after_call(&self, child: Option<Child>) {
         self.state().ended.extend(child);
+    }
+
+    /// Reads a new object at once, and accepts the values that its create left empty. A later read
+    /// could not distinguish them from outside changes.
+    pub(super) async fn after_create(&self, walk: &ApplyWalk, address: &ResourceInstance) {
+        if !needs_read_after_create(&address.resource.ty) {
+            return;
+        }
+        let Some(created) = self.recorded_now(walk, address) else { return };
+        let Some(read) = self.read(walk, address).await else { return };
+        let filled_in = created.change(address, &created.object.value, &read.value);
+        warn(walk, self.log.left_unrecorded(&[filled_in]).await);
     }
 
     /// Notes that the record of an instance has a new object, or new values.
@@ -209,10 +227,10 @@ impl Parents {
         if walk.context.stop.is_stopping() && has_limits() {
             return;
         }
-        let Some(value) = self.read(walk, &address).await else { return };
+        let Some(object) = self.read(walk, &address).await else { return };
         let mut state = self.state();
         if self.records.known_object(&address).as_ref() == Some(&stored) {
-            state.after.insert(address, value);
+            state.after.insert(address, object);
         } else {
             state.outdated.insert(address);
         }
@@ -233,7 +251,7 @@ impl Parents {
         self.read_again(walk).await;
         let Some(mut own_changes) = self.log_changes(walk).await else { return Vec::new() };
         let after = std::mem::take(&mut self.state().after);
-        let writes: Vec<_> = after.iter().map(|(at, value)| self.record(walk, at, value)).collect();
+        let writes: Vec<_> = after.iter().map(|(at, read)| self.record(walk, at, read)).collect();
         let parallelism = walk.context.environment.parallelism.max(1);
         let written: Vec<_> = stream::iter(writes).buffered(parallelism).collect().await;
         let mut values = Vec::new();
@@ -242,7 +260,7 @@ impl Parents {
             match written {
                 Written::Nothing => {}
                 Written::Value(value) => values.push((address, value)),
-                Written::Failed => {
+                Written::LeftBehind => {
                     unrecorded.insert(address);
                 }
             }
@@ -295,7 +313,8 @@ impl Parents {
             let value = &recorded.object.value;
             let state = self.state();
             let result = walk.records.is_touched(&address).then_some(value);
-            let Some(after) = state.after.get(&address).or(result) else { continue };
+            let read = state.after.get(&address).map(|object| &object.value);
+            let Some(after) = read.or(result) else { continue };
             match before.as_ref().or(state.created.contains(&address).then_some(value)) {
                 Some(before) => own_changes.push(recorded.change(&address, before, after)),
                 None => outside.push(recorded.change(&address, value, after)),
@@ -314,34 +333,46 @@ impl Parents {
         self.state().before.get(address)?.get()?.clone()
     }
 
-    /// Writes the values of a parent that its children may have changed. The others stay as they
-    /// are, so that an argument that was changed outside is still reported as such.
-    async fn record(&self, walk: &ApplyWalk, address: &ResourceInstance, after: &Value) -> Written {
-        let Some(Recorded { provider, schema, mut object }) = self.recorded_now(walk, address)
-        else {
-            return Written::Failed;
+    /// Records the last read of an object, unless it has an outside change that a plan would
+    /// revert. The old record then stays, so that the plan shows drift and not a pending change.
+    async fn record(&self, walk: &ApplyWalk, address: &ResourceInstance, read: &Object) -> Written {
+        let Some(Recorded { provider, schema, object }) = self.recorded_now(walk, address) else {
+            return Written::LeftBehind;
         };
-        let is_behind =
-            walk.records.is_touched(address) || self.state().of_earlier_calls.contains(address);
-        let before = if is_behind { None } else { self.value_before(address) };
-        let recorded = object.value.unmark_deep();
-        let now = after.unmark_deep();
-        let before = before.map_or_else(|| recorded.clone(), |value| value.unmark_deep());
-        let ty = &*address.resource.ty;
-        let arguments = self.log.arguments(address);
-        for path in changed_paths(None, &before, &now) {
-            if arguments.at(ty, &path.0) != Setting::Configured || is_filled_by_children(ty, &path)
-            {
-                object.value = restore_path(&object.value, after, &path);
-            }
-        }
-        if object.value.unmark_deep() == recorded {
+        if read.value.unmark_deep() == object.value.unmark_deep() {
             return Written::Nothing;
         }
-        let Ok(stored) = stored(&provider, &schema, &object) else { return Written::Failed };
+        let has_earlier_calls =
+            walk.records.is_touched(address) || self.state().of_earlier_calls.contains(address);
+        let before = if has_earlier_calls { None } else { self.value_before(address) };
+        let reads = Reads {
+            recorded: &object.value.unmark_deep(),
+            before: &before.as_ref().unwrap_or(&object.value).unmark_deep(),
+            after: &read.value.unmark_deep(),
+        };
+        let arguments = self.log.arguments(address);
+        if reads.show_revertible_change(&address.resource.ty, &schema.block, &arguments) {
+            return Written::LeftBehind;
+        }
+        // The commit may have given the record new marks since the read.
+        let marked = object.value.marked_paths();
+        let object = Object {
+            value: read.value.mark_paths(marked.iter().map(|(path, marks)| (path, *marks))),
+            private: read.private.clone(),
+            identity: read.identity.clone(),
+            ..object
+        };
+        let Ok(stored) = stored(&provider, &schema, &object) else {
+            tracing::warn!(%address, "cannot encode the object with its side effects");
+            return Written::LeftBehind;
+        };
         match self.records.refresh_known(address, stored).await {
             Ok(true) => Written::Value(object.value),
-            Ok(false) | Err(_) => Written::Failed,
+            Ok(false) => Written::LeftBehind,
+            Err(error) => {
+                tracing::warn!(%address, error = error.detail, "cannot record side effects");
+                Written::LeftBehind
+            }
         }
     }
 
@@ -358,7 +389,7 @@ impl Parents {
 
     /// Reads an object. `None` if it is gone or cannot be read, or if this apply does not use its
     /// provider configuration.
-    async fn read(&self, walk: &ApplyWalk, address: &ResourceInstance) -> Option<Value> {
+    async fn read(&self, walk: &ApplyWalk, address: &ResourceInstance) -> Option<Object> {
         let context = &walk.context;
         let Recorded { provider, schema, object } = self.recorded_or_planned(walk, address)?;
         let is_configured = self.state().providers.contains(&provider.without_key());
@@ -373,9 +404,9 @@ impl Parents {
         };
         match read {
             Ok((now, _)) => {
-                let value = now?.value;
-                context.environment.hook(|hook| hook.object_known(&value));
-                Some(value)
+                let object = now?;
+                context.environment.hook(|hook| hook.object_known(&object.value));
+                Some(object)
             }
             // The changes themselves report a provider that has died.
             Err(CallFailure::Call(_)) => None,
@@ -409,19 +440,13 @@ impl Parents {
     }
 }
 
-/// Whether separate resources are known to fill the attribute, even if its parent sets it too.
-fn is_filled_by_children(ty: &str, path: &Path) -> bool {
-    let mut own_parts =
-        parts(ty).iter().filter(|part| part.parents.iter().any(|parent| parent == ty));
-    own_parts.any(|part| path.starts_with(&Path::attribute(part.attribute.as_str())))
-}
-
 /// The result of recording a parent.
 enum Written {
     /// Its record was up to date.
     Nothing,
     Value(Value),
-    Failed,
+    /// Its record lacks the apply's effects.
+    LeftBehind,
 }
 
 /// `None` if the change cannot affect other objects.
@@ -449,9 +474,9 @@ fn warn(walk: &ApplyWalk, logged: Result<(), RecordError>) -> bool {
 
 fn unread(address: &ResourceInstance, failure: &CallFailure) -> Diagnostic {
     let detail = format!(
-        "This apply changes a resource that refers to {address}, which could not be read: {}. A drift check may report the effects on it as an outside change. To accept them, run `{PLUMB} apply -refresh-only -target={}`.",
+        "This apply creates {address} or changes a resource that refers to it, but could not read it: {}. A drift check may report the apply's effects on it as an outside change. To accept them, run `{PLUMB} apply -refresh-only -target={}`.",
         failure.summary(),
         shell_quoted(address)
     );
-    Diagnostic::warning("A parent object could not be read", detail)
+    Diagnostic::warning("An affected object could not be read", detail)
 }

@@ -207,7 +207,15 @@ impl Walk {
                 };
                 let block = self.plan.context.configuration.resource(&address.config());
                 let before = object.map_or(&change.before, |object| &object.value);
-                let before = with_saved_service_values(block, change, before);
+                let resource = &address.resource;
+                let schemas = &self.pass.saved.plan.schemas;
+                let before =
+                    match schemas.get(&change.provider.provider, resource.mode, &resource.ty) {
+                        Some(schema) => {
+                            with_saved_service_values(&schema.block, block, change, before)
+                        }
+                        None => before.clone(),
+                    };
                 write(&self.results)
                     .changes
                     .push(ResourceInstanceChange { before, ..change.clone() });

@@ -2,7 +2,8 @@
 
 use engine_evaluate::change_rules::{Untouched, changed_unset_paths};
 use engine_model::plan::changes::{Action, ResourceInstanceChange};
-use engine_model::unset::Arguments;
+use engine_model::provider_facts::lists_service_values;
+use engine_model::unset::{Arguments, is_computed_change};
 use engine_model::value_paths::{changed_paths, restore_path};
 use language::module::ResourceBlock;
 use values::Value;
@@ -24,8 +25,8 @@ pub(super) fn with_saved_unset_values(
     }
     let ty = &saved.address.resource.ty;
     if !matches!(saved.action, Action::Update | Action::NoOp) {
-        let before =
-            restore_service_values(&Arguments::from_config(ty, config), saved, &fresh.before);
+        let arguments = Arguments::from_config(ty, config);
+        let before = restore_service_values(schema, &arguments, saved, &fresh.before);
         return ResourceInstanceChange { before, ..fresh };
     }
     let mut before = fresh.before.clone();
@@ -47,16 +48,18 @@ pub(super) fn with_saved_unset_values(
 
 /// The `fresh` object of a deletion, with the saved values at the paths that its service sets.
 pub(super) fn with_saved_service_values(
+    schema: &Block,
     block: Option<&ResourceBlock>,
     saved: &ResourceInstanceChange,
     fresh: &Value,
 ) -> Value {
     let body = block.map(|block| &*block.config);
     let arguments = Arguments::for_deleted(&saved.address.resource.ty, body, &saved.before);
-    restore_service_values(&arguments, saved, fresh)
+    restore_service_values(schema, &arguments, saved, fresh)
 }
 
 fn restore_service_values(
+    schema: &Block,
     arguments: &Arguments,
     saved: &ResourceInstanceChange,
     fresh: &Value,
@@ -64,6 +67,11 @@ fn restore_service_values(
     let ty = &saved.address.resource.ty;
     let [old, new] = [&saved.before, fresh].map(Value::unmark_deep);
     let mut paths = changed_paths(None, &old, &new);
-    paths.retain(|path| !path.is_root() && arguments.is_changed_by_service(ty, path, &old, &new));
+    // Without facts, the service may set any value that is computed.
+    paths.retain(|path| {
+        let is_computed =
+            !lists_service_values(ty) && is_computed_change(schema, arguments, path, &old, &new);
+        !path.is_root() && (is_computed || arguments.is_changed_by_service(ty, path, &old, &new))
+    });
     paths.iter().fold(fresh.clone(), |value, path| restore_path(&value, &saved.before, path))
 }

@@ -13,7 +13,7 @@ use engine_model::unset::{Arguments, Setting};
 use engine_plan::planner::PlanOptions;
 use language::files::Memory;
 use serde_json::json;
-use server::{KNOWN, MANIFEST, Server, UNKNOWN};
+use server::{KNOWN, MANIFEST, Server, UNKNOWN, UNREAD_IMAGE};
 use std::sync::Arc;
 use values::PathStep;
 use views::findings::{Finding, FindingKind, add_unconfigured, classify, unconfigured};
@@ -40,7 +40,7 @@ impl Deployment {
         deployment
     }
 
-    fn edit(&self, pointer: &str, value: &str) {
+    fn edit(&self, pointer: &str, value: impl Into<serde_json::Value>) {
         *self.server.0.lock().unwrap().pointer_mut(pointer).unwrap() = value.into();
     }
 
@@ -170,6 +170,46 @@ async fn only_an_unset_value_of_the_service_may_change_before_a_deletion() {
             let saved = deployment.plan(options).await;
             deployment.edit(pointer, "5");
             assert_eq!(deployment.applies(&saved).await, applies, "{body} {pointer}");
+        }
+    }
+}
+
+#[tokio::test]
+async fn without_facts_a_computed_value_refuses_no_deletion() {
+    for (body, pointer, applies) in
+        [(SPEC, ACCOUNT, true), (DISKS, "/disk/1/size", true), (SPEC, "/spec/0/image", false)]
+    {
+        let replace = vec![format!("{UNKNOWN}.a").parse().unwrap()];
+        let replace = PlanOptions { replace, ..PlanOptions::default() };
+        for options in [replace, in_mode(PlanMode::Destroy)] {
+            let deployment = Deployment::new(UNKNOWN, body).await;
+            let saved = deployment.plan(options).await;
+            deployment.edit(pointer, "5");
+            assert_eq!(deployment.applies(&saved).await, applies, "{body} {pointer}");
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_new_object_drifts_only_if_it_is_changed() {
+    let deployment = Deployment::new(KNOWN, &format!("spec {{ image = {UNREAD_IMAGE:?} }}")).await;
+    assert!(deployment.findings().await.is_empty());
+    deployment.edit(ACCOUNT, "admin");
+    assert_eq!(deployment.findings().await.len(), 1);
+}
+
+#[tokio::test]
+async fn each_empty_element_is_a_change() {
+    for (body, pointer) in [(SPEC, "/spec/0/rules"), (DISKS, "/disk/1/rules")] {
+        let deployment = Deployment::new(KNOWN, body).await;
+        for rules in [json!([{}]), json!([{}, {}])] {
+            deployment.edit(pointer, rules.clone());
+            assert_eq!(deployment.findings().await.len(), 1, "{pointer} {rules}");
+            deployment.apply(PlanOptions::default()).await;
+            assert_eq!(deployment.findings().await.len(), 1, "{pointer} {rules}");
+            let targets = vec![format!("{KNOWN}.a").parse().unwrap()];
+            deployment.apply(PlanOptions { targets, ..in_mode(PlanMode::RefreshOnly) }).await;
+            assert!(deployment.findings().await.is_empty(), "{pointer} {rules}");
         }
     }
 }

@@ -9,12 +9,15 @@ use test_kit::schema::typed;
 use test_kit::{Reply, TestProvider, TestProviders, responses};
 use values::json::{from_json, to_json};
 use values::schema::{Attribute, Block, NestedBlock, Nesting};
-use values::{Type, Value};
+use values::{PathStep, Type, Value};
 
 /// Three types with the same schema. The provider of the last has no data file.
 pub(super) const KNOWN: &str = "kubernetes_deployment_v1";
 pub(super) const MANIFEST: &str = "kubernetes_manifest";
 pub(super) const UNKNOWN: &str = "cloud_deployment";
+
+/// If an object has this image, its create leaves `account` empty, and reads fill it in.
+pub(super) const UNREAD_IMAGE: &str = "unread";
 
 #[derive(Clone, Default)]
 pub(super) struct Server(pub(super) Arc<Mutex<serde_json::Value>>);
@@ -45,6 +48,7 @@ impl Server {
 
     async fn apply(self, request: ApplyResourceRequest) -> Reply<ApplyResourceResponse> {
         let json = to_json(&request.planned_state, schema().ty()).unwrap();
+        let json = json.replace(r#""account":"""#, r#""account":"default""#);
         *self.0.lock().unwrap() = serde_json::from_str(&json).unwrap();
         Ok(Response::ok(responses::applied(request.planned_state, request.planned_private)))
     }
@@ -53,7 +57,9 @@ impl Server {
 fn schema() -> TypedSchema {
     let nested = |nesting, names: &[&str]| {
         let text = || Attribute::plain(Type::String).optional().computed();
-        let attributes = names.iter().map(|name| ((*name).into(), text())).collect();
+        let rule = Type::object([("port", Type::String)]);
+        let rules = ("rules".into(), Attribute::plain(Type::list(rule)).optional().computed());
+        let attributes = names.iter().map(|name| ((*name).into(), text())).chain([rules]).collect();
         let block = Block { attributes, ..Block::default() };
         NestedBlock { nesting, min_items: 0, max_items: 0, block }
     };
@@ -65,7 +71,13 @@ fn schema() -> TypedSchema {
 }
 
 fn with_defaults(value: &Value) -> Value {
-    value.map_children(&mut |_, child| {
-        if child.is_null() { Value::string("default") } else { with_defaults(child) }
+    let is_unread = value.attribute("image") == Some(Value::string(UNREAD_IMAGE));
+    value.map_children(&mut |step, child| match step {
+        PathStep::Attribute(name) if &*name == "rules" => match child.ty() {
+            Type::List(rule) if child.is_null() => Value::list((*rule).clone(), Vec::new()),
+            _ => child.clone(),
+        },
+        _ if child.is_null() => Value::string(if is_unread { "" } else { "default" }),
+        _ => with_defaults(child),
     })
 }

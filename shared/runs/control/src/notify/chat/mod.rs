@@ -44,6 +44,9 @@ pub(super) struct ChatMessage {
 pub(super) fn event_of(state: &Run) -> Option<ChatEvent> {
     match (state.request.mode, state.status()) {
         (Mode::Plan, _) => None,
+        (Mode::Drift, Status::Failed) if state.progress.findings.is_some() => {
+            Some(ChatEvent::Drift)
+        }
         (Mode::Drift, status) => status.is_success().then_some(ChatEvent::Drift),
         (_, Status::WaitingForApproval) => Some(ChatEvent::Waiting),
         (_, Status::Applied) if state.kind() == RunKind::AutomaticRevert => Some(ChatEvent::Drift),
@@ -135,9 +138,12 @@ impl ChatMessage {
         }
         let noun = if new.len() + resolved.len() == 1 { "finding" } else { "findings" };
         let title = format!("{}: {} drift {noun}", report.estate, counts.join(" and "));
-        let lines =
+        let mut lines =
             [list(new, "New", with_cause_and_action), list(resolved, "Resolved", Finding::title)]
                 .concat();
+        if report.status == Status::Failed {
+            lines.push("The check is incomplete, so there may be more drift.".to_owned());
+        }
         Some(ChatMessage {
             headline: None,
             title,

@@ -144,15 +144,29 @@ impl Estate {
     /// Reports a check of the whole estate twice, as after a crash. Returns the run that follows
     /// from it.
     pub(super) async fn finds(&self, findings: &[Finding]) -> Option<RunReference> {
+        self.ends_check(Outcome::Planned, findings).await
+    }
+
+    /// Like [`Estate::finds`]. A failed check is incomplete.
+    pub(super) async fn ends_check(
+        &self,
+        outcome: Outcome,
+        findings: &[Finding],
+    ) -> Option<RunReference> {
         let run = self.begin(Mode::Drift).await;
         let at = self.scene.environment.clock.seconds();
         let findings = findings.iter().map(|finding| Finding { since: at, ..finding.clone() });
-        let check = json!({"at": at, "findings": findings.collect::<Vec<_>>()}).to_string();
+        let check = json!({
+            "at": at,
+            "findings": findings.collect::<Vec<_>>(),
+            "is_incomplete": outcome == Outcome::Failed,
+        })
+        .to_string();
         let stores = self.scene.environment.stores(&run.estate.0).await.unwrap();
         let check = put_by_digest(&*stores.artifacts, "notes", check.into()).await.unwrap();
         self.scene.change(&run, |state| state.findings = Some(check.clone())).await;
         for _ in 0..2 {
-            self.scene.report(&run, Outcome::Planned, None).await;
+            self.scene.report(&run, outcome, None).await;
         }
         self.follow_up(&run).await
     }

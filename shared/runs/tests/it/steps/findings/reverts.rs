@@ -335,3 +335,14 @@ async fn a_stale_revert_passes_its_trigger_to_the_run_that_plans_it_again() {
     let shown = estate.shown(&estate.follow_up(&revert).await.unwrap()).await;
     assert_eq!([&shown["cause"]["reason"], &shown["trigger"]], ["stale", "auto_revert"]);
 }
+
+#[tokio::test]
+async fn an_incomplete_check_reverts_all_but_replacements() {
+    let estate = Estate::applied(ENABLED, REAL).await;
+    let replaced = Finding { action: Action::DeleteThenCreate, ..changed("base") };
+    let revert = estate.ends_check(Outcome::Failed, &[changed("a"), replaced]).await.unwrap();
+    let findings = &estate.get("/estates/network/drift").await["findings"];
+    assert_eq!(findings[0]["automatic_revert"]["run"], json!(revert.run));
+    assert_eq!(findings[1]["address"], "terraform_data.base");
+    assert!(findings[1]["automatic_revert"].is_null());
+}
