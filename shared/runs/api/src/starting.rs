@@ -315,8 +315,18 @@ impl Api<'_> {
             })
             .ok_or_else(|| ApiError::NoPlan { run: body.run.clone(), plan: plan.to_owned() })?;
         let facts = RunFacts { trigger: Trigger::SavedPlan, ..plan_run.facts() };
-        origin.rollback =
-            self.states.ledger(&plan_run).await?.rollback_of(&facts).or(origin.rollback);
+        if let Some(later) = self.states.ledger(&plan_run).await?.rollback_of(&facts) {
+            // The apply's own check misses a later commit whose run had nothing to do.
+            if origin.rollback.is_none() {
+                let why = format!(
+                    "its plan is stale, because the later commit {later:.7} has been applied since. \
+                     Only to undo that commit, plan again with `plumb submit -apply {:.7}`",
+                    facts.commit.unwrap_or_default()
+                );
+                return Err(ApiError::NotRetryable { run: body.run, why });
+            }
+            origin.rollback = Some(later);
+        }
         if origin.needs_approval(self.deployment.approvals(&estate.0)) {
             self.permitted(request, Action::Approve, &estate)?;
             approval::check_author(&self.states, &self.deployment, &plan_run, principal).await?;

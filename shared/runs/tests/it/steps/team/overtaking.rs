@@ -7,6 +7,7 @@ use super::machine::Stage;
 use super::{APPROVER, PLANNER, Team, process};
 use engine_model::record_format::key::{EstateKeys, EstateName};
 use records::Key;
+use run_api::ApiError;
 use run_model::reference::{Outcome, RunReference};
 use serde_json::{Value, json};
 
@@ -89,10 +90,26 @@ fn the_hold_and_the_downstream_estate_wait_for_a_new_plan() {
 
 /// Starts another run that applies a run's plan.
 fn apply_saved(team: &Team, run: &RunReference) -> String {
+    try_apply_saved(team, run).unwrap()["run"].as_str().unwrap().to_owned()
+}
+
+fn try_apply_saved(team: &Team, run: &RunReference) -> Result<Value, ApiError> {
     let plan = run.plan.as_ref().unwrap();
     let body = json!({"estate": run.estate, "run": run.run, "plan_digest": plan.plan_digest});
-    let started = team.post(APPROVER, &format!("/plans/{}/apply", plan.id), &body);
-    started.unwrap().unwrap()["run"].as_str().unwrap().to_owned()
+    team.post(APPROVER, &format!("/plans/{}/apply", plan.id), &body).unwrap()
+}
+
+#[test]
+fn a_superseded_plan_cannot_undo_its_revert() {
+    scenario(|team| {
+        let good = team.tree();
+        team.push_own("ada", team.with(GUARDED, 1, 4));
+        let mistake = team.only_waiting();
+        team.clock.advance(60);
+        team.push_own("ada", good);
+        let refusal = try_apply_saved(team, &mistake).unwrap_err().to_string();
+        assert!(refusal.contains(&format!("later commit {:.7}", sha(team.head()))), "{refusal}");
+    });
 }
 
 fn final_status(team: &mut Team, run: &str) -> Value {
@@ -240,8 +257,7 @@ fn a_commit_that_a_release_has_not_examined_is_no_unrelated_push() {
         downgrade(team, "planned", &[&older, &head]);
         assert_eq!(final_status(team, &apply_saved(team, &head)), "applied");
         forget_applied_commits(team);
-        let run = apply_saved(team, &older);
-        team.work();
-        assert_eq!(team.get(&format!("/runs/{run}"), GUARDED)["code"], "overtaken");
+        let refusal = try_apply_saved(team, &older).unwrap_err().to_string();
+        assert!(refusal.contains("its plan is stale"), "{refusal}");
     });
 }
