@@ -80,8 +80,8 @@ async fn running(session: &Session, estate: &Estate) -> Result<Vec<TransactionBo
         return Ok(Vec::new());
     };
     let terms = session.project()?.project.terms();
-    let running = estate.under_way(&header, &terms).await.map_err(RunError::from)?.running;
-    if !running.is_empty() {
+    let running = estate.running_transactions(&header, &terms).await.map_err(RunError::from)?;
+    if !running.is_empty() && has_time(session) {
         session.lock_timeout.note_wait(header.serial);
     }
     Ok(running)

@@ -168,7 +168,7 @@ pub(super) async fn apply(session: &Session, flags: &Flags, kind: Kind) -> Resul
         session.reporter.work_begins(Some(outcome.plan()));
         let plan =
             PlanToApply::InMemory { plan: Box::new(outcome.saved), paused: needs_confirmation };
-        let outcome =
+        let mut outcome =
             execute(session, &operation, &context, plan, ephemeral, &ApplySettings::default())
                 .await?;
         let may_repeat = match rejection(&outcome) {
@@ -176,7 +176,13 @@ pub(super) async fn apply(session: &Session, flags: &Flags, kind: Kind) -> Resul
             Some(RejectCode::Busy) => waiting::wait_for_any(session, &context.estate).await?,
             _ => false,
         };
-        if may_repeat && !is_superseded(&context, &outcome.plan).await? {
+        if may_repeat && let Some(refusal) = superseded(&context, &outcome.plan).await? {
+            // The advice for a busy plan, to repeat the command, would lead to a rollback.
+            if rejection(&outcome) == Some(RejectCode::Busy) {
+                outcome.verdicts.retain(|verdict| !verdict.is_reject());
+                outcome.verdicts.push(refusal);
+            }
+        } else if may_repeat {
             attempt += u32::from(rejection(&outcome) == Some(RejectCode::Stale));
             session.reporter.say("\nThe state changed after this plan was made. Planning again.\n");
             continue;
@@ -351,11 +357,14 @@ fn rejection(outcome: &ApplyOutcome) -> Option<RejectCode> {
     rejects.all(|verdict| verdict.code == Some(code)).then_some(code)
 }
 
-/// Whether a later commit has overtaken a plan. Planning again would then roll that commit back,
-/// which only a new command may do.
-async fn is_superseded(context: &OperationContext, plan: &SavedPlan) -> Result<bool, RunError> {
+/// The refusal of a plan if a later commit has overtaken it. Planning again would then roll that
+/// commit back, which only a new command may do.
+async fn superseded(
+    context: &OperationContext,
+    plan: &SavedPlan,
+) -> Result<Option<Verdict>, RunError> {
     let header = context.estate.read_header().await?;
-    Ok(header.is_some_and(|header| commit_order::superseded(plan, &header).is_some()))
+    Ok(header.and_then(|header| commit_order::superseded(plan, &header)))
 }
 
 /// Reports the outcome of an apply and returns the exit code.

@@ -2,6 +2,7 @@
 
 use crate::scene::{CommandOutput, Scene, flat};
 use crate::search_path;
+use std::fs::File;
 use std::io::{BufRead, BufReader, Read, Write};
 use std::process::{Child, Command};
 
@@ -40,6 +41,7 @@ impl Checkout {
             .current_dir(self.scene.path())
             .args(["-c", "user.name=Ada", "-c", "user.email=ada@example.com"])
             .args(["-c", "commit.gpgsign=false"])
+            .env("GIT_COMMITTER_DATE", "2026-01-01T00:00:00Z")
             .args(arguments)
             .output()
             .unwrap();
@@ -70,11 +72,7 @@ impl Checkout {
     fn start_until(&self, command: &str, text: &str) -> Child {
         let mut command = self.scene.command(&Vec::from_iter(command.split(' ')));
         let mut child = command.env("PATH", search_path()).spawn().unwrap();
-        let mut printed = String::new();
-        let mut output = BufReader::with_capacity(1, child.stdout.as_mut().unwrap());
-        while !printed.contains(text) {
-            assert_ne!(output.read_line(&mut printed).unwrap(), 0, "no {text:?} in {printed}");
-        }
+        read_until(&mut child, text);
         child
     }
 
@@ -84,6 +82,14 @@ impl Checkout {
 
     fn resources(&self) -> String {
         self.succeed("state list").replace("terraform_data.", "")
+    }
+}
+
+fn read_until(child: &mut Child, text: &str) {
+    let mut printed = String::new();
+    let mut output = BufReader::with_capacity(1, child.stdout.as_mut().unwrap());
+    while !printed.contains(text) {
+        assert_ne!(output.read_line(&mut printed).unwrap(), 0, "no {text:?} in {printed}");
     }
 }
 
@@ -193,14 +199,32 @@ fn a_busy_saved_plan_is_checked_again_after_the_wait() {
     assert_eq!([running, waiting].map(|child| finish(child).0), [0, 3]);
 }
 
-#[test]
-fn a_job_that_waits_for_a_later_commit_does_not_undo_it() {
+/// Starts the apply of a revert, and a job of the reverted commit that waits for it.
+fn waiting_for_a_later_commit() -> (Checkout, Child, Child) {
     let checkout = Checkout::new(&[BASE, DATABASE].concat());
     checkout.commit(BASE);
     checkout.commit(&[BASE, DATABASE, SLOW].concat());
     let later = checkout.start_until("apply -auto-approve", "Executing");
     checkout.git(&["checkout", "-q", "HEAD~"]);
     let older = checkout.start_until("apply -auto-approve -lock-timeout=10m", "Waiting for");
+    (checkout, later, older)
+}
+
+#[test]
+fn a_waiting_job_does_not_undo_a_killed_later_commit() {
+    let (checkout, mut later, older) = waiting_for_a_later_commit();
+    // The provisioner outlives the kill, and ends when this closes the pipe.
+    let _gate = File::create(checkout.scene.path().join("gate")).unwrap();
+    later.kill().unwrap();
+    later.wait().unwrap();
+    let (code, text) = finish(older);
+    assert!(code == 1 && text.contains("later commit"), "{text}");
+    assert!(checkout.resources().contains("database"));
+}
+
+#[test]
+fn a_job_that_waits_for_a_later_commit_does_not_undo_it() {
+    let (checkout, later, older) = waiting_for_a_later_commit();
     checkout.open_gate();
     assert_eq!([later, older].map(|child| finish(child).0), [0, 1]);
     assert_eq!(checkout.resources(), "base database slow");
@@ -217,4 +241,20 @@ fn a_revert_of_an_outputs_sensitivity_is_stale() {
     }
     checkout.succeed("apply mistake");
     assert_eq!(checkout.run("apply -verdict-exitcode revert").code, 3);
+}
+
+#[test]
+fn a_direct_apply_that_is_overtaken_while_busy_is_stale() {
+    let checkout = Checkout::new(BASE);
+    let command = "apply -replace=terraform_data.base -verdict-exitcode -lock-timeout=10m";
+    let mut waiting = checkout.start_until(command, "Only 'yes'");
+    // The two commits have the same time and no ancestor, so their order is unknown.
+    checkout.scene.write("main.tf", [BASE, SLOW].concat().as_bytes());
+    checkout.git(&["commit", "-q", "--all", "--amend", "--no-edit"]);
+    let running = checkout.start_until("apply -auto-approve", "Executing");
+
+    waiting.stdin.take().unwrap().write_all(b"yes\n").unwrap();
+    read_until(&mut waiting, "Waiting for");
+    checkout.open_gate();
+    assert_eq!([running, waiting].map(|child| finish(child).0), [0, 3]);
 }

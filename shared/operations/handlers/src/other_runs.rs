@@ -59,7 +59,7 @@ pub(crate) fn rollback(
     ))
 }
 
-/// Warns of an apply that was under way when the records were read, and still is.
+/// Warns of an apply that was under way when the records were read.
 pub(crate) fn running_apply(apply: &TransactionBody) -> Diagnostic {
     let detail = format!(
         "Run {} by {} is changing this estate, and this plan may not show all of its changes. To see \

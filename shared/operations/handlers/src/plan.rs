@@ -20,7 +20,7 @@ use engine_plan::planner::{PlanOptions, ignored_paths};
 use engine_plan::sets;
 use engine_plan::validation::check_snapshot;
 use engine_transaction::estate::EstateReading;
-use engine_transaction::transaction::UnderWay;
+use engine_transaction::transaction::commit_order;
 use futures::future::join_all;
 use language::diagnostics::{Diagnostic, Diagnostics};
 use language::module::Configuration;
@@ -127,11 +127,17 @@ async fn make_plan(
         suspected_drift,
         commit,
     } = request;
-    let ((), reading) = futures::join!(
-        start_providers(context, &source.configuration),
-        first_reading(context, &source, new_estate),
-    );
-    let (reading, noticed) = reading?;
+    let read = async {
+        let (reading, noticed) = first_reading(context, &source, new_estate).await?;
+        // This cannot wait until the plan is made: an apply that ends meanwhile would seem dead.
+        let running = match &reading.header {
+            Some(header) => context.estate.running_transactions(header, &context.terms).await?,
+            None => Vec::new(),
+        };
+        Ok::<_, RunError>((reading, noticed, running))
+    };
+    let ((), read) = futures::join!(start_providers(context, &source.configuration), read);
+    let (reading, noticed, running) = read?;
     let configuration = &source.configuration;
     let recorded_options = saved_plan::RecordedOptions {
         targets: options.targets.iter().map(ToString::to_string).collect(),
@@ -160,11 +166,7 @@ async fn make_plan(
         plan.variables.remove(name);
     }
     diagnostics.extend(other_runs::warnings(context, &reading, configuration).await?);
-    let under_way = match &reading.header {
-        Some(header) => context.estate.under_way(header, &context.terms).await?,
-        None => UnderWay::default(),
-    };
-    diagnostics.extend(under_way.running.iter().map(other_runs::running_apply));
+    diagnostics.extend(running.iter().map(other_runs::running_apply));
     if let Some(planned) = &commit {
         diagnostics.extend(other_runs::rollback(&planned.commit, &plan, &reading));
     }
@@ -199,8 +201,11 @@ async fn make_plan(
         }
         inputs.store(&mut saved.bundle);
     }
-    if let Some(commit) = commit {
-        PlannedCommit { dead_applies: under_way.dead, ..commit }.store(&mut saved.bundle);
+    if let Some(mut commit) = commit {
+        if let Some(header) = &reading.header {
+            commit.dead_applies = commit_order::dead_applies(header, &running);
+        }
+        commit.store(&mut saved.bundle);
     }
     Ok(PlanOutcome { saved, diagnostics, verdicts })
 }

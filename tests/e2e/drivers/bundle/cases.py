@@ -25,12 +25,12 @@ resource "test_thing" "one" {
 """
 
 
-def chain(*seconds):
+def chain(*seconds, size=1):
     """Things of which each waits for the one before, and takes this long."""
     return "".join(f"""
 resource "test_thing" "link_{n}" {{
   name    = "link {n}"
-  size    = 1
+  size    = {size}
   slow_ms = {time * 1000}
   tags    = {{ before = {f'test_thing.link_{n - 1}.id' if n else '"nothing"'} }}
 }}
@@ -208,10 +208,9 @@ def killed(scene, estate):
 
 
 def at_work(scene, estate):
-    """A plan is approved while another one of the same commit is being applied. That of another commit would be stale at once."""
-    commit = scene.commit(estate, chain(0, 0))
-    first = requested(scene, estate, commit)
-    second = requested(scene, estate, commit)
+    """A plan is approved while another one of the same things is being applied."""
+    first = requested(scene, estate, scene.commit(estate, chain(0, 0)))
+    second = requested(scene, estate, scene.commit(estate, chain(0, 0, size=2)))
     with scene.holding(estate, "link 0"):
         scene.approve(first)
         until(f"{estate}: a create", lambda: scene.things(estate))
@@ -220,7 +219,7 @@ def at_work(scene, estate):
     scene.wait(estate, first["run"], "applied")
     rejected = scene.wait(estate, second["run"], "rejected")
     assert rejected["code"] == "stale" and first["run"] in rejected["text"], rejected
-    assert len(list((scene.world(estate) / "test_thing").glob("*.json"))) == 2, "the refused plan has created nothing"
+    assert {thing["size"] for _, thing in scene.things(estate).values()} == {1}, "the refused plan has changed nothing"
     return "a plan that is approved while another one works on the same things waits for that, and is then stale"
 
 

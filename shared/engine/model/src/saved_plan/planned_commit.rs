@@ -4,6 +4,7 @@ use super::{Bundle, SavedPlan};
 use crate::environment::identifiers::PlanId;
 use crate::source_commit::SourceCommit;
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
 
 /// The commit is a file of the plan's bundle, so the format of plan files is the same with and
 /// without it.
@@ -17,9 +18,9 @@ pub struct PlannedCommit {
     /// The estate's serial when the command began to wait for other applies. A later commit that is
     /// applied during that wait supersedes the plan, so that no waiting job turns into a rollback.
     pub waited_from: Option<u64>,
-    /// The applies that had died when the plan was made. The plan has seen their changes, although
-    /// they end only with a takeover.
-    pub dead_applies: Vec<PlanId>,
+    /// The applies that had died when the plan was made, each with its last attempt. The plan has
+    /// seen the changes up to that attempt, although the apply ends only with a takeover.
+    pub dead_applies: BTreeMap<PlanId, u32>,
 }
 
 impl PlannedCommit {
@@ -38,6 +39,11 @@ impl PlannedCommit {
 
 impl From<SourceCommit> for PlannedCommit {
     fn from(commit: SourceCommit) -> PlannedCommit {
-        PlannedCommit { commit, reverts_drift: false, waited_from: None, dead_applies: Vec::new() }
+        PlannedCommit {
+            commit,
+            reverts_drift: false,
+            waited_from: None,
+            dead_applies: BTreeMap::new(),
+        }
     }
 }

@@ -10,14 +10,14 @@ use super::{Settler, Transaction, TransactionError};
 use crate::estate::{EstateHeader, EstateReading};
 use engine_model::environment::identifiers::PlanId;
 use engine_model::plan::PlanMode;
-use engine_model::record_format::body::Phase;
 use engine_model::record_format::body::fields::CommitApply;
+use engine_model::record_format::body::{Phase, TransactionBody};
 use engine_model::saved_plan::{PlannedCommit, SavedPlan};
 use engine_model::source_commit::{CommitOrder, SourceCommit};
 use engine_model::state::State;
 use engine_model::verdict::{PLAN_AGAIN, RejectCode, Stage, Verdict};
 use std::cell::LazyCell;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use values::address::ResourceMode;
 use values::remedy::Remedy;
 
@@ -39,6 +39,17 @@ impl AppliedCommit {
     }
 }
 
+/// The applies that are listed as under way but are not `running`, each with its last attempt.
+pub fn dead_applies(header: &EstateHeader, running: &[TransactionBody]) -> BTreeMap<PlanId, u32> {
+    let mut dead = BTreeMap::new();
+    for apply in header.applied_commits().applies {
+        if apply.ended.is_none() && running.iter().all(|body| body.plan != apply.plan) {
+            dead.insert(apply.plan, apply.attempt);
+        }
+    }
+    dead
+}
+
 /// The later commit that a new plan of `commit` would roll back: the last one of its line of
 /// history that has been applied.
 pub fn rolled_back_by(commit: &SourceCommit, header: &EstateHeader) -> Option<CommitApply> {
@@ -52,7 +63,7 @@ pub fn rolled_back_by(commit: &SourceCommit, header: &EstateHeader) -> Option<Co
 /// plan of the same commit would then be a rollback.
 pub fn superseded(plan: &SavedPlan, header: &EstateHeader) -> Option<Verdict> {
     let rivals = Rivals::find(plan, Some(header))?;
-    let rival = rivals.applies.iter().rfind(|rival| rival.supersedes())?;
+    let rival = rivals.applies.iter().rfind(|rival| rival.supersedes)?;
     Some(rivals.superseded_by(rival))
 }
 
@@ -78,11 +89,12 @@ impl Rivals<'_> {
             let is_decided = transaction.is_none_or(|body| {
                 matches!(body.phase, Phase::Executing | Phase::Done | Phase::Fenced)
             });
-            if is_decided && rival.supersedes() {
+            // The remedy for an unknown order may be a new plan, which has to wait for the end.
+            let is_final = !is_running || rival.order == CommitOrder::Later;
+            if is_decided && is_final && rival.supersedes {
                 superseding = Some(rival);
             } else if is_running {
-                let will_yield = self.began.is_some_and(|began| began < rival.apply.began);
-                if is_decided || !will_yield {
+                if is_decided || !rival.began_second {
                     running = Some(rival);
                 }
             } else if is_decided && rival.apply.has_changes && (!rival.was_dead || *has_changed) {
@@ -121,6 +133,9 @@ impl Rivals<'_> {
         let other = match rival.order {
             CommitOrder::Later => format!("the later commit {commit}"),
             CommitOrder::Earlier => format!("the earlier commit {commit}"),
+            _ if commit.branch.is_some() && commit.branch == self.commit.branch => {
+                format!("commit {commit} of the same branch")
+            }
             _ => format!("commit {commit}, which may be of the same branch,"),
         };
         let when = if code == RejectCode::Busy { "now" } else { "since the plan was made" };

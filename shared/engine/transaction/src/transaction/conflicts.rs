@@ -95,7 +95,7 @@ pub fn check_records(plan: &SavedPlan, reading: &EstateReading, others: &Others)
             verdicts.push(written_since(reading, overlap.address, &overlap.reason));
         }
     }
-    let outputs = Redefinitions::new(plan, assumptions.as_ref(), &reading.state);
+    let outputs = Redefinitions::new(plan, assumptions.as_ref(), reading);
     verdicts.extend(outputs.conflicts(reading.header.as_ref()));
     let survivors = survivors(plan, reading, &verdicts);
     verdicts.extend(survivors);

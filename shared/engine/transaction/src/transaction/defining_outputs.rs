@@ -26,7 +26,7 @@ impl Transaction {
         reading: &EstateReading,
     ) -> Result<Vec<Verdict>, TransactionError> {
         let assumptions = plan.assumptions();
-        let redefinitions = Redefinitions::new(plan, assumptions.as_ref(), &reading.state);
+        let redefinitions = Redefinitions::new(plan, assumptions.as_ref(), reading);
         let run = self.lease.body().await.run;
         let by = format!("run {run} by {}", self.principal);
         let replaced = Mutex::new(BTreeMap::new());

@@ -46,7 +46,7 @@ pub use impure_inputs::StoredImpureValues;
 pub use invocations::{CutOffInvocation, CutOffInvocations};
 pub(crate) use lease::Lease;
 pub use members::{Member, members};
-pub use others::{Others, TransactionStatus, UnderWay};
+pub use others::{Others, TransactionStatus};
 pub use progress::{ClaimStatus, MemberProgress, Progress};
 pub use result::Committed;
 pub use settling::{InFlight, Reservation, Settled, Settlement, Settler};
@@ -164,26 +164,25 @@ impl Transaction {
     ) -> Result<Begun, TransactionError> {
         let lease = Arc::new(Lease::take(estate, &request).await?);
         let plan = request.plan;
-        let phase = lease.body().await.phase;
+        let TransactionBody { phase, attempt, run, principal, .. } = lease.body().await;
         let header = estate
             .change_header(estate.read_header().await?, |header| {
                 header.self_referring_modules.include(&request.self_referring_modules);
-                if header.under_way.contains(&plan) {
-                    return;
+                if !header.under_way.contains(&plan) {
+                    header.serial += 1;
+                    header.under_way.push(plan.clone());
                 }
-                header.serial += 1;
-                header.under_way.push(plan.clone());
                 if let Some(AppliedCommit { commit, has_changes }) = commit.clone() {
                     let apply = CommitApply {
                         plan: plan.clone(),
-                        run: request.run.clone(),
-                        principal: request.principal.clone(),
+                        run: run.clone(),
+                        principal: principal.clone(),
                         commit,
                         has_changes,
-                        began: header.serial,
+                        attempt,
                         ended: None,
                     };
-                    header.change_applied_commits(|commits| commits.applies.push(apply));
+                    header.change_applied_commits(|commits| commits.begin(apply));
                 }
             })
             .await?;
@@ -313,9 +312,7 @@ impl Transaction {
     async fn withdraw(&mut self) -> Result<(), TransactionError> {
         let plan = self.plan.clone();
         let forget_commit = |header: &mut EstateHeader| {
-            header.change_applied_commits(|commits| {
-                commits.applies.retain(|apply| apply.plan != plan)
-            });
+            header.change_applied_commits(|commits| commits.forget(&plan));
         };
         self.leave(&[], forget_commit).await
     }

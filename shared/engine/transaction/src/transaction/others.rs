@@ -160,36 +160,25 @@ fn fate(claim: &Claim, body: &TransactionBody, dead: bool) -> TransactionStatus 
     }
 }
 
-/// The transactions on an estate's list.
-#[derive(Default)]
-pub struct UnderWay {
-    pub running: Vec<TransactionBody>,
-    /// The others, including one that died after its end, before it could leave the list.
-    pub dead: Vec<PlanId>,
-}
-
 impl Estate {
-    /// Reads the transactions on the estate's list: one request for each.
+    /// The transactions on the estate's list that have neither ended nor died: one request for each
+    /// listed one.
     ///
     /// # Errors
     /// If the store fails or a record cannot be read.
-    pub async fn under_way(
+    pub async fn running_transactions(
         &self,
         header: &EstateHeader,
         config: &TransactionConfig,
-    ) -> Result<UnderWay, EstateError> {
-        let mut under_way = UnderWay::default();
+    ) -> Result<Vec<TransactionBody>, EstateError> {
+        let mut running = Vec::new();
         for plan in &header.under_way {
-            match self.transaction(plan).await? {
-                Some(body)
-                    if is_unfinished(&body) && !lease::is_dead(self, &body, config).await? =>
-                {
-                    under_way.running.push(body);
-                }
-                _ => under_way.dead.push(plan.clone()),
+            let Some(body) = self.transaction(plan).await? else { continue };
+            if is_unfinished(&body) && !lease::is_dead(self, &body, config).await? {
+                running.push(body);
             }
         }
-        Ok(under_way)
+        Ok(running)
     }
 
     /// Reads a plan's transaction. Returns `None` if the plan was never used, or has expired and

@@ -4,9 +4,11 @@
 //! change of an output's definition excludes others. The estate's record has the definitions, and a
 //! transaction replaces them by compare-and-swap before it decides.
 
+use super::rivals::earlier_empty_plans;
 use super::uses::deleted_by_prefix;
-use crate::estate::EstateHeader;
+use crate::estate::{EstateHeader, EstateReading};
 use engine_model::address_prefix::AddressPrefix;
+use engine_model::environment::identifiers::PlanId;
 use engine_model::plan::changes::Action;
 use engine_model::record_format::body::fields::{OutputUses, RecordedDefinition};
 use engine_model::saved_plan::SavedPlan;
@@ -24,6 +26,8 @@ pub(super) struct Redefinitions<'a> {
     planned: BTreeMap<String, OutputDefinition>,
     uses: BTreeMap<String, BTreeMap<AddressPrefix, Reliance>>,
     now: &'a State,
+    /// The plans of earlier commits that changed no value. Their definitions give way.
+    outranked: BTreeSet<PlanId>,
 }
 
 enum Decision {
@@ -39,7 +43,7 @@ impl<'a> Redefinitions<'a> {
     pub(super) fn new(
         plan: &'a SavedPlan,
         assumptions: Option<&Assumptions>,
-        now: &'a State,
+        reading: &'a EstateReading,
     ) -> Redefinitions<'a> {
         // A plan of an earlier release knows no definitions. Only the values of the outputs that it
         // changes can be compared.
@@ -56,7 +60,8 @@ impl<'a> Redefinitions<'a> {
             assumptions.map_or_else(without_digests, |assumptions| assumptions.outputs.clone());
         let uses =
             assumptions.map(|assumptions| assumptions.output_uses.clone()).unwrap_or_default();
-        Redefinitions { plan, planned, uses, now }
+        let outranked = earlier_empty_plans(plan, reading.header.as_ref());
+        Redefinitions { plan, planned, uses, now: &reading.state, outranked }
     }
 
     fn decide(
@@ -76,6 +81,9 @@ impl<'a> Redefinitions<'a> {
             let adds_data = definition.planned_with_data.is_some()
                 && now.is_some_and(|now| now.with_data.is_none());
             return if adds_data { Decision::Replace } else { Decision::Keep };
+        }
+        if shown == current && now.is_some_and(|now| self.outranked.contains(&now.transaction)) {
+            return Decision::Replace;
         }
         // A definition without data sources is still comparable with one that differs elsewhere.
         let is_incomparable = definition.is_incomparable()

@@ -83,6 +83,7 @@ impl Transaction {
                 let Some(death) = lease::death(estate, &body, &self.config).await? else {
                     return Ok(Unsettled::default());
                 };
+                let phase = body.phase;
                 make_fenced(&mut body, death, estate, &self.config);
                 let bytes = encode(&key, &body)?;
                 // A conflict means that the transaction's owner or another takeover wrote its
@@ -91,6 +92,7 @@ impl Transaction {
                 {
                     return Ok(Unsettled::default());
                 }
+                self.forget_commit_if_undecided(dead, phase).await;
             }
             Phase::Done | Phase::Rejected | Phase::Waiting => return Ok(Unsettled::default()),
         }
@@ -200,7 +202,8 @@ impl Transaction {
         for _ in 0..ROUNDS {
             let Some(record) = estate.store.get(&key).await? else { break };
             let mut body = decode::<TransactionBody>(&key, &record.body)?;
-            match body.phase {
+            let phase = body.phase;
+            match phase {
                 Phase::Fenced => {}
                 Phase::Claiming | Phase::Executing => {
                     if lease::is_held(estate, plan).await? {
@@ -212,13 +215,14 @@ impl Transaction {
                     make_fenced(&mut body, estate.clock.seconds(), estate, &self.config);
                     let bytes = encode(&key, &body)?;
                     match swap(&*estate.store, &key, bytes, &record.version).await? {
-                        Swapped::Written(_) => {}
+                        Swapped::Written(_) => self.forget_commit_if_undecided(plan, phase).await,
                         Swapped::Lost(_) => continue,
                     }
                 }
                 // The transaction ended, but its process died before removing it from the estate's
                 // list of transactions under way.
                 Phase::Done | Phase::Rejected if self.header.under_way.contains(plan) => {
+                    self.forget_commit_if_undecided(plan, phase).await;
                     self.unlist(estate.read().await?, plan).await?;
                     return Ok(Vec::new());
                 }
@@ -261,6 +265,22 @@ impl Transaction {
             clock.sleep(Duration::from_secs(seconds)).await;
         }
         Ok(())
+    }
+
+    /// Keeps a transaction's commit from counting as applied if it had not passed its checks. The
+    /// transaction must be unable to resume, and `reached` is the last phase that it wrote itself.
+    async fn forget_commit_if_undecided(&self, plan: &PlanId, reached: Phase) {
+        if !matches!(reached, Phase::Claiming | Phase::Waiting | Phase::Rejected) {
+            return;
+        }
+        let forget = |header: &mut EstateHeader| {
+            header.change_applied_commits(|commits| commits.forget(plan));
+        };
+        if let Err(error) = self.estate.change_header(Some(self.header.clone()), forget).await {
+            tracing::warn!(
+                "plan {plan} changed nothing, but its commit counts as applied: {error}"
+            );
+        }
     }
 
     /// Removes a transaction without unfinished claims from the estate's list.
@@ -308,8 +328,9 @@ impl Transaction {
             let Ok(Some(body)) = estate.transaction(plan).await else { continue };
             let is_dead = lease::is_dead(estate, &body, &self.config).await.unwrap_or(false);
             match body.phase {
-                Phase::Done | Phase::Rejected => finished.push(plan.clone()),
-                Phase::Waiting if body.expires < estate.clock.seconds() => {
+                Phase::Waiting if body.expires >= estate.clock.seconds() => {}
+                Phase::Done | Phase::Rejected | Phase::Waiting => {
+                    self.forget_commit_if_undecided(plan, body.phase).await;
                     finished.push(plan.clone());
                 }
                 Phase::Claiming | Phase::Executing | Phase::Fenced if is_dead => dead.push(body),
@@ -346,6 +367,7 @@ impl Transaction {
         let written = swap(&*estate.store, &key, encode(&key, &body)?, &record.version).await?;
         let buried = matches!(written, Swapped::Written(_));
         if buried {
+            self.forget_commit_if_undecided(&seen.plan, seen.phase).await;
             self.cut_off.record(&body);
         }
         Ok(buried)

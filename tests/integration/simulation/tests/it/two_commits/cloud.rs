@@ -32,13 +32,14 @@ pub(super) struct Cloud {
     pub(super) updates: BTreeMap<String, usize>,
     /// The `version` that data sources return, whatever their arguments.
     pub(super) version: u32,
-    pub(super) next_change: NextChange,
+    pub(super) next_change: NextCall,
+    pub(super) next_read: NextCall,
     created: usize,
 }
 
-/// The treatment of the next create, update or delete.
+/// The treatment of the next create, update or delete, or of the next read.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
-pub(super) enum NextChange {
+pub(super) enum NextCall {
     #[default]
     Passes,
     WillWait,
@@ -109,10 +110,10 @@ impl Process {
         self.cloud.lock().unwrap().objects.get(id).cloned()
     }
 
-    async fn wait_if_asked(&self) {
-        if self.cloud.lock().unwrap().next_change == NextChange::WillWait {
-            self.cloud.lock().unwrap().next_change = NextChange::Waits;
-            while self.cloud.lock().unwrap().next_change == NextChange::Waits {
+    async fn wait_if_asked(&self, next: fn(&mut Cloud) -> &mut NextCall) {
+        if *next(&mut self.cloud.lock().unwrap()) == NextCall::WillWait {
+            *next(&mut self.cloud.lock().unwrap()) = NextCall::Waits;
+            while *next(&mut self.cloud.lock().unwrap()) == NextCall::Waits {
                 tokio::task::yield_now().await;
             }
         }
@@ -155,6 +156,7 @@ impl Process {
         self: Arc<Self>,
         request: ReadResourceRequest,
     ) -> Reply<ReadResourceResponse> {
+        self.wait_if_asked(|cloud| &mut cloud.next_read).await;
         let state = self
             .find(&text(&request.current, "id").unwrap())
             .unwrap_or_else(|| SCHEMA.resources[&request.ty].null());
@@ -185,10 +187,10 @@ impl Process {
     ) -> Reply<ApplyResourceResponse> {
         let prior = request.prior_state;
         let mut state = request.planned_state;
-        self.wait_if_asked().await;
+        self.wait_if_asked(|cloud| &mut cloud.next_change).await;
         let mut diagnostics = Vec::new();
-        if self.cloud.lock().unwrap().next_change == NextChange::Fails {
-            self.cloud.lock().unwrap().next_change = NextChange::Passes;
+        if self.cloud.lock().unwrap().next_change == NextCall::Fails {
+            self.cloud.lock().unwrap().next_change = NextCall::Passes;
             diagnostics.push(ProviderDiagnostic::error("Access denied", ""));
         } else if state.is_null() {
             self.cloud.lock().unwrap().objects.remove(&text(&prior, "id").unwrap());

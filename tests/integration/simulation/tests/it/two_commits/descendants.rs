@@ -1,6 +1,6 @@
 //! A commit and its descendants, some of them reverts, are planned in real clones and applied in
 //! any order. If the latest commit's apply succeeds, the cloud must end as that commit describes
-//! it.
+//! it. Some applies are killed, and most of those are tried again.
 
 use super::commit::Commit;
 use super::edit::EditKind::{
@@ -9,6 +9,7 @@ use super::edit::EditKind::{
 use super::edit::{Author, Edit, EditKind};
 use super::estate::MemoryEstate;
 use super::files::files;
+use super::kill::KILL_POINTS;
 use super::oracle::{Checked, Fault, Snapshot, require};
 use super::repository::{Checkout, NewCommit, Repository};
 use super::{Base, search, seeds};
@@ -56,6 +57,17 @@ enum Step {
     Plan(usize),
     Apply(usize),
     ApplyAtOnce(usize, usize),
+    Kill { commit: usize, point: usize },
+}
+
+impl Step {
+    fn applies(self, commit: usize) -> bool {
+        match self {
+            Step::Apply(only) => only == commit,
+            Step::ApplyAtOnce(first, second) => first == commit || second == commit,
+            Step::Plan(_) | Step::Kill { .. } => false,
+        }
+    }
 }
 
 #[derive(Debug)]
@@ -84,6 +96,19 @@ impl Story {
             checkouts.push(if dice.happens(250) { *dice.pick(kinds).unwrap() } else { usual });
         }
         Story { steps: steps(commits.len() - 1, dice), commits, times, checkouts }
+    }
+
+    /// Kills a first apply of one commit, at any time between its plan and its other apply. That
+    /// one is sometimes left out.
+    fn add_kill(&mut self, dice: &mut Dice) {
+        let commit = 1 + dice.below(self.commits.len() - 1);
+        let planned = self.steps.iter().position(|step| *step == Step::Plan(commit)).unwrap();
+        let applied = self.steps.iter().position(|step| step.applies(commit)).unwrap();
+        if self.steps[applied] == Step::Apply(commit) && dice.happens(300) {
+            self.steps.remove(applied);
+        }
+        let point = KILL_POINTS.start + dice.below(KILL_POINTS.len());
+        self.steps.insert(applied - dice.below(applied - planned), Step::Kill { commit, point });
     }
 
     fn repository(&self) -> Repository {
@@ -158,10 +183,11 @@ fn steps(latest: usize, dice: &mut Dice) -> Vec<Step> {
     steps
 }
 
-/// A saved plan, and the commits that have been applied since it was made.
+/// A saved plan, and the commits whose applies have passed their checks since it was made.
 struct Waiting {
     saved: SavedPlan,
     applied_since: Vec<usize>,
+    precedes_kill: bool,
 }
 
 struct Run<'a> {
@@ -169,8 +195,9 @@ struct Run<'a> {
     repository: Repository,
     estate: MemoryEstate,
     plans: Vec<Option<Waiting>>,
-    /// The commits whose applies have succeeded, and whether each had changes.
-    applied: Vec<(usize, bool)>,
+    /// The commits whose applies have succeeded.
+    applied: Vec<usize>,
+    killed: Option<usize>,
 }
 
 impl Run<'_> {
@@ -184,10 +211,21 @@ impl Run<'_> {
         match step {
             Step::Plan(index) => {
                 let (saved, _) = self.plan(index).await;
-                self.plans[index] = Some(Waiting { saved, applied_since: Vec::new() });
+                self.plans[index] =
+                    Some(Waiting { saved, applied_since: Vec::new(), precedes_kill: false });
                 Ok(())
             }
             Step::Apply(index) => self.apply(index).await,
+            Step::Kill { commit, point } => {
+                self.killed = Some(commit);
+                for plan in self.plans.iter_mut().flatten() {
+                    plan.precedes_kill = true;
+                }
+                if self.estate.apply_and_kill(&self.waiting(commit).saved, point).await {
+                    self.note_passed_checks(commit);
+                }
+                Ok(())
+            }
             Step::ApplyAtOnce(first, second) => {
                 let saved = [first, second].map(|index| self.waiting(index).saved.clone());
                 let refusals = self.estate.apply_at_once(&saved).await;
@@ -216,11 +254,27 @@ impl Run<'_> {
             self.note_applied(index);
             return Ok(());
         }
+        // A killed apply may have ended, or have been taken over.
+        if self.killed == Some(index) {
+            return Ok(());
+        }
+        // An apply writes its definitions of outputs between its checks and its decision. If it
+        // dies there, they conflict with those of a waiting plan, as between two branches.
+        let is_on_output = |refusal: &Verdict| {
+            refusal.address.as_ref().is_some_and(|address| address.starts_with("output."))
+        };
+        if self.waiting(index).precedes_kill && refusals.iter().all(is_on_output) {
+            return Ok(());
+        }
         self.check_refusal(index, &refusals)
     }
 
     fn note_applied(&mut self, index: usize) {
-        self.applied.push((index, self.waiting(index).saved.plan.changes_anything()));
+        self.applied.push(index);
+        self.note_passed_checks(index);
+    }
+
+    fn note_passed_checks(&mut self, index: usize) {
         for plan in self.plans.iter_mut().flatten() {
             plan.applied_since.push(index);
         }
@@ -231,7 +285,7 @@ impl Run<'_> {
         let mut causes = self.waiting(index).applied_since.clone();
         causes.retain(|other| {
             *other > index
-                || self.applied.contains(&(*other, true))
+                || self.waiting(*other).saved.plan.changes_anything()
                 || !self.story.shows_order(*other, index)
         });
         require(!causes.is_empty(), Fault::NeedlessRefusal, format!("{index}: {refusals:?}"))?;
@@ -247,40 +301,50 @@ impl Run<'_> {
     /// A new plan of a commit applies, and warns if it goes back.
     async fn check_new_plan(&self, index: usize) -> Checked {
         let (saved, warnings) = self.plan(index).await;
-        let (last, _) = self.applied[self.applied.len() - 1];
+        if self.killed.is_none() {
+            self.check_warning(index, &saved, &warnings)?;
+        }
+        let refusals = self.estate.apply(&saved).await;
+        require(refusals.is_empty(), Fault::NeedlessRefusal, format!("{index}: {refusals:?}"))?;
+        self.snapshot().await.check_matches(&self.story.commits[index])
+    }
+
+    fn check_warning(&self, index: usize, saved: &SavedPlan, warnings: &str) -> Checked {
+        let last = self.applied[self.applied.len() - 1];
         let warns = warnings.contains("rollback");
         if index < last && self.story.shows_order(index, last) && saved.plan.changes_anything() {
             require(warns, Fault::UnclearMessage, format!("no warning for {index} after {last}"))?;
         }
-        let is_latest = self.applied.iter().all(|(applied, _)| *applied <= index);
-        require(!(warns && is_latest), Fault::UnclearMessage, &warnings)?;
-        let refusals = self.estate.apply(&saved).await;
-        require(refusals.is_empty(), Fault::NeedlessRefusal, format!("{index}: {refusals:?}"))?;
-        self.snapshot().await.check_matches(&self.story.commits[index])
+        let is_latest = self.applied.iter().all(|applied| *applied <= index);
+        require(!(warns && is_latest), Fault::UnclearMessage, warnings)
     }
 }
 
 async fn check(base: &Base, seed: u64) -> Checked {
     let mut dice = Dice::new(seed);
-    let story = &Story::new(&base.commit, &mut dice);
+    let mut story = Story::new(&base.commit, &mut dice);
+    if seed.is_multiple_of(2) {
+        story.add_kill(&mut dice);
+    }
     println!("{:?}, {:?}, {:?}", story.times, story.checkouts, story.steps);
     let mut run = Run {
-        story,
+        story: &story,
         repository: story.repository(),
         estate: base.estate.copy(dice.fork()).await,
         plans: story.commits.iter().map(|_| None).collect(),
         applied: Vec::new(),
+        killed: None,
     };
     let mut refusals = Ok(());
     for step in &story.steps {
         refusals = refusals.and(Box::pin(run.perform(*step)).await);
     }
     let latest = story.commits.len() - 1;
-    if run.applied.iter().any(|(index, _)| *index == latest) {
+    if run.applied.contains(&latest) {
         run.snapshot().await.check_matches(&story.commits[latest])?;
     }
     refusals?;
-    require(!run.applied.is_empty(), Fault::NeedlessRefusal, "every plan")?;
+    require(!run.applied.is_empty() || run.killed.is_some(), Fault::NeedlessRefusal, "every plan")?;
     Box::pin(run.check_new_plan(dice.below(latest + 1))).await
 }
 

@@ -1,23 +1,27 @@
 //! An estate and its cloud in memory. Plans are made and applied through the handlers.
 
-use super::cloud::{Cloud, NextChange, cloud_providers};
+use super::cloud::{Cloud, NextCall, cloud_providers};
 use super::files::Files;
+use super::kill::Kill;
+use backends::RunError;
 use engine_apply::context::Variables;
 use engine_model::environment::Environment;
 use engine_model::environment::clock::Clock;
 use engine_model::environment::identifiers::{Principal, RunId};
 use engine_model::environment::random::Random;
 use engine_model::environment::stop::Stop;
+use engine_model::record_format::body::Phase;
 use engine_model::record_format::key::EstateName;
 use engine_model::saved_plan::{DEFAULT_EXPIRY, HmacKey, SavedPlan};
 use engine_model::source_commit::SourceCommit;
 use engine_model::state::State;
 use engine_model::state::existing_state::NewEstate;
 use engine_model::target::Target;
-use engine_model::verdict::Verdict;
+use engine_model::verdict::{RejectCode, Stage, Verdict};
 use engine_plan::planner::PlanOptions;
 use engine_transaction::editing::relocate;
 use engine_transaction::estate::{Estate, EstateReading, TransactionConfig};
+use engine_transaction::transaction::TransactionError;
 use handlers::OperationContext;
 use handlers::apply::{ApplyOutcome, ApplyRequest, PlanToApply};
 use handlers::plan::PlanRequest;
@@ -30,7 +34,7 @@ use simulation::dice::Dice;
 use std::collections::BTreeMap;
 use std::future::ready;
 use std::pin::Pin;
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicI64, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use test_kit::{HookedStore, StoreCall};
@@ -45,14 +49,14 @@ impl Random for Seeded {
 }
 
 /// Time stands still, so that nothing can tell the two plans apart by it.
-#[derive(Default)]
 struct StoppedClock {
+    now: i64,
     pauses: AtomicUsize,
 }
 
 impl Clock for StoppedClock {
     fn now(&self) -> jiff::Timestamp {
-        jiff::Timestamp::from_second(1_000_000).unwrap()
+        jiff::Timestamp::from_second(self.now).unwrap()
     }
 
     fn elapsed(&self) -> Duration {
@@ -117,6 +121,8 @@ impl Interleaving {
 pub(super) struct MemoryEstate {
     store: Arc<Interleaving>,
     cloud: Arc<Mutex<Cloud>>,
+    /// The time in seconds. It advances only after a kill.
+    now: AtomicI64,
 }
 
 impl MemoryEstate {
@@ -125,7 +131,7 @@ impl MemoryEstate {
         let records = Arc::default();
         let writes = Mutex::default();
         let store = Arc::new(Interleaving { records, random, delay: AtomicUsize::new(1), writes });
-        MemoryEstate { store, cloud: Arc::default() }
+        MemoryEstate { store, cloud: Arc::default(), now: AtomicI64::new(1_000_000) }
     }
 
     /// Repeats all writes, so that the copy has the versions that plans have seen.
@@ -154,6 +160,12 @@ impl MemoryEstate {
         change(&mut self.cloud.lock().unwrap());
     }
 
+    pub(super) async fn wait_until(&self, condition: impl Fn(&Cloud) -> bool) {
+        while !condition(&self.cloud.lock().unwrap()) {
+            tokio::task::yield_now().await;
+        }
+    }
+
     pub(super) fn delay_requests(&self) {
         self.store.delay.store(12, Ordering::Relaxed);
     }
@@ -173,13 +185,11 @@ impl MemoryEstate {
 
     /// Applies `inner` during the first change of `outer`. Returns the verdicts that refuse it.
     pub(super) async fn apply_during(&self, outer: &SavedPlan, inner: &SavedPlan) -> Vec<Verdict> {
-        self.change_cloud(|cloud| cloud.next_change = NextChange::WillWait);
+        self.change_cloud(|cloud| cloud.next_change = NextCall::WillWait);
         let inner = async {
-            while self.cloud.lock().unwrap().next_change != NextChange::Waits {
-                tokio::task::yield_now().await;
-            }
+            self.wait_until(|cloud| cloud.next_change == NextCall::Waits).await;
             let refusals = self.apply(inner).await;
-            self.change_cloud(|cloud| cloud.next_change = NextChange::Passes);
+            self.change_cloud(|cloud| cloud.next_change = NextCall::Passes);
             refusals
         };
         tokio::join!(async { assert_eq!(self.apply(outer).await, []) }, inner).1
@@ -201,10 +211,14 @@ impl MemoryEstate {
     }
 
     fn context(&self, files: Memory) -> OperationContext {
-        let clock = Arc::new(StoppedClock::default());
+        self.context_with(Arc::new(self.store.hooked()), files)
+    }
+
+    fn context_with(&self, store: Arc<dyn RecordStore>, files: Memory) -> OperationContext {
+        let now = self.now.load(Ordering::Relaxed);
+        let clock = Arc::new(StoppedClock { now, pauses: AtomicUsize::default() });
         let random = self.store.random.clone();
         let name = EstateName::new("default").unwrap();
-        let store = Arc::new(self.store.hooked());
         let estate = Estate::open(store, "", name, clock.clone(), random.clone()).unwrap();
         let environment = Environment {
             files: Arc::new(files),
@@ -262,26 +276,52 @@ impl MemoryEstate {
 
     /// Saves and applies a plan. Returns the verdicts that refuse it.
     pub(super) async fn apply(&self, plan: &SavedPlan) -> Vec<Verdict> {
-        let outcome = self.try_apply(plan).await;
+        let outcome = match apply_as("run", &self.context(Memory::default()), plan).await {
+            // Another apply has taken a killed one over, just as that was tried again.
+            Err(RunError::Transaction(
+                error @ TransactionError::Used { phase: Phase::Fenced, .. },
+            )) => {
+                let code = RejectCode::Unauthentic;
+                return vec![Verdict::reject(Stage::Authenticity, code, error.to_string())];
+            }
+            result => result.unwrap(),
+        };
         assert!(!outcome.diagnostics.has_errors(), "{:?}", outcome.diagnostics);
         outcome.verdicts.into_iter().filter(Verdict::is_reject).collect()
     }
 
     pub(super) async fn try_apply(&self, plan: &SavedPlan) -> ApplyOutcome {
-        let key = HmacKey::new([7; 32]);
-        let bytes = plan.encode(&key).await.unwrap().bytes;
-        let request = ApplyRequest {
-            plan: PlanToApply::Saved { bytes: &bytes, verifier: &key },
-            run: RunId::from_stored(format!("run-{}", plan.id)),
-            principal: Principal::from_stored("ada"),
-            approved_by: None,
-            deadline: None,
-            ephemeral: Variables::new(),
-            waivers: &[],
-            spill: None,
-            timing: None,
-        };
-        let context = self.context(Memory::default());
-        Box::pin(handlers::apply::apply(&context, request)).await.unwrap()
+        apply_as("run", &self.context(Memory::default()), plan).await.unwrap()
     }
+
+    /// Kills an apply, and lets its lease end. Returns whether it had passed its checks.
+    pub(super) async fn apply_and_kill(&self, plan: &SavedPlan, point: usize) -> bool {
+        let kill = Kill::at(point);
+        let context =
+            self.context_with(Arc::new(kill.wrap(self.store.hooked())), Memory::default());
+        let has_passed_checks = kill.run(Box::pin(apply_as("killed", &context, plan))).await;
+        self.now.fetch_add(600, Ordering::Relaxed);
+        has_passed_checks
+    }
+}
+
+async fn apply_as(
+    run: &str,
+    context: &OperationContext,
+    plan: &SavedPlan,
+) -> Result<ApplyOutcome, RunError> {
+    let key = HmacKey::new([7; 32]);
+    let bytes = plan.encode(&key).await.unwrap().bytes;
+    let request = ApplyRequest {
+        plan: PlanToApply::Saved { bytes: &bytes, verifier: &key },
+        run: RunId::from_stored(format!("{run}-{}", plan.id)),
+        principal: Principal::from_stored("ada"),
+        approved_by: None,
+        deadline: None,
+        ephemeral: Variables::new(),
+        waivers: &[],
+        spill: None,
+        timing: None,
+    };
+    Box::pin(handlers::apply::apply(context, request)).await
 }

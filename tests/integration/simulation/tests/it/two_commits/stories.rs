@@ -1,6 +1,6 @@
 //! Pairs of plans that the search cannot generate, or reaches too rarely for its few fixed seeds.
 
-use super::cloud::NextChange;
+use super::cloud::NextCall;
 use super::estate::MemoryEstate;
 use super::files::Files;
 use engine_model::saved_plan::SavedPlan;
@@ -289,7 +289,7 @@ async fn the_uses_of_many_wide_outputs_are_bounded_and_still_protect() {
 async fn only_a_successful_update_ends_a_use() {
     let key = |generation: u32| format!("resource PLAIN key {{ generation = {generation} }}\n");
     let config_with = |a: &str| files(&format!("{}resource PLAIN user {{ a = {a:?} }}", key(1)));
-    for (next, fails) in [(NextChange::Passes, false), (NextChange::Fails, true)] {
+    for (next, fails) in [(NextCall::Passes, false), (NextCall::Fails, true)] {
         let estate = MemoryEstate::new(Dice::new(0));
         assert_eq!(estate.apply(&estate.plan(&files(&key(1))).await).await, []);
         let replacement = estate.plan(&files(&key(2))).await;

@@ -10,7 +10,7 @@ const MAX_ENDED_APPLIES: usize = 32;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct AppliedCommits {
-    /// In the order in which they began.
+    /// In the order in which their latest attempts began.
     pub applies: Vec<CommitApply>,
     /// The highest serial at which a dropped apply ended. An older plan cannot be checked.
     pub complete_from: u64,
@@ -24,13 +24,28 @@ pub struct CommitApply {
     pub principal: Principal,
     pub commit: SourceCommit,
     pub has_changes: bool,
-    /// The estate's serial once the transaction had begun.
-    pub began: u64,
-    /// The estate's serial once it had ended.
+    /// The number of the transaction's latest attempt.
+    #[serde(default)]
+    pub attempt: u32,
+    /// The estate's serial once the transaction had ended.
     pub ended: Option<u64>,
 }
 
 impl AppliedCommits {
+    /// Lists an attempt last, in place of its plan's earlier one.
+    pub fn begin(&mut self, apply: CommitApply) {
+        self.applies.retain(|other| other.plan != apply.plan || other.attempt >= apply.attempt);
+        if self.applies.iter().all(|other| other.plan != apply.plan) {
+            self.applies.push(apply);
+        }
+    }
+
+    /// Removes an apply that has not passed its checks. One that is listed as ended stays, because
+    /// it may have replaced an earlier apply of its commit.
+    pub fn forget(&mut self, plan: &PlanId) {
+        self.applies.retain(|apply| apply.plan != *plan || apply.ended.is_some());
+    }
+
     /// Ends the applies that are no longer under way, and drops the oldest.
     pub fn end_all_but(&mut self, under_way: &[PlanId], serial: u64) {
         let is_ending =
