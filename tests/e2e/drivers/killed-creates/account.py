@@ -1,5 +1,6 @@
 """One account on moto, and the objects that boto3 finds in it."""
 
+import contextlib
 import dataclasses
 import json
 import threading
@@ -13,6 +14,8 @@ ACCOUNT_HEADER = "x-moto-account-id"
 # AWS makes these together with a VPC. No configuration of the search manages one.
 MAIN_TABLE = "main route table"
 SIDE_EFFECTS = {MAIN_TABLE, "default group", "default acl"}
+# The attribute that only the create of such an object returns.
+SECRETS = {"access key": "secret", "login profile": "password", "mfa device": "base_32_string_seed"}
 SESSION_LOCK = threading.Lock()  # A boto3 session is not thread-safe.
 
 
@@ -54,8 +57,14 @@ class Account:
         """Lists the services that the seed has used. Every type has lookalikes, so those include the configuration's."""
         return {found for service in list(self.clients) for found in LISTINGS[service](self.client(service))}
 
-    def delete_access_key(self, key: RemoteObject) -> None:
-        self.client("iam").delete_access_key(UserName=json.loads(key.facts)["UserName"], AccessKeyId=key.id)
+    def delete_credential(self, found: RemoteObject) -> None:
+        iam = self.client("iam")
+        if found.kind == "access key":
+            iam.delete_access_key(UserName=json.loads(found.facts)["UserName"], AccessKeyId=found.id)
+        elif found.kind == "login profile":
+            iam.delete_login_profile(UserName=found.id)
+        else:
+            iam.delete_virtual_mfa_device(SerialNumber=found.id)
 
 
 def list_route_tables(ec2: Any) -> Iterator[RemoteObject]:
@@ -84,17 +93,20 @@ def list_security_groups(ec2: Any) -> Iterator[RemoteObject]:
     for rule in ec2.describe_security_group_rules()["SecurityGroupRules"]:
         if rule["GroupId"] not in groups:
             continue
-        if rule["IpProtocol"] == "-1":
+        if rule["IpProtocol"] == "-1" and rule["IsEgress"]:
             yield remote("default egress", rule["SecurityGroupRuleId"], rule)
             continue
         # The rule on port 22 is an aws_security_group_rule, which has its own import syntax.
-        import_id = f"{rule['GroupId']}_ingress_tcp_22_22_{rule['CidrIpv4']}" if rule["FromPort"] == 22 else ""
+        import_id = f"{rule['GroupId']}_ingress_tcp_22_22_{rule['CidrIpv4']}" if rule.get("FromPort") == 22 else ""
         yield remote("group rule", rule["SecurityGroupRuleId"], rule, import_id=import_id)
 
 
 def list_ec2(ec2: Any) -> Iterator[RemoteObject]:
     for vpc in ec2.describe_vpcs()["Vpcs"]:
-        yield remote("vpc", vpc["VpcId"], vpc)
+        yield remote("vpc", vpc["VpcId"], vpc, omit=["CidrBlockAssociationSet"])
+        for block in vpc["CidrBlockAssociationSet"]:
+            if block["CidrBlock"] != vpc["CidrBlock"] and block["CidrBlockState"]["State"] == "associated":
+                yield remote("cidr block", block["AssociationId"], block)
     for subnet in ec2.describe_subnets()["Subnets"]:
         yield remote("subnet", subnet["SubnetId"], subnet, omit=["AvailableIpAddressCount"])
     for gateway in ec2.describe_internet_gateways()["InternetGateways"]:
@@ -135,13 +147,37 @@ def list_iam(iam: Any) -> Iterator[RemoteObject]:
             yield remote("membership", f"{name}/{group['GroupName']}", {})
         for key in iam.list_access_keys(UserName=name)["AccessKeyMetadata"]:
             yield remote("access key", key["AccessKeyId"], key)
+        with contextlib.suppress(iam.exceptions.NoSuchEntityException):
+            yield remote("login profile", name, iam.get_login_profile(UserName=name)["LoginProfile"])
+    for device in iam.list_virtual_mfa_devices()["VirtualMFADevices"]:
+        yield remote("mfa device", device["SerialNumber"], {})
+
+
+def list_events(events: Any) -> Iterator[RemoteObject]:
+    for bus in events.list_event_buses()["EventBuses"]:
+        name = bus["Name"]
+        for rule in events.list_rules(EventBusName=name)["Rules"]:
+            yield remote("default rule" if name == "default" else "bus rule", f"{name}/{rule['Name']}", rule)
+        for statement in json.loads(events.describe_event_bus(Name=name).get("Policy", "{}")).get("Statement", []):
+            yield remote("bus permission", f"{name}/{statement['Sid']}", statement)
+
+
+def list_apis(apis: Any) -> Iterator[RemoteObject]:
+    for api in apis.get_apis()["Items"]:
+        for route in apis.get_routes(ApiId=api["ApiId"])["Items"]:
+            yield remote("api route", route["RouteId"], route, import_id=f"{api['ApiId']}/{route['RouteId']}")
+
+
+def list_sqs(sqs: Any) -> Iterator[RemoteObject]:
+    for url in sqs.list_queues().get("QueueUrls", []):
+        yield remote("queue", url, {})
 
 
 def list_kms(kms: Any) -> Iterator[RemoteObject]:
     for key in kms.list_keys()["Keys"]:
         facts = kms.describe_key(KeyId=key["KeyId"])["KeyMetadata"]
         if facts["KeyState"] != "PendingDeletion":
-            yield remote("kms key", key["KeyId"], {**facts, "Tags": kms.list_resource_tags(KeyId=key["KeyId"])["Tags"]})
+            yield remote("kms key", key["KeyId"], {"Description": "", **facts, "Tags": kms.list_resource_tags(KeyId=key["KeyId"])["Tags"]})
 
 
 def list_sns(sns: Any) -> Iterator[RemoteObject]:
@@ -152,6 +188,8 @@ def list_sns(sns: Any) -> Iterator[RemoteObject]:
 
 
 def list_lambda(functions: Any) -> Iterator[RemoteObject]:
+    for mapping in functions.list_event_source_mappings()["EventSourceMappings"]:
+        yield remote("mapping", mapping["UUID"], mapping)
     for function in functions.list_functions()["Functions"]:
         name = function["FunctionName"]
         yield remote("function", name, {})
@@ -187,11 +225,14 @@ def list_elbv2(elbv2: Any) -> Iterator[RemoteObject]:
 
 
 LISTINGS = {
+    "apigatewayv2": list_apis,
     "ec2": list_ec2,
     "elbv2": list_elbv2,
+    "events": list_events,
     "iam": list_iam,
     "kms": list_kms,
     "lambda": list_lambda,
     "route53": list_route53,
     "sns": list_sns,
+    "sqs": list_sqs,
 }

@@ -31,7 +31,7 @@ def read_advice(output: str, addresses: Collection[str]) -> list[Advice]:
             command = shlex.split(text)
             if len(command) == 3 and command[2] != "ID" and command[1] in advice:
                 advice[command[1]].command = advice[command[1]].command or command
-        for deletion in re.finditer(r"[Dd]elete it, then run `plumb dismiss '?([\w.]+)", diagnostic):
-            if deletion[1] in advice:
-                advice[deletion[1]].to_delete += FOUND.findall(diagnostic[:deletion.start()])[-1:]
+        for named, address in re.findall(r"created \"([^\"]+)\", that is of no use. Delete it, then run `plumb dismiss '?([\w.]+)", diagnostic):
+            if address in advice:
+                advice[address].to_delete.append(named)
     return list(advice.values())

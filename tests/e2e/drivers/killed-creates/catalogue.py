@@ -14,6 +14,8 @@ from makers import Order
 OUR_TAGS = {"Name": "app", "Team": "ours"}
 OUR_PREFIX = "app-gen-"
 TAGS = 'tags = { Name = "app", Team = "ours" }'
+EVENT_RULE = 'name = "app-0"; event_pattern = jsonencode({ source = ["app"] })'
+ENDPOINT = '"arn:aws:sqs:us-east-1:123456789012:queue-0"'
 
 
 @dataclasses.dataclass(frozen=True)
@@ -21,7 +23,8 @@ class Unit:
     type: str
     kind: str  # of its RemoteObject
     make: Callable[[Order], str | None]
-    # Separated by "; ". $NAME refers to the unit of that name, and $tags stands for tags or nothing. With None, only others own one.
+    # Separated by "; ". $NAME refers to the unit of that name, $tags stands for tags or nothing, and $tcp for a spelling of that protocol.
+    # With None, only others own one.
     arguments: str | None
     is_identified: bool = True  # Its arguments identify its object, so a kill must not need a person.
     marker: str = ""  # A part of the object's facts that distinguishes it from the other units of its kind.
@@ -37,7 +40,7 @@ class Unit:
 
 
 def rule_arguments(port: int) -> str:
-    return f'security_group_id = $group; ip_protocol = "tcp"; from_port = {port}; to_port = {port}; cidr_ipv4 = "10.0.0.0/16"; $tags'
+    return f'security_group_id = $group; ip_protocol = $tcp; from_port = {port}; to_port = {port}; cidr_ipv4 = "10.0.0.0/16"; $tags'
 
 
 UNITS = {
@@ -48,12 +51,16 @@ UNITS = {
     "gateway": Unit("aws_internet_gateway", "gateway", makers.gateway, "vpc_id = $vpc; $tags", False, changes=2),
     "address": Unit("aws_eip", "address", makers.address, 'domain = "vpc"; $tags', False),
     "acl": Unit("aws_network_acl", "acl", makers.acl, "vpc_id = $vpc; $tags", False),
-    "kms_key": Unit("aws_kms_key", "kms key", makers.kms_key, 'description = "data"; $tags', False),
+    "kms_key": Unit("aws_kms_key", "kms key", makers.kms_key, 'description = "data"; $tags', False, marker='"data"'),
+    "bare_key": Unit("aws_kms_key", "kms key", makers.bare_key, "", False, marker='"Description": ""'),
     "prefixed_group": Unit("aws_security_group", "security group", partial(makers.security_group, is_generated=True),
                            f'name_prefix = "{OUR_PREFIX}"; vpc_id = $vpc; $tags', False, marker=OUR_PREFIX, changes=2),
     "prefixed_role": Unit("aws_iam_role", "role", partial(makers.role, is_generated=True),
                           f'name_prefix = "{OUR_PREFIX}"; assume_role_policy = $trust; $tags', False, marker=OUR_PREFIX),
+    # Types with a secret that only their create returns
     "access_key": Unit("aws_iam_access_key", "access key", makers.access_key, "user = $user", False),
+    "login_profile": Unit("aws_iam_user_login_profile", "login profile", makers.login_profile, "user = $user", False),
+    "mfa_device": Unit("aws_iam_virtual_mfa_device", "mfa device", makers.mfa_device, 'virtual_mfa_device_name = "app"', False),
     # Named types
     "group": Unit("aws_security_group", "security group", makers.security_group, 'name = "app-named"; vpc_id = $vpc; $tags',
                   marker="app-named", changes=2),
@@ -68,7 +75,21 @@ UNITS = {
     "function": Unit("aws_lambda_function", "function", makers.function, None),
     "zone": Unit("aws_route53_zone", "zone", makers.zone, None),
     "balancer": Unit("aws_lb", "balancer", makers.balancer, None),
+    # These are needed only as parents.
+    "api": Unit("aws_apigatewayv2_api", "api", makers.api, None),
+    "bus": Unit("aws_cloudwatch_event_bus", "bus", makers.bus, None),
+    "queue": Unit("aws_sqs_queue", "queue", makers.queue, None),
     # Types that their other arguments identify
+    "api_route": Unit("aws_apigatewayv2_route", "api route", makers.api_route, 'api_id = $api; route_key = "GET /v0"'),
+    "default_rule": Unit("aws_cloudwatch_event_rule", "default rule", makers.event_rule, f"{EVENT_RULE}; $tags"),
+    "bus_rule": Unit("aws_cloudwatch_event_rule", "bus rule", makers.event_rule, f"{EVENT_RULE}; event_bus_name = $bus"),
+    "bus_permission": Unit("aws_cloudwatch_event_permission", "bus permission", makers.bus_permission,
+                           'principal = "111111111111"; statement_id = "app"'),
+    "cidr_block": Unit("aws_vpc_ipv4_cidr_block_association", "cidr block", makers.cidr_block, 'vpc_id = $vpc; cidr_block = "10.10.0.0/16"'),
+    "mapping": Unit("aws_lambda_event_source_mapping", "mapping", makers.mapping, "event_source_arn = $queue; function_name = $function"),
+    "any_ingress": Unit("aws_vpc_security_group_ingress_rule", "group rule", partial(makers.group_rule, port=80),
+                        'security_group_id = $group; ip_protocol = "all"; from_port = -1; to_port = -1; cidr_ipv4 = "10.9.0.0/16"',
+                        marker="10.9.0.0"),
     "subnet": Unit("aws_subnet", "subnet", makers.subnet,
                    'vpc_id = $vpc; cidr_block = "10.0.1.0/24"; availability_zone = "us-east-1a"; map_public_ip_on_launch = true; $tags',
                    changes=2),
@@ -91,7 +112,7 @@ UNITS = {
     "role_policy": Unit("aws_iam_role_policy", "role policy", makers.role_policy, 'role = $role; name = "logs-0"; policy = $document'),
     "membership": Unit("aws_iam_user_group_membership", "membership", makers.membership, "user = $user; groups = [$iam_group]"),
     "subscription": Unit("aws_sns_topic_subscription", "subscription", makers.subscription,
-                         'topic_arn = $topic; protocol = "sqs"; endpoint = "arn:aws:sqs:us-east-1:123456789012:queue-0"'),
+                         f'topic_arn = $topic; protocol = "sqs"; endpoint = {ENDPOINT}'),
     "permission": Unit("aws_lambda_permission", "permission", makers.permission,
                        'function_name = $function; statement_id = "events-0"; action = "lambda:InvokeFunction"; '
                        'principal = "events.amazonaws.com"'),
@@ -122,17 +143,18 @@ class Owner:
 
 
 class Configuration:
-    """Five to nine resources. A parent is either one of them or a platform team's object, which drawing makes in the account."""
+    """Five to nine resources, or `only` one. A parent is either one of them or a platform team's object, which drawing makes in the account."""
 
-    def __init__(self, account: Account, chance: random.Random) -> None:
+    def __init__(self, account: Account, chance: random.Random, only: str | None) -> None:
         self.chance = chance
+        self.only = only
         self.platform = Owner(Order(account, "platform", {"Team": "platform"}, "platform-"))
         self.older = Owner(Order(account, "older", chance.choice([OUR_TAGS, {}, {"Name": "app", "Team": "older"}]), OUR_PREFIX))
         other_prefix = chance.choice(["billing-", f"{OUR_PREFIX}worker-"])
         self.other = Owner(Order(account, "billing", {"Name": "billing", "Team": "billing"}, other_prefix))
         self.blocks: dict[str, str] = {}
         size = chance.randint(5, 6)
-        for name in chance.sample(DRAWN, len(DRAWN)):
+        for name in [only] if only else chance.sample(DRAWN, len(DRAWN)):
             if len(self.blocks) < size and name not in self.blocks and name not in self.platform.made:
                 self.declare(name)
         self.units = {f"{UNITS[name].type}.{name}": UNITS[name] for name in self.blocks}
@@ -141,7 +163,10 @@ class Configuration:
         unit = UNITS[name]
         values = {parent: self.refer_to(parent) for parent in unit.parents()}
         tags = TAGS if self.chance.random() < 0.7 else ""
+        values["tcp"] = json.dumps(self.chance.choice(["tcp", "TCP", "6"]))
         body = string.Template(unit.arguments).substitute(values, tags=tags, trust=json.dumps(makers.TRUST), document=json.dumps(makers.POLICY))
+        if name != "subscription" and self.chance.random() < 0.15:
+            body += "; lifecycle { ignore_changes = all }"
         lines = "".join(f"  {line}\n" for line in body.split("; ") if line)
         self.blocks[name] = f'resource "{unit.type}" "{name}" {{\n{lines}}}\n'
 
@@ -149,7 +174,7 @@ class Configuration:
         unit = UNITS[name]
         if name not in self.blocks and name not in self.platform.made:
             has_our_parent = any(parent in self.blocks for parent in unit.parents())
-            if unit.arguments is not None and (has_our_parent or self.chance.random() < 0.5):
+            if unit.arguments is not None and not self.only and (has_our_parent or self.chance.random() < 0.5):
                 self.declare(name)
         if name in self.blocks:
             return f"{unit.type}.{name}.{unit.reference}"
@@ -157,6 +182,11 @@ class Configuration:
 
     def text(self) -> str:
         return "".join(self.blocks.values())
+
+    def move_subscription(self) -> None:
+        """Gives the subscription another endpoint, which is unknown while planning."""
+        source = f'resource "terraform_data" "endpoint" {{ input = {ENDPOINT.replace("queue-0", "queue-9")} }}\n'
+        self.blocks["subscription"] = source + self.blocks["subscription"].replace(ENDPOINT, "terraform_data.endpoint.output")
 
     def make_older_lookalikes(self) -> None:
         self.make_lookalikes(self.older, variant=1)

@@ -4,6 +4,7 @@ import dataclasses
 import io
 import json
 import zipfile
+import zlib
 
 from account import Account
 
@@ -152,6 +153,11 @@ def kms_key(order: Order) -> None:
     order.account.client("kms").create_key(Description="data", KeyUsage="ENCRYPT_DECRYPT", Tags=tags)
 
 
+def bare_key(order: Order) -> None:
+    """Only its description tells it from ours, whose description the provider plans as unknown."""
+    order.account.client("kms").create_key(Description=order.name(), KeyUsage="ENCRYPT_DECRYPT")
+
+
 def topic(order: Order) -> str:
     return order.account.client("sns").create_topic(Name=order.name())["TopicArn"]
 
@@ -211,3 +217,51 @@ def target_group(order: Order) -> str:
 def target(order: Order) -> None:
     targets = [{"Id": f"10.0.1.{10 + order.variant}", "Port": 80}]
     order.account.client("elbv2").register_targets(TargetGroupArn=order.parents["target_group"], Targets=targets)
+
+
+def cidr_block(order: Order) -> None:
+    order.account.client("ec2").associate_vpc_cidr_block(VpcId=order.parents["vpc"], CidrBlock=f"10.{10 + order.variant}.0.0/16")
+
+
+def login_profile(order: Order) -> None:
+    if order.variant == 0:  # A user has only one.
+        order.account.client("iam").create_login_profile(UserName=order.parents["user"], Password=order.generated_name())
+
+
+def mfa_device(order: Order) -> None:
+    order.account.client("iam").create_virtual_mfa_device(VirtualMFADeviceName=order.name())
+
+
+def bus(order: Order) -> str:
+    name = f"default-{order.name()}"
+    order.account.client("events").create_event_bus(Name=name)
+    return name
+
+
+def event_rule(order: Order) -> None:
+    name = f"app-{order.variant}" if order.parents else order.name()
+    order.account.client("events").put_rule(Name=name, EventBusName=order.parents.get("bus", "default"), EventPattern='{"source":["app"]}')
+
+
+def bus_permission(order: Order) -> None:
+    # moto keeps only one statement for each principal.
+    principal = f"{zlib.crc32(order.name().encode()):012}"
+    order.account.client("events").put_permission(Action="events:PutEvents", Principal=principal, StatementId=order.name())
+
+
+def queue(order: Order) -> str:
+    order.account.client("sqs").create_queue(QueueName=order.name())
+    return f"arn:aws:sqs:us-east-1:{order.account.id}:{order.name()}"
+
+
+def mapping(order: Order) -> None:
+    name = function(order) if order.variant else order.parents["function"]
+    order.account.client("lambda").create_event_source_mapping(EventSourceArn=order.parents["queue"], FunctionName=name)
+
+
+def api(order: Order) -> str:
+    return order.account.client("apigatewayv2").create_api(Name=order.name(), ProtocolType="HTTP")["ApiId"]
+
+
+def api_route(order: Order) -> None:
+    order.account.client("apigatewayv2").create_route(ApiId=order.parents["api"], RouteKey=f"GET /v{order.variant}")

@@ -14,6 +14,7 @@ import time
 import traceback
 
 from account import Account
+from catalogue import DRAWN
 from trial import Trial
 from workspace import Workspace
 
@@ -42,7 +43,7 @@ def run_seed(seed: int, options: argparse.Namespace, turns: threading.Semaphore,
         pathlib.Path(folder, ".cache").symlink_to(cache)
         account = Account(seed)
         workspace = Workspace(os.path.abspath(options.plumb), pathlib.Path(folder), account.id, turns)
-        trial = Trial(seed, account, workspace)
+        trial = Trial(seed, account, workspace, options.only[seed % len(options.only)] if options.only else None)
         try:
             trial.run()
         except Exception as error:  # noqa: BLE001 - The other seeds go on.
@@ -80,6 +81,7 @@ def main() -> int:
     parser.add_argument("seeds", nargs="?", type=seed_range, default="1..10", help="FIRST..LAST, or one seed")
     parser.add_argument("--logs", type=pathlib.Path, help="a folder for each seed's configuration, commands and output")
     parser.add_argument("--busy", type=int, default=max(1, (os.cpu_count() or 1) // 2), help="how many commands may compute at once")
+    parser.add_argument("--only", nargs="+", choices=DRAWN, metavar="UNIT", help="give each seed one of these resources, in turn")
     options = parser.parse_args()
     began = time.monotonic()
     turns = threading.Semaphore(options.busy)

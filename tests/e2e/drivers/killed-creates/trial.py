@@ -2,10 +2,11 @@
 
 import json
 import random
+import re
 import signal
 import time
 
-from account import MAIN_TABLE, SIDE_EFFECTS, Account, RemoteObject
+from account import MAIN_TABLE, SECRETS, SIDE_EFFECTS, Account, RemoteObject
 from advice import Advice, read_advice
 from catalogue import Configuration
 from estate import flat
@@ -15,6 +16,11 @@ from workspace import Kill, Workspace
 LOOKALIKE_AGE_SECONDS = 20
 DISMISS_SECONDS = 400
 APPLIES = 6
+SUBSCRIPTION = "aws_sns_topic_subscription.subscription"
+# The parts of an ID that differ between two creates: random digits, times and checksums.
+GENERATED = re.compile(r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}|[0-9a-f]{6,}|^AKIA\w+|^[a-z]{8}$")
+# The provider makes up such an ID from the time, so no import can give it back.
+MADE_UP = re.compile(r"-\d{18}[0-9a-f]{8}$")
 
 
 class StuckError(Exception):
@@ -26,17 +32,18 @@ def last_error(output: str) -> str:
 
 
 class Trial:
-    def __init__(self, seed: int, account: Account, workspace: Workspace) -> None:
+    def __init__(self, seed: int, account: Account, workspace: Workspace, only: str | None) -> None:
         self.chance = random.Random(seed)
         self.account = account
         self.workspace = workspace
-        self.configuration = Configuration(account, self.chance)
+        self.configuration = Configuration(account, self.chance, only)
         self.units = self.configuration.units
         self.foreign: set[RemoteObject] = set()
         self.faults: dict[str, str] = {}  # The first example of each kind.
         self.notes: list[str] = []
         self.decisions: list[str] = []  # What a person had to do.
         self.moment = ""
+        self.identified = {address for address, unit in self.units.items() if unit.is_identified}
 
     def fault(self, kind: str, example: object) -> None:
         self.faults.setdefault(kind, str(example))
@@ -51,6 +58,18 @@ class Trial:
             self.workspace.must("plan", "-out=plan.bin")
         target = "plan.bin" if uses_saved_plan else "-auto-approve"
         self.kill_apply(target)
+        made = self.our_objects()
+        if any(found.kind == "gateway" and json.loads(found.facts)["Attachments"] for found in made):
+            self.identified.add("aws_internet_gateway.gateway")
+        unrecorded = self.units.keys() - self.records().keys()
+        interrupted = [address for address in unrecorded if any(map(self.units[address].describes, made))]
+        if self.chance.random() < 0.3:
+            self.edit_tags(made)
+        if SUBSCRIPTION in self.units and self.chance.random() < 0.5:
+            self.configuration.move_subscription()
+            self.workspace.configure(self.configuration.text())
+            self.identified.remove(SUBSCRIPTION)
+            target = "-auto-approve"
         try:
             self.converge(target)
         except StuckError:
@@ -60,7 +79,26 @@ class Trial:
         self.check_records()
         self.check_foreign_objects()
         self.check_our_objects()
+        recovered = self.records()
         self.destroy()
+        if interrupted and not self.faults:
+            self.compare_ids({address: recovered[address]["id"] for address in interrupted})
+
+    def edit_tags(self, made: list[RemoteObject]) -> None:
+        """Renames the objects without a key, as a person in the console would."""
+        for found in made:
+            if found.kind in ("vpc", "route table", "address", "acl") and '"ours"' in found.facts:
+                self.account.client("ec2").create_tags(Resources=[found.id], Tags=[{"Key": "Name", "Value": "renamed"}])
+                self.workspace.transcript.append(f"# renamed {found}")
+
+    def compare_ids(self, recovered: dict[str, str]) -> None:
+        """Creates these resources again without a kill. Other resources may use the `id`, so it must have the same form."""
+        self.workspace.must("apply", "-auto-approve", *(f"-target={address}" for address in recovered))
+        records = self.records()
+        for address, recovered_id in recovered.items():
+            usual_id = records[address]["id"]
+            if not MADE_UP.search(usual_id) and GENERATED.sub("*", recovered_id) != GENERATED.sub("*", usual_id):
+                self.fault("an adopted object has another form of ID", f"{address}: {recovered_id} instead of {usual_id}")
 
     def kill_apply(self, target: str) -> None:
         errors: list[Exception] = []
@@ -108,7 +146,7 @@ class Trial:
 
     def follow(self, advice: Advice) -> None:
         address = advice.address
-        if self.units[address].is_identified:
+        if address in self.identified:
             self.fault("a person for a type that its arguments identify", address)
         if advice.command:
             self.decisions.append(f"adopt as printed {address}")
@@ -141,12 +179,12 @@ class Trial:
             raise StuckError
 
     def delete_and_dismiss(self, advice: Advice) -> None:
-        keys = {found.id: found for found in self.account.objects() if found.kind == "access key"}
+        keys = {found.id: found for found in self.account.objects() if found.kind in SECRETS}
         for named in dict.fromkeys(advice.to_delete):
             if named in keys:
-                self.account.delete_access_key(keys[named])
+                self.account.delete_credential(keys[named])
             else:
-                self.fault("told to delete something other than an access key", named)
+                self.fault("told to delete something without a secret", named)
         self.dismiss(advice.address)
 
     def dismiss(self, address: str) -> None:
@@ -160,24 +198,27 @@ class Trial:
                 raise StuckError
             time.sleep(5)
 
-    def check_records(self) -> None:
+    def records(self) -> dict[str, dict]:
+        """The recorded attributes of the units, by address."""
         _, output = self.workspace.run("state", "pull")
         self.workspace.transcript.pop()
         if "{" not in output:
-            return
+            return {}
         state, _ = json.JSONDecoder().raw_decode(output[output.index("{"):])
+        instances = {f"{resource['type']}.{resource['name']}": resource["instances"] for resource in state.get("resources", [])}
+        return {address: instances[address][0]["attributes"] for address in self.units if instances.get(address)}
+
+    def check_records(self) -> None:
         not_ours = self.foreign | {found for found in self.account.objects() if found.kind in SIDE_EFFECTS}
-        for resource in state.get("resources", []):
-            address = f"{resource['type']}.{resource['name']}"
-            for instance in resource["instances"]:
-                attributes = instance["attributes"]
-                for found in not_ours:
-                    if found.id == attributes["id"] and found.kind in SIDE_EFFECTS:
-                        self.fault("a VPC's own object is recorded", f"{found} as {address}")
-                    elif found.id == attributes["id"] and found.kind == self.units[address].kind:
-                        self.fault("a foreign object is recorded", f"{found} as {address}")
-                if resource["type"] == "aws_iam_access_key" and not attributes.get("secret"):
-                    self.fault("an access key is recorded without its secret", attributes["id"])
+        for address, attributes in self.records().items():
+            kind = self.units[address].kind
+            for found in not_ours:
+                if found.id == attributes["id"] and found.kind in SIDE_EFFECTS:
+                    self.fault("a VPC's own object is recorded", f"{found} as {address}")
+                elif found.id == attributes["id"] and found.kind == kind:
+                    self.fault("a foreign object is recorded", f"{found} as {address}")
+            if kind in SECRETS and not attributes.get(SECRETS[kind]):
+                self.fault("an object is recorded without its secret", address)
 
     def check_foreign_objects(self) -> None:
         current = {found: found.facts for found in self.account.objects()}

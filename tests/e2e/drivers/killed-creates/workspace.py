@@ -9,6 +9,7 @@ import signal
 import subprocess
 import threading
 import time
+import types
 from collections.abc import Callable
 from email.message import Message
 from http.client import HTTPResponse
@@ -76,6 +77,8 @@ class KillingGateway(Gateway):
 
     def forward(self, method: str, path: str, headers: Message, body: bytes) -> tuple[HTTPResponse, bytes]:
         name = action(method, path, headers, body)
+        if name == "ListMFADeviceTags":  # moto lacks it.
+            return types.SimpleNamespace(status=200, getheaders=list), f"<{name}Response><{name}Result/></{name}Response>".encode()
         request = (method, path, {**headers, ACCOUNT_HEADER: self.account_id}, body)
         kill = self.kill
         with self.lock:
