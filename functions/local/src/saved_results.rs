@@ -9,16 +9,16 @@ use backends::RunError;
 use backends::git::{self, GitError};
 use engine_model::environment::identifiers::PlanId;
 use engine_model::record_format::key::{MAX_SEGMENT, encode};
-use engine_transaction::estate::{Estate, EstateError, SavedResult, SavedResultStatus};
-use engine_transaction::transaction::{Spill, TransactionError};
-use handlers::apply::ApplyOutcome;
+use engine_transaction::estate::{Estate, SavedResult, SavedResultStatus};
+use engine_transaction::transaction::Spill;
+use handlers::apply::{ApplyOutcome, store_outage};
 use handlers::state_edits::adopt::adopt_file;
 use language::diagnostics::Diagnostic;
 use language::files::own::UNRECORDED;
 use records::{Key, Opening};
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicUsize, Ordering};
 use values::address::ResourceInstance;
 use values::quote::shell_quoted;
 use values::remedy::PLUMB;
@@ -27,13 +27,12 @@ use values::remedy::PLUMB;
 pub(crate) struct ResultFolder {
     path: PathBuf,
     saved: AtomicUsize,
-    has_failed: AtomicBool,
 }
 
 impl ResultFolder {
     pub(crate) fn in_directory(directory: &Path) -> ResultFolder {
         let path = directory.join(format!("{UNRECORDED}results"));
-        ResultFolder { path, saved: AtomicUsize::new(0), has_failed: AtomicBool::new(false) }
+        ResultFolder { path, saved: AtomicUsize::new(0) }
     }
 
     fn save(&self, key: &Key, body: &[u8]) -> io::Result<String> {
@@ -54,32 +53,23 @@ impl ResultFolder {
         Ok(path.display().to_string())
     }
 
-    /// Replaces the errors that follow from the loss of the store with one. They stay if one names
-    /// an object that is in no file.
+    /// Reports the loss of the store in one error. Errors about unsaved results stay.
     pub(crate) fn summarize_outage(&self, outcome: &mut ApplyOutcome) {
-        let Some(RunError::Transaction(TransactionError::Estate(EstateError::Store(cause)))) =
-            &outcome.unended
-        else {
-            return;
-        };
-        if self.has_failed.load(Ordering::Relaxed) {
-            return;
-        }
+        let Some(cause) = store_outage(outcome) else { return };
         let results = match self.saved.load(Ordering::Relaxed) {
-            0 => "No result is lost.".to_owned(),
+            0 => String::new(),
             count => format!(
-                "The results that could not be recorded ({count}) are saved in {}, and the next \
+                " Results that could not be recorded ({count}) are saved in {}, and the next \
                  apply in this directory records them. Keep that folder until then.",
                 self.path.display()
             ),
         };
         let detail = format!(
-            "{cause}\n\nThe apply has stopped. {results} If your session has expired, sign in again. \
+            "{cause}\n\nThe apply has stopped.{results} If your session has expired, sign in again. \
              Then run `{PLUMB} apply`, or repeat this command."
         );
         let error = Diagnostic::error("The records can no longer be written", detail);
-        let others =
-            outcome.diagnostics.iter().filter(|other| !follows_from_outage(other)).cloned();
+        let others = outcome.diagnostics.iter().filter(|other| !is_expired_session(other)).cloned();
         outcome.diagnostics = [error].into_iter().chain(others).collect();
         outcome.unended = None;
         outcome.applied = None;
@@ -104,15 +94,13 @@ impl ResultFolder {
     }
 }
 
-/// Whether an error is about the records, or is a provider's about the same expired session.
-fn follows_from_outage(diagnostic: &Diagnostic) -> bool {
-    const ENDINGS: [&str; 2] = [" could not be recorded", " was not started"];
-    const CAUSES: [&str; 4] =
-        ["records could not be read", "ExpiredToken", "RequestExpired", "failed to refresh cached"];
-    let Diagnostic { summary, detail, .. } = diagnostic;
-    diagnostic.is_error()
-        && (ENDINGS.iter().any(|ending| summary.ends_with(ending))
-            || CAUSES.iter().any(|cause| summary.contains(cause) || detail.contains(cause)))
+/// Whether a provider's error says that its AWS session has expired too. The plugin protocol has
+/// only text for that.
+fn is_expired_session(diagnostic: &Diagnostic) -> bool {
+    const SDK_ERRORS: [&str; 3] =
+        ["api error ExpiredToken", "api error RequestExpired", "failed to refresh cached"];
+    let text = format!("{} {}", diagnostic.summary, diagnostic.detail);
+    diagnostic.is_error() && SDK_ERRORS.iter().any(|error| text.contains(error))
 }
 
 impl Spill for ResultFolder {
@@ -120,8 +108,6 @@ impl Spill for ResultFolder {
         let result = self.save(key, body);
         if result.is_ok() {
             self.saved.fetch_add(1, Ordering::Relaxed);
-        } else {
-            self.has_failed.store(true, Ordering::Relaxed);
         }
         result
     }
@@ -167,6 +153,35 @@ fn is_tracked(path: &Path) -> Result<bool, GitError> {
     }
     let name = name.to_string_lossy();
     Ok(!git::run(&folder, &["--literal-pathspecs", "ls-files", "--", &name])?.is_empty())
+}
+
+/// Warns that a plan does not show the results that an earlier apply in this directory has saved.
+///
+/// # Errors
+/// If the store fails.
+pub(crate) async fn warn_if_unrecorded(session: &Session, estate: &Estate) -> Result<(), Failure> {
+    let folder = ResultFolder::in_directory(session.directory.origin());
+    let mut addresses = Vec::new();
+    for path in folder.files() {
+        // The apply reports the files that it cannot use.
+        if let Some(saved) = read(&path).ok().and_then(|content| SavedResult::parse(&content))
+            && saved.status(estate).await.map_err(RunError::from)? == SavedResultStatus::Awaited
+        {
+            addresses.push(saved.body.address);
+        }
+    }
+    if !addresses.is_empty() {
+        let detail = format!(
+            "An interrupted apply has saved the results for {} in {}, and this plan does not show \
+             them. Run `{PLUMB} apply` in this directory, which records them and plans again.",
+            addresses.join(", "),
+            folder.path.display()
+        );
+        session
+            .reporter
+            .report([Diagnostic::warning("Saved results are not recorded yet", detail)]);
+    }
+    Ok(())
 }
 
 /// Records the results that earlier applies in this directory have saved, deletes their files, and

@@ -11,7 +11,7 @@ use crate::plan_keys;
 use crate::reporter::OutputFormat;
 use crate::resolver::Purpose;
 use crate::session::Session;
-use crate::signals;
+use crate::{saved_results, signals};
 use views::PlanView;
 use views::plan_text::write_next_step;
 
@@ -34,6 +34,7 @@ async fn plan(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     session.reporter.keep_ticking();
     let purpose = if out.is_some() { Purpose::SavePlan } else { Purpose::Preview };
     let planned = operation::plan(session, &operation, purpose).await?;
+    Box::pin(saved_results::warn_if_unrecorded(session, &planned.context.estate)).await?;
     let refused = planned.refused();
     let Planned { mut outcome, generated, read_only, .. } = planned;
     if outcome.diagnostics.has_errors() {

@@ -10,6 +10,7 @@ use engine_model::plan::changes::{Action, ResourceInstanceChange};
 use engine_model::record_format::body::{ClaimState, ProvisionersStanding};
 use engine_model::turns::{Edit, TakenTurn, Turn, edits_a_parent};
 use engine_transaction::estate::EstateError;
+use engine_transaction::recorder::RecordError;
 use engine_transaction::transaction::{CallEffect, HeldTurns, Turns};
 use jiff::Timestamp;
 use language::diagnostics::Diagnostic;
@@ -126,7 +127,7 @@ impl ApplyWalk {
                 }
                 Ok(Err(taken)) => taken,
                 Err(error) => {
-                    self.fail_without_turn(address, &error);
+                    self.fail_without_turn(turns, address, &error);
                     return false;
                 }
             };
@@ -153,13 +154,15 @@ impl ApplyWalk {
         }
     }
 
-    fn fail_without_turn(&self, address: &ResourceInstance, error: &EstateError) {
+    fn fail_without_turn(&self, turns: &Turns, address: &ResourceInstance, error: &EstateError) {
         let detail = format!(
             "The change of {address} takes turns with other applies, but the record of its turn \
              could not be used: {error}.\n\nThe change was not started. Apply again once the \
              store works. A damaged record of a turn can be deleted while no apply is running."
         );
-        let error = Diagnostic::error("Could not take a turn", detail);
+        let summary = "Could not take a turn".into();
+        let noted = turns.outage.note(error, RecordError { summary, detail });
+        let error = Diagnostic::error(noted.summary, noted.detail);
         self.context.report([error.for_address(address.to_string())]);
         // A commit would turn an earlier invocation's unanswered create into a doubt.
         if self.members.is_begun(address) && self.pass != Pass::Recovery {

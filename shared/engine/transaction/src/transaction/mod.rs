@@ -23,6 +23,7 @@ mod lease;
 mod members;
 mod namesakes;
 mod others;
+mod outage;
 mod output_definitions;
 mod overlap;
 mod prefixes;
@@ -277,6 +278,7 @@ impl Transaction {
             attempt: body.attempt,
             members: self.members.clone(),
             lease: self.lease.clone(),
+            outage: self.turns.outage.clone(),
         }));
         Executing {
             transaction: self,

@@ -23,11 +23,12 @@ use engine_model::saved_plan::{PlanVerifier, SavedPlan};
 use engine_model::target::Target;
 use engine_model::verdict::Verdict;
 use engine_model::waiver::Waiver;
-use engine_transaction::estate::EstateHeader;
-use engine_transaction::transaction::{Begun, Progress, Spill};
+use engine_transaction::estate::{EstateError, EstateHeader};
+use engine_transaction::transaction::{Begun, Progress, Spill, TransactionError};
 use jiff::Timestamp;
 use language::diagnostics::Diagnostics;
 use language::module::Configuration;
+use records::StoreError;
 use std::ops::ControlFlow::{Break, Continue};
 use std::sync::Arc;
 use std::time::Duration;
@@ -211,12 +212,27 @@ async fn check_and_apply(
         }
     };
     let executed = attempt.execute(&mut executing).await;
+    let outage_errors = executing.turns().outage.clone();
     let ended = if executed.must_pause {
         attempt.pause(executing).await
     } else {
         attempt.commit(executing, &executed.applied).await
     };
-    Ok(attempt.into_outcome(executed, ended))
+    let mut outcome = attempt.into_outcome(executed, ended);
+    if store_outage(&outcome).is_some() {
+        let diagnostics = outcome.diagnostics.into_iter();
+        outcome.diagnostics = diagnostics.filter(|error| !outage_errors.contains(error)).collect();
+    }
+    Ok(outcome)
+}
+
+/// The failure of the store that kept an apply from ending. The outcome's diagnostics omit the
+/// errors that only repeat it.
+pub fn store_outage(outcome: &ApplyOutcome) -> Option<&StoreError> {
+    match outcome.unended.as_ref()? {
+        RunError::Transaction(TransactionError::Estate(EstateError::Store(cause))) => Some(cause),
+        _ => None,
+    }
 }
 
 /// The calls that keep this invocation from beginning the plan. There are none if an earlier

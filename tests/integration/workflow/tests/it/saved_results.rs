@@ -62,6 +62,8 @@ fn one_error_and_one_more_apply() {
 #[test]
 fn adopt_records_a_saved_result() {
     let (estate, _) = after_outage();
+    let plan = estate.succeed(&["plan"]).flat();
+    assert!(plan.contains("saved the results for test_thing.a, test_thing.b"), "{plan}");
     let from = format!("-from={}", saved_files(&estate)[0].display());
     estate.succeed(&["adopt", "test_thing.a", &from]);
     assert!(estate.recorded().contains("test_thing.a"));

@@ -165,7 +165,10 @@ impl EstateRecorder {
                 };
                 Err(refused(&by).into())
             }
-            Err(error) => Err(refused(&error).into()),
+            Err(error) => {
+                let refusal = refused(&error);
+                Err(self.outage.note(&error.into(), refusal).into())
+            }
         }
     }
 

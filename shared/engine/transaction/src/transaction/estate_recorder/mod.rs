@@ -11,6 +11,7 @@ use crate::estate::{Estate, EstateError, EstateHeader, EstateReading, RecordFact
 use crate::recorder::{
     Call, CallRefused, NothingMore, OutputsWritten, RecordError, Recorder, RecordsNow, Step,
 };
+use crate::transaction::outage::OutageErrors;
 use crate::transaction::{Lease, Member};
 use async_trait::async_trait;
 use claims::InstanceLocks;
@@ -62,6 +63,7 @@ pub struct EstateRecorder {
     header: Mutex<Option<EstateHeader>>,
     renames: Mutex<BTreeMap<ResourceInstance, ResourceInstance>>,
     journal: Mutex<Journal>,
+    outage: Arc<OutageErrors>,
 }
 
 pub(crate) struct RecorderStart<'a> {
@@ -74,6 +76,7 @@ pub(crate) struct RecorderStart<'a> {
     pub(crate) attempt: u32,
     pub(crate) members: Arc<BTreeMap<ResourceInstance, Member>>,
     pub(crate) lease: Arc<Lease>,
+    pub(crate) outage: Arc<OutageErrors>,
 }
 
 /// The last known content of one record, and the version that the next write must expect.
@@ -135,6 +138,7 @@ impl EstateRecorder {
             header: Mutex::default(),
             renames: Mutex::new(reading.renames()),
             journal: Mutex::default(),
+            outage: start.outage,
             estate,
             written_by,
             spill,
@@ -305,12 +309,13 @@ impl Recorder for EstateRecorder {
             *lock(&self.header) = reading.header;
             Ok(RecordsNow { state: reading.state, alone })
         };
-        read.await.map_err(|error| RecordError {
-            summary: "The outputs could not be evaluated".into(),
-            detail: format!(
+        read.await.map_err(|error| {
+            let summary = "The outputs could not be evaluated".into();
+            let detail = format!(
                 "Other runs were active, and the records could not be read again: {error}. The \
                  resources are recorded; run `{PLUMB} apply` again."
-            ),
+            );
+            self.outage.note(&error, RecordError { summary, detail })
         })
     }
 
@@ -328,9 +333,10 @@ impl Recorder for EstateRecorder {
         outputs: &BTreeMap<Arc<str>, Value>,
     ) -> Result<OutputsWritten, RecordError> {
         let known_outputs = lock(&self.outputs).clone();
-        let failed = |name: &str, error: EstateError| RecordError {
-            summary: format!("The output {name} could not be recorded"),
-            detail: format!("{error}. The resources are recorded; run `{PLUMB} apply` again."),
+        let failed = |name: &str, error: EstateError| {
+            let summary = format!("The output {name} could not be recorded");
+            let detail = format!("{error}. The resources are recorded; run `{PLUMB} apply` again.");
+            self.outage.note(&error, RecordError { summary, detail })
         };
         let mut outcome = OutputsWritten::Unchanged;
         for (name, value) in outputs {

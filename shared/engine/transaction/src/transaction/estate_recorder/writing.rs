@@ -166,13 +166,14 @@ impl EstateRecorder {
                 self.settle(address, JournalOutcome::Unrecorded);
                 // The next plan reads the object again.
                 if yields {
-                    return Err(unwritable(address, &error.into()));
+                    let cause = error.into();
+                    return Err(self.outage.note(&cause, unwritable(address, &cause)));
                 }
                 let mut body = body;
                 let saved_for = SavedFor { key: key.to_string(), version: expected.clone() };
                 SAVED_FOR.write(&mut body.unknown, Some(&saved_for));
                 let content = encode(&key, &body).unwrap_or(encoded);
-                Err(self.spilled(address, &key, &content, &error))
+                Err(self.spilled(address, &key, &content, error))
             }
         }
     }
@@ -258,11 +259,11 @@ impl EstateRecorder {
                 self.settle(address, JournalOutcome::Unrecorded);
                 let error =
                     StoreError::Conflict { key: key.clone(), expected, actual: Version::absent() };
-                Err(self.spilled(address, &key, &encoded, &error))
+                Err(self.spilled(address, &key, &encoded, error))
             }
             Err(error) => {
                 self.settle(address, JournalOutcome::Unrecorded);
-                Err(self.spilled(address, &key, &encoded, &error))
+                Err(self.spilled(address, &key, &encoded, error))
             }
         }
     }
@@ -273,9 +274,10 @@ impl EstateRecorder {
         address: &ResourceInstance,
         key: &Key,
         body: &Bytes,
-        error: &StoreError,
+        error: StoreError,
     ) -> RecordError {
         let kept = self.spill.as_ref().map(|spill| spill.keep(key, body));
+        let is_saved = matches!(kept, Some(Ok(_)));
         let whereabouts = match kept {
             Some(Ok(location)) => format!(
                 "The result was saved to {location}. Once the store is writable, `{PLUMB} apply` in \
@@ -295,10 +297,11 @@ impl EstateRecorder {
                 quoted = shell_quoted(&address)
             ),
         };
-        RecordError {
+        let reported = RecordError {
             summary: format!("The result for {address} could not be recorded"),
             detail: format!("{error}. {whereabouts}"),
-        }
+        };
+        if is_saved { self.outage.note(&error.into(), reported) } else { reported }
     }
 }
 

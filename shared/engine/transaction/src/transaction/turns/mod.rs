@@ -7,6 +7,7 @@
 mod stored;
 
 use super::lease::Lease;
+use super::outage::OutageErrors;
 use crate::estate::{Estate, EstateError, TransactionConfig};
 use engine_model::environment::stop::{Stop, StopLevel};
 use engine_model::plan::Plan;
@@ -32,6 +33,8 @@ pub struct Turns {
     slots: Mutex<BTreeMap<Key, Arc<Slot>>>,
     next_cleanup: AtomicI64,
     has_waited: AtomicBool,
+    /// Shared with the transaction's recorder.
+    pub outage: Arc<OutageErrors>,
 }
 
 #[derive(Default)]
@@ -92,6 +95,7 @@ impl Turns {
             stored: StoredTurns { estate: estate.clone(), config, lineage, own: own_body },
             lease,
             slots: Mutex::default(),
+            outage: Arc::default(),
             next_cleanup: AtomicI64::new(estate.now() + CLEANUP_INTERVAL),
             has_waited: AtomicBool::new(false),
         }
