@@ -1,6 +1,7 @@
 //! Renders the commands that errors recommend (remedies) with this invocation's options, so that
 //! they work as printed.
 
+use crate::command_table;
 use crate::flags::Flags;
 use crate::invocation::Invocation;
 use engine_model::plan::PlanMode;
@@ -11,12 +12,48 @@ use std::sync::Arc;
 use values::remedy::{self, Audience, Remedy};
 use views::product::{COMMAND, shell_word};
 
-/// The global options of this invocation, quoted for a shell.
+/// The options of this invocation that a recommended command repeats.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Advice {
+    /// The global options, quoted for a shell.
     options: String,
-    /// Its `-var-file` options, each after a space. `adopt` needs them to configure a provider.
-    variable_files: String,
+    variables: Vec<VariableOption>,
+}
+
+/// A `-var-file` or `-var` option. The value of a `-var` is not kept, because it can be a secret
+/// even if its variable is not declared as sensitive.
+#[derive(Clone, Debug)]
+enum VariableOption {
+    File(String),
+    Name(String),
+}
+
+impl VariableOption {
+    fn all_in(flags: &Flags) -> Vec<VariableOption> {
+        let mut options = Vec::new();
+        for (flag, value) in flags.all(&["var", "var-file"]) {
+            if flag == "var-file" {
+                options.push(VariableOption::File(value.to_owned()));
+            } else if let Some((name, _)) = value.split_once('=') {
+                options.push(VariableOption::Name(name.to_owned()));
+            }
+        }
+        options
+    }
+
+    fn for_adopt(&self) -> String {
+        match self {
+            VariableOption::File(path) => format!("-var-file={}", shell_word(path)),
+            VariableOption::Name(name) => format!("-ask={}", shell_word(name)),
+        }
+    }
+
+    fn for_apply(&self) -> String {
+        match self {
+            VariableOption::File(path) => format!("-var-file={}", shell_word(path)),
+            VariableOption::Name(name) => format!("-var={name}=VALUE"),
+        }
+    }
 }
 
 impl Advice {
@@ -25,7 +62,10 @@ impl Advice {
         let chdir = directory.map(|path| format!("-chdir={}", shell_word(&path)));
         let estate = invocation.estate.as_ref().map(|name| format!("-estate={}", shell_word(name)));
         let options: Vec<String> = chdir.into_iter().chain(estate).collect();
-        Advice { options: options.join(" "), variable_files: variable_files(invocation) }
+        // The command itself reports invalid flags.
+        let known_flags = command_table::known_flags(&invocation.command);
+        let flags = Flags::parse(&invocation.arguments, &known_flags).unwrap_or_default();
+        Advice { options: options.join(" "), variables: VariableOption::all_in(&flags) }
     }
 
     /// Runs `command` so that the remedies in its messages are rendered with these options.
@@ -35,6 +75,11 @@ impl Advice {
 
     /// The advice for a command that was given the saved plan in `path`.
     pub(crate) fn for_plan(&self, path: &str, plan: &SavedPlan, flags: &Flags) -> PlanAdvice {
+        let mut repeated = self.variables.clone();
+        repeated.retain(|option| match option {
+            VariableOption::File(_) => !plan.ephemeral_variables.is_empty(),
+            VariableOption::Name(name) => plan.ephemeral_variables.contains(name.as_str()),
+        });
         PlanAdvice {
             program: self.render(Remedy::Program),
             file: if path.starts_with('-') {
@@ -43,7 +88,8 @@ impl Advice {
                 shell_word(path)
             },
             mode: plan.plan.mode,
-            repeated: repeated_flags(plan, flags),
+            has_variables: !plan.plan.variables.is_empty(),
+            repeated,
             accepted: flags.all(&["accept-drift"]).map(|(_, finding)| finding.to_owned()).collect(),
         }
     }
@@ -52,26 +98,18 @@ impl Advice {
 impl Audience for Advice {
     fn render(&self, remedy: Remedy<'_>) -> String {
         match remedy {
-            Remedy::Adopt(_, Some(_)) => remedy.default_text(self) + &self.variable_files,
+            Remedy::Adopt(_, Some(_)) => {
+                remedy.default_text(self) + &adopt_options(&self.variables)
+            }
             Remedy::Program if !self.options.is_empty() => format!("{COMMAND} {}", self.options),
             remedy => remedy.default_text(self),
         }
     }
 }
 
-fn variable_files(invocation: &Invocation) -> String {
-    let mut options = String::new();
-    let mut arguments = invocation.arguments.iter().map(String::as_str);
-    while let Some(argument) = arguments.next() {
-        let file = match argument.strip_prefix('-').map(|flag| flag.trim_start_matches('-')) {
-            Some("var-file") => arguments.next(),
-            flag => flag.and_then(|flag| flag.strip_prefix("var-file=")),
-        };
-        if let Some(file) = file {
-            options += &format!(" -var-file={}", shell_word(file));
-        }
-    }
-    options
+/// The options that give `adopt` the same variables, each after a space.
+fn adopt_options(variables: &[VariableOption]) -> String {
+    variables.iter().map(|option| " ".to_owned() + &option.for_adopt()).collect()
 }
 
 /// Like [`Advice`], with the plan file and the flags that applying it needs.
@@ -81,7 +119,9 @@ pub(crate) struct PlanAdvice {
     /// The path, quoted for a shell.
     file: String,
     mode: PlanMode,
-    repeated: Vec<String>,
+    has_variables: bool,
+    /// The options for ephemeral variables, which a saved plan does not contain.
+    repeated: Vec<VariableOption>,
     /// The values of this invocation's `-accept-drift` flags.
     accepted: Vec<String>,
 }
@@ -101,6 +141,11 @@ impl Audience for PlanAdvice {
             }
             Remedy::Validate => format!("{program} validate -plan={file}"),
             Remedy::Apply => self.apply(&[]),
+            Remedy::Adopt(_, Some(_)) => {
+                let plan =
+                    if self.has_variables { format!(" -plan={file}") } else { String::new() };
+                remedy.default_text(self) + &plan + &adopt_options(&self.repeated)
+            }
             remedy => remedy.default_text(self),
         }
     }
@@ -161,27 +206,8 @@ impl PlanAdvice {
             .chain(findings)
             .filter(|finding| seen.insert(*finding))
             .map(|finding| format!("-accept-drift={}", shell_word(finding)));
-        let flags: String =
-            self.repeated.iter().cloned().chain(accepted).map(|flag| flag + " ").collect();
+        let repeated = self.repeated.iter().map(VariableOption::for_apply);
+        let flags: String = repeated.chain(accepted).map(|flag| flag + " ").collect();
         format!("{} apply {flags}{}", self.program, self.file)
     }
-}
-
-/// The flags to repeat for ephemeral variables, which a saved plan does not contain. Their values
-/// are secret, so `-var` gets a placeholder.
-fn repeated_flags(plan: &SavedPlan, flags: &Flags) -> Vec<String> {
-    if plan.ephemeral_variables.is_empty() {
-        return Vec::new();
-    }
-    let mut repeated = Vec::new();
-    for (flag, value) in flags.all(&["var", "var-file"]) {
-        if flag == "var-file" {
-            repeated.push(format!("-var-file={}", shell_word(value)));
-        } else if let Some((name, _)) = value.split_once('=')
-            && plan.ephemeral_variables.contains(name)
-        {
-            repeated.push(format!("-var={name}=VALUE"));
-        }
-    }
-    repeated
 }

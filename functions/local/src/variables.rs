@@ -8,9 +8,7 @@ use engine_apply::context::Variables;
 use handlers::source::Source;
 use language::diagnostics::{Diagnostic, Diagnostics};
 use language::module::Module;
-use language::variables::{
-    RootValues, ValueSource, VariableArgument, VariableInputs, given_values_for,
-};
+use language::variables::{ValueSource, VariableArgument, VariableInputs, given_values_for};
 use std::io::{self, IsTerminal};
 use std::path::Path;
 use std::sync::Arc;
@@ -75,7 +73,11 @@ pub(crate) async fn values_for(
     let (mut resolved, mut resolve_diagnostics) = given_values.resolve(module, sources);
     resolved.missing.retain(&is_needed);
     if input && !resolve_diagnostics.has_errors() && !resolved.missing.is_empty() {
-        prompt_for_missing(session, module, &resolved.missing, &mut given_values).await?;
+        resolved.missing.sort();
+        for name in resolved.missing {
+            let answer = ask(session, module, &name).await?;
+            given_values.insert_text(name, answer, ValueSource::Prompt);
+        }
         (resolved, resolve_diagnostics) = given_values.resolve(module, sources);
         resolved.missing.retain(&is_needed);
     }
@@ -124,37 +126,30 @@ pub(crate) fn given(
     }
 }
 
-async fn prompt_for_missing(
-    session: &Session,
-    module: &Module,
-    missing: &[Arc<str>],
-    given_values: &mut RootValues,
-) -> Result<(), Failure> {
-    let mut names = missing.to_vec();
-    names.sort();
-    for name in names {
-        let variable = module.variables.get(&name);
-        let description = variable
-            .and_then(|variable| variable.description.clone())
-            .as_deref()
-            .unwrap_or_default()
-            .to_owned();
-        let stop = &session.stop;
-        let title = format!("var.{name}");
-        let answer = if variable.is_some_and(|variable| variable.sensitive || variable.ephemeral)
-            && io::stdin().is_terminal()
-        {
-            prompt::ask_secret(stop, session.reporter.messages, title, description).await
-        } else {
-            prompt::ask(stop, session.reporter.messages, title, description).await
-        };
-        let answer = answer.map_err(|error| {
-            Diagnostic::error(
-                "No value for required variable",
-                format!("Could not read a value for the root module input variable \"{name}\": {error}. Set it with -var or -var-file."),
-            )
-        })?;
-        given_values.insert_text(name, answer, ValueSource::Prompt);
-    }
-    Ok(())
+/// Prompts for the value of a variable.
+///
+/// # Errors
+/// If input ends, or the user interrupts.
+pub(crate) async fn ask(session: &Session, module: &Module, name: &str) -> Result<String, Failure> {
+    let variable = module.variables.get(name);
+    let description = variable
+        .and_then(|variable| variable.description.clone())
+        .as_deref()
+        .unwrap_or_default()
+        .to_owned();
+    let stop = &session.stop;
+    let title = format!("var.{name}");
+    let answer = if variable.is_some_and(|variable| variable.sensitive || variable.ephemeral)
+        && io::stdin().is_terminal()
+    {
+        prompt::ask_secret(stop, session.reporter.messages, title, description).await
+    } else {
+        prompt::ask(stop, session.reporter.messages, title, description).await
+    };
+    answer.map_err(|error| {
+        let detail = format!(
+            "Could not read a value for the root module input variable \"{name}\": {error}. Set it with -var or -var-file."
+        );
+        Diagnostic::error("No value for required variable", detail).into()
+    })
 }

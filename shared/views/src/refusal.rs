@@ -1,5 +1,6 @@
 //! Why a plan was rejected, for people: each cause once, then each remedy once.
 
+use engine_model::doubts;
 use engine_model::verdict::{Outcome, RejectCode, Stage, Verdict};
 use std::collections::{HashMap, HashSet};
 
@@ -7,6 +8,8 @@ use std::collections::{HashMap, HashSet};
 pub struct Refusal<'a> {
     pub(crate) causes: Vec<Cause<'a>>,
     pub(crate) remedies: Vec<&'a str>,
+    /// A paragraph for each rejection, if all are doubts.
+    doubts: Option<Vec<String>>,
 }
 
 /// One message, and everything that it applies to.
@@ -58,16 +61,28 @@ impl<'a> Refusal<'a> {
             .filter_map(|verdict| verdict.remedy.as_deref())
             .filter(|remedy| seen.insert(*remedy))
             .collect();
-        (!causes.is_empty()).then_some(Refusal { causes, remedies })
+        let doubts = rejections().map(doubt_paragraph).collect();
+        (!causes.is_empty()).then_some(Refusal { causes, remedies, doubts })
     }
 
     /// The causes, `result` unless it is empty, and the remedies, as paragraphs.
     pub fn text(&self, result: &str) -> String {
-        let causes = self.causes.iter().map(Cause::text);
         let result = (!result.is_empty()).then(|| result.to_owned());
+        if let Some(doubts) = &self.doubts {
+            return Vec::from_iter(doubts.iter().cloned().chain(result)).join("\n\n");
+        }
+        let causes = self.causes.iter().map(Cause::text);
         let remedies = self.remedies.iter().map(|remedy| format!("To fix this: {remedy}."));
         Vec::from_iter(causes.chain(result).chain(remedies)).join("\n\n")
     }
+}
+
+/// A doubt keeps its remedy next to it, as in a plan's warning.
+fn doubt_paragraph(verdict: &Verdict) -> Option<String> {
+    if verdict.code != Some(RejectCode::InDoubt) {
+        return None;
+    }
+    Some(doubts::paragraph(verdict.address.as_ref()?, &verdict.message, verdict.remedy.as_ref()?))
 }
 
 /// The warnings to show. Beside a rejection, the warning that other runs wrote adds nothing.

@@ -37,6 +37,18 @@ pub(super) const COMMANDS: &[Command] = &[
             VARIABLES,
             &[
                 FlagEntry::value(
+                    "ask",
+                    "NAME",
+                    "Ask for the value of this variable, even if it has a default.",
+                    Candidates::None,
+                ),
+                FlagEntry::value(
+                    "plan",
+                    "FILE",
+                    "Take the values of variables from this saved plan.",
+                    Candidates::Files,
+                ),
+                FlagEntry::value(
                     "from",
                     "FILE",
                     "Record the result in this file, which a run wrote because it could not write to the record store.",

@@ -8,12 +8,19 @@ use crate::invocation::Invocation;
 use crate::parallelism::Parallelism;
 use crate::resolver::Purpose;
 use crate::session::Session;
-use crate::{saved_results, variables};
+use crate::{plan_file, saved_results, variables};
+use backends::RunError;
+use engine_apply::context::Variables;
 use engine_model::environment::identifiers::RunId;
+use engine_model::saved_plan::UnverifiedPlan;
 use engine_model::state::existing_state::NewEstate;
 use engine_transaction::estate::{Adopted, Estate};
+use handlers::source::Source;
 use handlers::state_edits::adopt::{self, ObjectRequest};
+use language::diagnostics::Diagnostics;
+use language::variables::{InputValue, ValueSource, VariableArgument};
 use records::Opening;
+use std::sync::Arc;
 use values::address::{AddressError, ResourceInstance};
 use values::remedy::PLUMB;
 
@@ -82,7 +89,7 @@ async fn object(
     }
     let (source, mut diagnostics) = session.configuration()?;
     let sources = source.configuration.sources.clone();
-    let (values, variable_diagnostics) = variables::from_flags(session, flags, &source).await?;
+    let (values, variable_diagnostics) = variable_values(session, flags, &source).await?;
     diagnostics.extend(variable_diagnostics);
     let context = session
         .prepare(Purpose::Change, NewEstate::NotDeclared, Parallelism::Default)
@@ -95,6 +102,48 @@ async fn object(
     diagnostics.extend(adoption_diagnostics);
     session.reporter.diagnostics(&diagnostics, &sources);
     Ok(adopted)
+}
+
+/// The values of the variables, including those of `-ask` and `-plan`. With these options, a
+/// recommended command repeats the values of an apply without showing them.
+async fn variable_values(
+    session: &Session,
+    flags: &Flags,
+    source: &Source,
+) -> Result<(Variables, Diagnostics), Failure> {
+    let module = &source.configuration.root.module;
+    let mut planned = Variables::new();
+    if let Some(path) = flags.value("plan") {
+        let bytes = plan_file::read(path)?;
+        let saved = UnverifiedPlan::parse(&bytes).map_err(RunError::from)?;
+        for (name, value) in &saved.contents_for_showing().plan.variables {
+            if module.variables.get(name).is_some_and(|variable| !variable.ephemeral) {
+                let input = InputValue { value: value.clone(), source: ValueSource::CommandLine };
+                planned.insert(name.clone(), input);
+            }
+        }
+    }
+    let mut arguments = variables::arguments(flags);
+    let input = flags.switch("input", session.environment.input());
+    for (_, name) in flags.all(&["ask"]) {
+        let prefix = format!("{name}=");
+        if flags.all(&["var"]).any(|(_, assignment)| assignment.starts_with(&prefix)) {
+            continue;
+        }
+        if !input {
+            let detail = format!(
+                "Plumbline cannot ask for {name}, because input is disabled. Add -var={name}=VALUE with the value that the apply had."
+            );
+            return Err(Failure::error("No value for required variable", detail));
+        }
+        let answer = variables::ask(session, module, name).await?;
+        arguments.push(VariableArgument::Assignment(prefix + &answer));
+    }
+    let is_needed = |name: &Arc<str>| !planned.contains_key(name);
+    let (mut values, diagnostics) =
+        variables::values_for(session, source, arguments, input, is_needed).await?;
+    values.extend(planned);
+    Ok((values, diagnostics))
 }
 
 /// Moves `-name=value` flags in front of the positional arguments. Error messages recommend

@@ -46,13 +46,21 @@ impl Doubts {
              are refused until you decide:",
         );
         for (address, candidates) in &self.0 {
-            let finding = finding(candidates);
-            let remedy = remedy(address, candidates);
-            detail += &format!("\n\n{address}: {finding}. To fix this: {remedy}.");
+            detail += "\n\n";
+            detail += &paragraph(
+                &address.to_string(),
+                &finding(candidates),
+                &remedy(address, candidates),
+            );
         }
         let error = Diagnostic::error("A create is in doubt", detail);
         Some(if self.0.len() == 1 { error.for_address(first.to_string()) } else { error })
     }
+}
+
+/// One doubt with its own remedy.
+pub fn paragraph(address: &str, finding: &str, remedy: &str) -> String {
+    format!("{address}: {finding}. To fix this: {remedy}.")
 }
 
 /// Says what happened to a create, and what was found.

@@ -104,6 +104,12 @@ fn the_lookup_keys_are_generated() {
                         let arguments = rule.method.alternatives().concat();
                         format!("Its data source, with `{}`", arguments.join("` and `"))
                     }
+                    LookupMethod::Parent(lookup) => {
+                        format!(
+                            "The data source `{}`, with `{}` and `{}`",
+                            lookup.data_source, lookup.argument, lookup.key
+                        )
+                    }
                     LookupMethod::Listing(arguments) => {
                         format!("A listing, with `{}`", arguments.join("`, `"))
                     }

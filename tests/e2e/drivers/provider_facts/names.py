@@ -43,7 +43,7 @@ def mentions(facts: Json) -> Iterator[Mention]:
         yield Mention(row["types"], row.get("paths", []))
     for ty, paths in [*rest.pop("alternatives", {}).items(), *rest.pop("empty_at_first", {}).items()]:
         yield Mention([ty], paths)
-    for ty, paths in rest.pop("side_effects", {}).items():
+    for ty, paths in [*rest.pop("side_effects", {}).items(), *rest.pop("unmarked_secrets", {}).items()]:
         yield Mention([ty], paths)
     yield Mention(rest.pop("optional_secrets", []), [])
     for ty, row in rest.pop("computed_fields", {}).items():
@@ -56,14 +56,20 @@ def mentions(facts: Json) -> Iterator[Mention]:
     placeholders = rest.pop("placeholders", {})
     for row in placeholders.values():
         yield Mention([row["data_source"]], [row["attribute"], *optional(row, "flag")], DATA)
+    for ty, row in rest.pop("listed_by", {}).items():
+        yield Mention([ty], [row["argument"]])
+        if "data_source" in row:
+            yield Mention([row["data_source"]], [row["argument"], "ids"], DATA)
     for row in rest.pop("lookups", []):
         by = row["by"]
         source = by.get("data_source", {})
-        templates = [*by.get("import_id", []), *source.get("values", {}).values(), *source.get("filters", {}).values()]
-        names = re.findall(r"\{([^:}]*)", "".join(templates)) + source.get("arguments", [])
+        names = re.findall(r"\{([^:}]*)", "".join(by.get("import_id", []))) + source.get("arguments", [])
         names += by.get("listing", []) + by.get("repeating", [])
         if source:
-            yield Mention(row["types"], [*source.get("arguments", []), *source.get("values", {}), source["id"]], DATA)
+            yield Mention(row["types"], [*source["arguments"], source["id"]], DATA)
+        if parent := by.get("parent"):
+            names += [parent["argument"], parent["key"]]
+            yield Mention([parent["data_source"]], [parent["list"]], DATA)
         yield Mention(row["types"], {*names, *row.get("unless", []), *optional(row, "cleared")} - set(placeholders))
     assert not rest, f"this test does not know the sections {list(rest)}"
 

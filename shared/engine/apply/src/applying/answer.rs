@@ -1,7 +1,7 @@
 //! Checks and records a provider's response to a create or update.
 
 use super::ApplyWalk;
-use super::adoption::{CallTime, Objection, PlannedObject};
+use super::adoption::{CallTime, Objection, PlannedObject, has_other_label};
 use super::lookup::{Lookup, Search, aws};
 use super::settling::Settling;
 use super::target::{FinalPlan, Target};
@@ -268,14 +268,16 @@ impl Target {
     ) {
         let settling = self.settling(change);
         let left = self.walk.answer(self.walk.creates.left_by(&settling, &plan.config)).await;
-        let Some(left) = left else { return self.doubt(claim, Vec::new()).await };
+        let Some(mut left) = left else { return self.doubt(claim, Vec::new()).await };
         let is_complete = left.is_complete;
+        let planned = PlannedObject::new(&plan.config, &plan.planned);
+        // The call has only just ended, so its object still has the labels that it sent.
+        left.objects.retain(|object| !has_other_label(&object.value, &planned.planned));
         if !left.objects.is_empty() {
             // Another run may have recorded such an object in the meantime.
             let now = self.walk.recorder.records_now().await.ok();
             let prior = now.as_ref().map_or(settling.prior, |now| &*now.state);
             let settling = Settling { prior, ..settling };
-            let planned = PlannedObject::new(&plan.config, &plan.planned);
             let possible =
                 settling.possible_objects(CallTime::from_claim(claim), &planned, left).await;
             if !possible.is_empty() {

@@ -22,8 +22,7 @@ pub(super) struct Creates(Mutex<HashMap<Arc<str>, CreatesOfType>>);
 
 #[derive(Default)]
 struct CreatesOfType {
-    /// The objects that existed before the first create, by provider configuration and the
-    /// resource's own region.
+    /// The objects that existed before the first create.
     before: HashMap<Scope, Arc<OnceCell<Arc<EarlierListing>>>>,
     /// Each is locked until its create has responded.
     in_flight: Vec<Weak<AsyncMutex<()>>>,
@@ -33,7 +32,14 @@ struct CreatesOfType {
     unchecked: Vec<ResourceInstance>,
 }
 
-type Scope = (ProviderConfigAddress, Option<String>);
+/// The place that one listing covers.
+#[derive(PartialEq, Eq, Hash)]
+struct Scope {
+    provider: ProviderConfigAddress,
+    /// The resource's own region.
+    region: Option<String>,
+    parent: Option<String>,
+}
 
 struct EarlierListing {
     identities: Identities,
@@ -84,7 +90,11 @@ impl Creates {
     }
 
     async fn before(&self, settling: &Settling<'_>, config: &Value) -> Arc<EarlierListing> {
-        let scope = (settling.configured.clone(), text(config, aws::REGION));
+        let scope = Scope {
+            provider: settling.configured.clone(),
+            region: text(config, aws::REGION),
+            parent: settling.listing_parent(config),
+        };
         let ty = &settling.address.resource.ty;
         let cell = self.with(ty, |creates| creates.before.entry(scope).or_default().clone());
         let list = || async {

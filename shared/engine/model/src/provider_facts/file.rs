@@ -1,7 +1,7 @@
 //! The data file of one provider, and the list of all such files.
 
 use super::durations::{SlowCase, UsualDuration, Wait};
-use super::lookups::{LookupRule, Placeholder};
+use super::lookups::{ListedBy, LookupRule, Placeholder};
 use super::parents::Parents;
 use super::parts::Part;
 use super::patterns::{PathPattern, Pattern, Types};
@@ -44,6 +44,7 @@ pub struct ProviderFacts {
     /// Attributes of which the configuration sets one, and the provider copies it to the others.
     pub(super) alternatives: BTreeMap<String, Vec<PathPattern>>,
     pub lookups: Vec<LookupRule>,
+    pub listed_by: BTreeMap<String, ListedBy>,
     pub placeholders: BTreeMap<String, Placeholder>,
     /// Attributes that other resources fill. A create leaves them empty unless they are set.
     pub empty_at_first: BTreeMap<String, Vec<String>>,
@@ -53,6 +54,8 @@ pub struct ProviderFacts {
     pub side_effects: BTreeMap<String, Vec<String>>,
     /// The types whose computed secrets can be read back, and are often empty.
     pub optional_secrets: Vec<String>,
+    /// By type, the secrets that only a create returns, and that its schema does not mark.
+    pub unmarked_secrets: BTreeMap<String, Vec<String>>,
     clock_dependent: Types,
     computed_fields: BTreeMap<String, ComputedFields>,
     parts: Vec<Part>,

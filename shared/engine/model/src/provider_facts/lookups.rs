@@ -1,7 +1,6 @@
 //! The entries of a data file that say how to find the object of an unanswered create.
 
 use serde::Deserialize;
-use std::collections::BTreeMap;
 
 /// How to find an object of a type whose identity is missing, or chosen by the remote system.
 #[derive(Deserialize)]
@@ -23,10 +22,22 @@ pub struct LookupRule {
     pub omitted_prefix: String,
     /// A set that the remote system fills on creation and the provider then empties.
     pub cleared: Option<String>,
-    /// Whether the object is read by its id without an import, because the import refuses ids of
-    /// custom endpoints.
+    /// Whether the object is read by its id without an import, because the type has none, or it
+    /// refuses ids of custom endpoints.
     #[serde(default)]
     pub skips_import: bool,
+}
+
+/// Limits the listing of a type to the objects of one parent.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct ListedBy {
+    /// The resource's argument that names the parent.
+    pub argument: String,
+    /// The name of the `filter` block that takes it, if the listing lacks that argument.
+    pub filter: Option<String>,
+    /// The data source that takes it and returns `ids`, if the type has no listing.
+    pub data_source: Option<String>,
 }
 
 impl LookupRule {
@@ -42,6 +53,7 @@ pub enum LookupMethod {
     /// Import with the first of these templates whose `{placeholders}` all have values.
     ImportId(Vec<String>),
     DataSource(DataSourceLookup),
+    Parent(ParentLookup),
     /// List the type. A new object that agrees in these arguments is the create's.
     Listing(Vec<String>),
     /// The object cannot be found, but sending the create again with these arguments returns it.
@@ -53,17 +65,24 @@ pub enum LookupMethod {
 #[serde(deny_unknown_fields)]
 pub struct DataSourceLookup {
     /// The arguments that get the object's attribute of the same name.
-    #[serde(default)]
     pub arguments: Vec<String>,
-    /// Templates for further arguments.
-    #[serde(default)]
-    pub values: BTreeMap<String, String>,
-    /// Templates for `filter` blocks, by the filter's name.
-    #[serde(default)]
-    pub filters: BTreeMap<String, String>,
     pub id: String,
     /// A data source can report absence only by an error, which contains one of these.
     pub not_found: Vec<String>,
+}
+
+/// Finds an object in a list that the data source of its parent returns.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct ParentLookup {
+    pub data_source: String,
+    /// The object's argument that holds the parent's `id`.
+    pub argument: String,
+    pub list: String,
+    /// The attribute in which an element of the list must agree with the object.
+    pub key: String,
+    /// The element's attribute that holds the import ID.
+    pub id: String,
 }
 
 impl LookupMethod {
@@ -73,11 +92,10 @@ impl LookupMethod {
             LookupMethod::ImportId(ids) => {
                 ids.iter().map(|id| placeholders(id).collect()).collect()
             }
-            LookupMethod::DataSource(DataSourceLookup { arguments, values, filters, .. }) => {
-                let templates = values.values().chain(filters.values());
-                let named = templates.flat_map(|template| placeholders(template));
-                vec![arguments.iter().map(String::as_str).chain(named).collect()]
+            LookupMethod::DataSource(lookup) => {
+                vec![lookup.arguments.iter().map(String::as_str).collect()]
             }
+            LookupMethod::Parent(lookup) => vec![vec![&lookup.argument, &lookup.key]],
             // Only the first argument is always set.
             LookupMethod::Listing(arguments) | LookupMethod::Repeating(arguments) => {
                 let all = Vec::from_iter(arguments.iter().map(String::as_str));

@@ -13,7 +13,9 @@ mod service_values;
 
 pub(crate) use file::Effect;
 pub use file::{ComputedFields, ProviderFacts, computed_fields, parts};
-pub use lookups::{DataSourceLookup, LookupMethod, LookupRule, Placeholder};
+pub use lookups::{
+    DataSourceLookup, ListedBy, LookupMethod, LookupRule, ParentLookup, Placeholder,
+};
 pub use parts::{Child, Form, Manages, Part, ServiceDefault};
 pub use patterns::argument_at;
 pub use service_values::{

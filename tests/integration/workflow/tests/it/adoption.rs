@@ -215,6 +215,64 @@ fn an_object_of_unknown_age_or_without_its_tags_gets_no_command() {
 }
 
 #[test]
+fn an_edited_object_is_not_created_twice() {
+    let killed = killed(TAGS, &[LISTING]);
+    killed.drift("new", "tags", json!({"team": "edited"}));
+    for apply in [RESUME, TAKE_OVER] {
+        assert_suspect(&killed, apply, &[LISTING], "differs from the plan in tags");
+    }
+}
+
+#[test]
+fn an_ignored_argument_rules_no_object_out() {
+    let killed = killed("kind = \"ours\"\n lifecycle { ignore_changes = [kind] }", &[LISTING]);
+    killed.drift("new", "kind", json!("OURS"));
+    assert_suspect(&killed, TAKE_OVER, &[LISTING], "differs from the plan in kind");
+}
+
+#[test]
+fn adopt_refuses_an_undeclared_instance() {
+    let estate = Estate::new(&thing("count = 1\n fail_on = \"response\""));
+    estate.run_with(TAKE_OVER, &[LISTING]).assert_failed(&["in doubt"]);
+    for configuration in [thing("count = 0"), thing("for_each = { x = 1 }"), String::new()] {
+        estate.configure(&configuration);
+        let output = estate.run(&["adopt", "test_thing.a[0]", &id(&estate)]);
+        output.assert_failed(&["import target does not exist"]);
+        assert!(estate.recorded().is_empty());
+    }
+}
+
+#[test]
+fn a_printed_adopt_repeats_variables_unseen() {
+    let environment = [LISTING, ("TEST_PROVIDER_CANNOT_READ_KIND", "1")];
+    let resource = thing("kind = sensitive(var.kind)\n fail_on = \"response\"");
+    let planned = Estate::new(&format!("variable \"kind\" {{ default = \"x\" }}\n{resource}"));
+    let variable = "-var=kind=hunter2";
+    planned.succeed(&["plan", variable, "-out=plan.bin"]);
+    for (apply, typed) in [(RESUME, ""), (&["apply", "-auto-approve", variable], "hunter2\n")] {
+        let estate = planned.copy();
+        let output = estate.run_with(apply, &environment).flat();
+        assert!(!output.contains("hunter2"), "{output}");
+        estate.write("typed", typed);
+        let input = std::fs::File::open(estate.path().join("typed")).unwrap();
+        let mut adopt = estate.command(&adopt_commands(&output)[0]);
+        let output = RunOutput::from_child(adopt.envs(environment).stdin(input).spawn().unwrap());
+        assert!(output.status.success(), "{}", output.printed());
+        assert_eq!(estate.shown()[0]["values"]["kind"], "hunter2");
+    }
+}
+
+#[test]
+fn a_refusal_words_doubts_like_the_plan() {
+    let estate = Estate::new(&thing("count = 2\n fail_on = \"response\""));
+    estate.run_with(TAKE_OVER, &[LISTING]);
+    let plan = estate.succeed(&["plan", "-out=plan.bin"]).flat();
+    let start = plan.find("test_thing.a[0]: its create").unwrap();
+    let end = plan.find("plumb dismiss 'test_thing.a[1]'").unwrap();
+    estate.run(RESUME).assert_failed(&["in_doubt", &plan[start..end]]);
+}
+
+#[test]
 fn a_create_is_sent_again_if_only_an_older_twin_exists() {
     let estate = Estate::new(&thing(TAGS));
     estate.succeed(TAKE_OVER);
@@ -256,17 +314,24 @@ fn adopt_warns_of_a_replacement() {
 
 #[test]
 fn the_commands_of_twin_creates_work_together() {
-    let estate = Estate::new(&thing("count = 3\n slow_ms = 600000"));
+    let estate = Estate::new(&thing("count = 7\n slow_ms = 600000"));
     let mut child = estate.command(TAKE_OVER).envs([LISTING]).spawn().unwrap();
-    eventually("all objects exist", || estate.names().len() == 3);
+    eventually("all objects exist", || estate.names().len() == 7);
     child.kill().unwrap();
     RunOutput::from_child(child);
     let output = estate.run_with(TAKE_OVER, &[LISTING]).flat();
-    for command in output.split('`').filter_map(|part| part.strip_prefix("plumb adopt ")) {
-        let arguments = command.split(' ').map(|word| word.trim_matches('\''));
-        estate.succeed(&Vec::from_iter(["adopt"].into_iter().chain(arguments)));
+    for command in adopt_commands(&output) {
+        estate.succeed(&command);
     }
-    assert_eq!(estate.recorded().len(), 3, "{output}");
+    assert_eq!(estate.recorded().len(), 7, "{output}");
+}
+
+/// The arguments of each `plumb adopt` that a message recommends.
+fn adopt_commands(output: &str) -> Vec<Vec<&str>> {
+    let commands = output.split('`').filter(|part| part.starts_with("plumb adopt "));
+    commands
+        .map(|command| command.split(' ').skip(1).map(|word| word.trim_matches('\'')).collect())
+        .collect()
 }
 
 /// A copy of `killed` with the claim and the object of a record that release bdb9b435 wrote for the

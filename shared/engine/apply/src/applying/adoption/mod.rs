@@ -8,6 +8,8 @@ mod candidates;
 mod comparison;
 mod creation_time;
 mod finishing;
+mod key_match;
+mod labels;
 mod manual;
 mod objection;
 mod planned_object;
@@ -19,13 +21,13 @@ pub(super) use candidates::CallTime;
 pub(super) use comparison::contradicts;
 pub(super) use creation_time::CreationTime;
 pub(super) use finishing::{Finishing, Unfinished};
+pub(super) use labels::has_other_label;
 pub(crate) use manual::complete_adopted;
 pub(super) use objection::Objection;
 pub(super) use planned_object::PlannedObject;
 
 use super::lookup::{Lookup, MatchedObject};
 use super::settling::Settling;
-use candidates::PossibleObject;
 use comparison::{other_code, unconfirmed};
 use engine_model::durations::Estimate;
 use engine_model::object::Object;
@@ -114,20 +116,18 @@ impl Settling<'_> {
         }
         let new = self.read_new(identities, existing.is_some()).await;
         let is_complete = new.is_complete;
-        let mut possible = self.possible_objects(CallTime::from_claim(claim), planned, new).await;
+        let possible = self.possible_objects(CallTime::from_claim(claim), planned, new).await;
         if self.context.stop.is_stopping() {
             return Break(Decision::NotNow(Vec::new()));
         }
         if is_complete && possible.is_empty() {
             return Break(create.not_found());
         }
-        let is_identified = |possible: &mut PossibleObject| {
-            possible.reservation.is_none() && !self.identifying_arguments().is_empty()
-        };
-        if possible.len() == 1
-            && let Some(only) = possible.pop_if(is_identified)
+        let identified = Vec::from_iter(possible.iter().filter(|object| object.is_identified));
+        if let [only] = identified[..]
+            && only.reservation.is_none()
         {
-            return Continue(Box::new(self.with_import_id(only.object, planned).await.0));
+            return Continue(Box::new(self.with_import_id(only.object.clone(), planned).await.0));
         }
         Break(Decision::Doubt(self.candidates(claim, planned, possible).await, Vec::new()))
     }
@@ -221,15 +221,15 @@ impl Settling<'_> {
         if !create.is_proven() && !create.started().is_some_and(is_recent) {
             return Err(Objection::TooLate);
         }
+        let secrets = self.lost_secrets(&reread.object.value, planned);
+        if !secrets.is_empty() {
+            return Err(Objection::LostSecrets(secrets));
+        }
         if !create.is_proven() && time == CreationTime::NotReported {
             let unconfirmed = unconfirmed(&reread, &matched.object.value, planned);
             if !unconfirmed.is_empty() {
                 return Err(Objection::Unconfirmed(unconfirmed));
             }
-        }
-        let secrets = self.lost_secrets(&reread.object.value, planned);
-        if !secrets.is_empty() {
-            return Err(Objection::LostSecrets(secrets));
         }
         let plan = self.plan_with_unread(&reread, &config).await?.unwrap_or(update);
         Ok(if plan.changes_nothing() {

@@ -8,17 +8,18 @@ use std::sync::Arc;
 use values::Value;
 
 impl Settling<'_> {
-    /// The sensitive attributes that the create was to return, and that are empty in an imported
-    /// object.
+    /// The secrets that the create was to return, and that are empty in an imported object.
     pub(super) fn lost_secrets(&self, imported: &Value, create: &PlannedObject) -> Vec<Arc<str>> {
         let facts = ProviderFacts::for_provider(&self.configured.provider);
         if facts.optional_secrets.iter().any(|ty| **ty == *self.address.resource.ty) {
             return Vec::new();
         }
+        let unmarked = facts.unmarked_secrets.get(&*self.address.resource.ty);
         let mut names = Vec::new();
         for (name, attribute) in &self.schema.block.attributes {
-            let is_returned = attribute.computed && !attribute.optional && attribute.sensitive;
-            if is_returned
+            let is_marked = attribute.computed && !attribute.optional && attribute.sensitive;
+            let is_listed = unmarked.into_iter().flatten().any(|listed| **listed == **name);
+            if (is_marked || is_listed)
                 && create.planned.attribute(name).is_some_and(|planned| !planned.is_known())
                 && imported.attribute(name).is_some_and(|value| is_blank(&value.unmark_deep()))
             {

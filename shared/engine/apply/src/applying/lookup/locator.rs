@@ -5,8 +5,6 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use values::Value;
 
-pub(super) const FILTER: &str = "filter:";
-
 /// Stored as the key of a create's intent. No identity attribute starts with `$`, so the forms
 /// cannot be confused.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -14,8 +12,7 @@ pub(super) enum Locator {
     /// The id for an import.
     #[serde(rename = "$import_id")]
     ImportId(String),
-    /// The arguments for the data source of the same type. The name of a filter starts with
-    /// [`FILTER`].
+    /// The arguments by which a data source finds the object.
     #[serde(rename = "$data_source")]
     DataSource(BTreeMap<String, String>),
     /// The object cannot be found, but its create can be sent again.

@@ -23,10 +23,10 @@ use engine_evaluate::provider::diagnostics::{CallFailure, accepted, not_deferred
 use engine_model::hashing::HashMap;
 use engine_model::object::Object;
 use engine_model::provider_facts::{
-    DataSourceLookup, LookupMethod, LookupRule, ProviderFacts, argument_at,
+    DataSourceLookup, LookupMethod, LookupRule, ParentLookup, ProviderFacts, argument_at,
 };
 use engine_model::record_format::body::Claim;
-use locator::{FILTER, Locator};
+use locator::Locator;
 use providers::{ImportResourceRequest, ProviderDiagnostic, ReadDataSourceRequest};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -150,7 +150,7 @@ impl Settling<'_> {
         // Do not list for an idempotent create, such as that of a setting. Earlier releases would
         // mistake its claim for one with a key, and send the create again.
         let without_key = || {
-            if !is_repeatable && self.list_config(None).is_some() {
+            if !is_repeatable && self.can_list(new.config) {
                 Search::Listing
             } else {
                 Search::Impossible
@@ -283,35 +283,49 @@ impl Settling<'_> {
         }
     }
 
-    /// The import id of the object that the type's data source finds.
+    /// The import id of the object that a data source finds.
     async fn search(
         &self,
         arguments: &BTreeMap<String, String>,
     ) -> Result<Option<String>, CallFailure> {
-        let Some(LookupMethod::DataSource(DataSourceLookup { id, not_found, .. })) =
-            self.rule().map(|rule| &rule.method)
-        else {
-            return Err(unsupported());
-        };
-        let mut values = Vec::new();
-        let mut filters = Vec::new();
-        for (name, text) in arguments {
-            match name.strip_prefix(FILTER) {
-                Some(filter) => filters.push(Value::object([
-                    ("name", Value::string(filter)),
-                    ("values", Value::list(Type::String, vec![Value::string(text)])),
-                ])),
-                None => values.push((name.as_str(), Value::string(text))),
+        let DataSourceLookup { id, not_found, .. } = match self.rule().map(|rule| &rule.method) {
+            Some(LookupMethod::DataSource(lookup)) => lookup,
+            Some(LookupMethod::Parent(lookup)) => {
+                return self.search_parent(lookup, arguments).await;
             }
-        }
-        if !filters.is_empty() {
-            values.push(("filter", Value::tuple(filters)));
-        }
+            _ => return Err(unsupported()),
+        };
+        let values =
+            arguments.iter().map(|(name, text)| (name.as_str(), Value::string(text))).collect();
         match self.read_data(&self.address.resource.ty, values).await {
             Ok(result) => text(&result, id).map(Some).ok_or_else(unsupported),
             Err(CallFailure::Refused(reported)) if mentions(&reported, not_found) => Ok(None),
             Err(failure) => Err(failure),
         }
+    }
+
+    /// The import id of the object that its parent lists with the planned key.
+    async fn search_parent(
+        &self,
+        lookup: &ParentLookup,
+        arguments: &BTreeMap<String, String>,
+    ) -> Result<Option<String>, CallFailure> {
+        let region = arguments.get(aws::REGION);
+        let parent_id = arguments.get(&lookup.argument).ok_or_else(unsupported)?;
+        let mut values = vec![("id", Value::string(parent_id))];
+        values.extend(region.map(|region| (aws::REGION, Value::string(region))));
+        let parent = self.read_data(&lookup.data_source, values).await?;
+        let elements = parent.attribute(&lookup.list).ok_or_else(unsupported)?;
+        for element in elements.as_slice().unwrap_or_default() {
+            // A parent may still list a deleted object.
+            if text(element, &lookup.key).as_ref() == arguments.get(&lookup.key)
+                && let Some(id) = text(element, &lookup.id)
+                && self.read_imported(&in_region(id.clone(), region), None).await?.is_some()
+            {
+                return Ok(Some(id));
+            }
+        }
+        Ok(None)
     }
 
     pub(super) async fn read_data(

@@ -1,6 +1,6 @@
 //! Fills the templates of a lookup rule with the values of a planned object.
 
-use super::locator::{FILTER, Locator};
+use super::locator::Locator;
 use super::{NewObject, aws, in_region, text};
 use crate::applying::settling::Settling;
 use engine_model::provider_facts::{LookupMethod, LookupRule, ProviderFacts, argument_at};
@@ -24,16 +24,10 @@ impl Settling<'_> {
                 }
                 None
             }
-            LookupMethod::DataSource(lookup) => {
+            LookupMethod::DataSource(_) | LookupMethod::Parent(_) => {
                 let mut values = BTreeMap::new();
-                for name in &lookup.arguments {
-                    values.insert(name.clone(), self.placeholder(name, new).await?);
-                }
-                for (name, template) in &lookup.values {
-                    values.insert(name.clone(), self.fill(template, new).await?);
-                }
-                for (name, template) in &lookup.filters {
-                    values.insert(format!("{FILTER}{name}"), self.fill(template, new).await?);
+                for name in rule.method.alternatives().concat() {
+                    values.insert(name.to_owned(), self.placeholder(name, new).await?);
                 }
                 values.extend(new.region().map(|region| (aws::REGION.to_owned(), region)));
                 Some(Locator::DataSource(values))
