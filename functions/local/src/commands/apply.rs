@@ -176,9 +176,12 @@ pub(super) async fn apply(session: &Session, flags: &Flags, kind: Kind) -> Resul
             Some(RejectCode::Busy) => waiting::wait_for_any(session, &context.estate).await?,
             _ => false,
         };
-        if may_repeat && let Some(refusal) = superseded(&context, &outcome.plan).await? {
+        let is_busy = rejection(&outcome) == Some(RejectCode::Busy);
+        if (may_repeat || is_busy)
+            && let Some(refusal) = superseded(&context, &outcome.plan).await?
+        {
             // The advice for a busy plan, to repeat the command, would lead to a rollback.
-            if rejection(&outcome) == Some(RejectCode::Busy) {
+            if is_busy {
                 outcome.verdicts.retain(|verdict| !verdict.is_reject());
                 outcome.verdicts.push(refusal);
             }

@@ -244,6 +244,21 @@ fn a_revert_of_an_outputs_sensitivity_is_stale() {
 }
 
 #[test]
+fn an_unordered_direct_apply_is_not_told_to_repeat() {
+    let checkout = Checkout::new(BASE);
+    let first = checkout.git(&["rev-parse", "HEAD"]);
+    checkout.scene.write("main.tf", [BASE, SLOW].concat().as_bytes());
+    checkout.git(&["commit", "-q", "--all", "--amend", "--no-edit"]);
+    let running = checkout.start_until("apply -auto-approve", "Executing");
+    checkout.git(&["reset", "-q", "--hard", &first]);
+
+    let refused = checkout.run("apply -auto-approve -verdict-exitcode");
+    checkout.open_gate();
+    assert_eq!(finish(running).0, 0);
+    assert_eq!(refused.code, 3, "{}", refused.stderr);
+}
+
+#[test]
 fn a_direct_apply_that_is_overtaken_while_busy_is_stale() {
     let checkout = Checkout::new(BASE);
     let command = "apply -replace=terraform_data.base -verdict-exitcode -lock-timeout=10m";

@@ -199,7 +199,7 @@ pub enum ApiError {
     )]
     NeedsSecondApproval { principal: String, run: String },
     /// The run's request cannot be repeated.
-    #[error("run {run} cannot be retried: {why}")]
+    #[error("run {run} cannot be started again: {why}")]
     NotRetryable {
         run: String,
         /// The reason and the alternative.
