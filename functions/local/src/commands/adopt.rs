@@ -146,11 +146,22 @@ async fn variable_values(
     Ok((values, diagnostics))
 }
 
-/// Moves `-name=value` flags in front of the positional arguments. Error messages recommend
+/// Moves flags with a value in front of the positional arguments. Error messages recommend
 /// commands with the flags after the address, and people type them that way too.
 pub(super) fn flags_first(invocation: &Invocation) -> Invocation {
-    let is_flag = |argument: &&String| argument.starts_with('-') && argument.contains('=');
-    let (flags, rest): (Vec<_>, Vec<_>) = invocation.arguments.iter().partition(is_flag);
+    let mut flags = Vec::new();
+    let mut rest = Vec::new();
+    let mut arguments = invocation.arguments.iter();
+    while let Some(argument) = arguments.next() {
+        if argument == "-var" || argument == "-var-file" {
+            flags.push(argument);
+            flags.extend(arguments.next());
+        } else if argument.starts_with('-') && argument.contains('=') {
+            flags.push(argument);
+        } else {
+            rest.push(argument);
+        }
+    }
     Invocation {
         command: invocation.command.clone(),
         arguments: flags.into_iter().chain(rest).cloned().collect(),

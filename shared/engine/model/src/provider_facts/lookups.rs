@@ -83,6 +83,8 @@ pub struct ParentLookup {
     pub key: String,
     /// The element's attribute that holds the import ID.
     pub id: String,
+    /// The texts of errors that mean that the parent is gone.
+    pub not_found: Vec<String>,
 }
 
 impl LookupMethod {

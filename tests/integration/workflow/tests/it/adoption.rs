@@ -326,6 +326,28 @@ fn the_commands_of_twin_creates_work_together() {
     assert_eq!(estate.recorded().len(), 7, "{output}");
 }
 
+#[test]
+fn a_doubt_counts_the_objects_that_it_omits() {
+    let estate = killed(TAGS, &[LISTING]);
+    for number in 0..7 {
+        let mut other = estate.things().remove(0);
+        let id = format!("other{number}");
+        other["id"] = json!(id);
+        other["tags"] = json!({"team": "other"});
+        std::fs::write(estate.world().file("test_thing", &id), other.to_string()).unwrap();
+    }
+    estate.run_with(TAKE_OVER, &[LISTING]).assert_failed(&["fits the plan", "not named here: 3"]);
+}
+
+#[test]
+fn adopt_takes_variables_after_the_id() {
+    let estate = Estate::new(&format!("variable \"x\" {{}}\n{}", thing("fail_on = \"response\"")));
+    estate
+        .run_with(&["apply", "-auto-approve", "-var=x=1"], &[LISTING])
+        .assert_failed(&["in doubt"]);
+    estate.succeed(&["adopt", "test_thing.a", &id(&estate), "-ask=x", "-var", "x=1"]);
+}
+
 /// The arguments of each `plumb adopt` that a message recommends.
 fn adopt_commands(output: &str) -> Vec<Vec<&str>> {
     let commands = output.split('`').filter(|part| part.starts_with("plumb adopt "));

@@ -22,8 +22,8 @@ use values::address::ResourceMode;
 use values::{Path, Value};
 
 /// How many candidates a doubt keeps. Each of several identical creates needs one that fits.
-const MAX_FITTING_CANDIDATES: usize = 100;
-const MAX_SUSPECT_CANDIDATES: usize = 5;
+const MAX_CANDIDATES: usize = 100;
+const MAX_CONTRADICTING_CANDIDATES: usize = 5;
 
 /// When a create was sent, and how long it may take.
 #[derive(Clone, Copy)]
@@ -47,6 +47,7 @@ pub(crate) struct PossibleObject {
     pub(super) reservation: Option<Objection>,
     /// Whether it has the planned values of the arguments that identify an object of its type.
     pub(super) is_identified: bool,
+    contradicts_plan: bool,
 }
 
 impl Settling<'_> {
@@ -76,10 +77,10 @@ impl Settling<'_> {
                 continue;
             }
             let key = self.match_key(&object, planned).await;
-            let is_identified = matches!(key, Ok(KeyMatch::Same));
+            let is_identified = matches!(key, Ok(KeyMatch::Same(_)));
             let difference = match key {
                 Ok(KeyMatch::Other) => continue,
-                Ok(KeyMatch::Same) => None,
+                Ok(KeyMatch::Same(objection)) => objection,
                 Ok(KeyMatch::Undecided) => self.compare_arguments(&object, planned).await.err(),
                 Err(objection) => Some(objection),
             };
@@ -92,11 +93,16 @@ impl Settling<'_> {
                 _ if new.are_known_to_be_new => None,
                 _ => Some(Objection::UnknownAge),
             };
-            let reservation =
-                tag_objection(&value, &planned.planned).or(doubtful_age).or(difference);
-            possible.push(PossibleObject { object, reservation, is_identified });
+            let tags = tag_objection(&value, &planned.planned);
+            // Tags that an account adds to every object say nothing about this one.
+            let contradicts_plan = matches!(tags, Some(Objection::Contradicts(_)))
+                || tags.is_none() && matches!(difference, Some(Objection::Contradicts(_)));
+            let reservation = tags.or(doubtful_age).or(difference);
+            possible.push(PossibleObject { object, reservation, is_identified, contradicts_plan });
         }
-        possible.sort_by_key(|possible| (!possible.is_identified, possible.reservation.is_some()));
+        possible.sort_by_key(|possible| {
+            (!possible.is_identified, possible.contradicts_plan, possible.reservation.is_some())
+        });
         possible
     }
 
@@ -174,10 +180,12 @@ impl Settling<'_> {
         possible: Vec<PossibleObject>,
     ) -> Vec<Candidate> {
         let mut candidates = Vec::new();
-        for PossibleObject { object, reservation, .. } in possible {
+        let total = possible.len();
+        for PossibleObject { object, reservation, contradicts_plan, .. } in possible {
             let limit =
-                if reservation.is_some() { MAX_SUSPECT_CANDIDATES } else { MAX_FITTING_CANDIDATES };
+                if contradicts_plan { MAX_CONTRADICTING_CANDIDATES } else { MAX_CANDIDATES };
             if candidates.len() >= limit {
+                candidates.push(Objection::AmongOthers(total - candidates.len()).against(None));
                 break;
             }
             let (matched, is_importable) = self.with_import_id(object, planned).await;

@@ -8,7 +8,8 @@ use crate::applying::settling::Settling;
 use engine_model::object::Object;
 
 pub(super) enum KeyMatch {
-    Same,
+    /// The objection is set if another argument contradicts the plan.
+    Same(Option<Objection>),
     Other,
     /// The create has no such arguments, or the object lacks one, as a gateway does until it is
     /// attached.
@@ -31,7 +32,9 @@ impl Settling<'_> {
         let reread = reread.map_err(Objection::Unchecked)?.object;
         let update = self.plan_update(&reread, &create.config).await?;
         let listed = object.value.unmark_deep();
-        let mut result = KeyMatch::Same;
+        let differing = self.contradictions(&reread.value.unmark_deep(), create, &update.planned);
+        let objection = (!differing.is_empty()).then_some(Objection::Contradicts(differing));
+        let mut result = KeyMatch::Same(objection);
         for name in names {
             let Some(actual) = listed.attribute(name) else { continue };
             let Some(planned) = create.config.attribute(name) else { continue };

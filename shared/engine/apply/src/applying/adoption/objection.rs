@@ -9,6 +9,8 @@ use std::sync::Arc;
 /// Why a found object is not adopted.
 #[derive(Debug)]
 pub(in crate::applying) enum Objection {
+    /// It stands for this many objects, which a doubt has no room to name.
+    AmongOthers(usize),
     Contradicts(Vec<Arc<str>>),
     CreatedAtAnotherTime(CreationTime),
     CreateFailed,
@@ -46,7 +48,8 @@ impl Objection {
     /// else's.
     pub(super) fn needs_a_check(&self) -> bool {
         match self {
-            Objection::Contradicts(_)
+            Objection::AmongOthers(_)
+            | Objection::Contradicts(_)
             | Objection::CreatedAtAnotherTime(_)
             | Objection::HasOtherTags
             | Objection::LacksTags
@@ -73,6 +76,9 @@ impl Objection {
 impl fmt::Display for Objection {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
+            Objection::AmongOthers(count) => {
+                write!(f, "it fits no better than those (objects not named here: {count})")
+            }
             Objection::Contradicts(names) => {
                 write!(f, "it differs from the plan in {}", names.join(", "))
             }

@@ -314,7 +314,12 @@ impl Settling<'_> {
         let parent_id = arguments.get(&lookup.argument).ok_or_else(unsupported)?;
         let mut values = vec![("id", Value::string(parent_id))];
         values.extend(region.map(|region| (aws::REGION, Value::string(region))));
-        let parent = self.read_data(&lookup.data_source, values).await?;
+        let parent = match self.read_data(&lookup.data_source, values).await {
+            Err(CallFailure::Refused(reported)) if mentions(&reported, &lookup.not_found) => {
+                return Ok(None);
+            }
+            result => result?,
+        };
         let elements = parent.attribute(&lookup.list).ok_or_else(unsupported)?;
         for element in elements.as_slice().unwrap_or_default() {
             // A parent may still list a deleted object.
