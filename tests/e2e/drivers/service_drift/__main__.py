@@ -8,6 +8,7 @@ import tempfile
 from pathlib import Path
 
 from .estate import Estate
+from .revoked import restored_policy_is_reported
 from .services import KUBERNETES, VAULT, Change, Service
 
 OUTSIDE_CHANGES = 20
@@ -114,6 +115,11 @@ class Search:
         self.estate.plumb.succeed("plan", "-out=saved")
         self.apply_saved("in a new estate")
         self.expect_quiet("after the first apply")
+        if self.service is VAULT:
+            self.check(
+                restored_policy_is_reported(self.estate),
+                "not reported: a revoked policy that came back",
+            )
         for release in range(1, ROUTINE_ROUNDS + 1):
             self.routine_round(release)
         self.say(

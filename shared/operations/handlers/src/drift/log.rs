@@ -3,7 +3,7 @@
 use super::acceptance::Accepted;
 use super::configured::Configured;
 use super::own::OwnExplanations;
-use super::parts::managed_parts_of;
+use super::parts::parts_of;
 use super::snapshot::{Addition, Snapshot};
 use super::unaccepted::{add_accepted, add_unaccepted, by_instance};
 use super::watched::Watched;
@@ -239,7 +239,7 @@ impl EstateDriftLog {
     fn removed_entries<'a>(&self, change: &'a ObjectChange) -> ObjectAdditions<'a> {
         let (before, after) = snapshots(change);
         let watched = self.watched(&change.address);
-        let additions = managed_parts_of(before.ty)
+        let additions = parts_of(before.ty)
             .flat_map(|part| before.additions(&after, &part.attribute.as_str().into()))
             .filter(|addition| watched.is_unset(&addition.path))
             .map(|addition| Addition { replaced: BTreeSet::new(), ..addition })

@@ -2,7 +2,7 @@
 
 use engine_model::provider_facts::parts;
 use engine_model::saved_plan::configurable_attributes;
-use engine_model::unset::{Arguments, Setting, is_computed_change};
+use engine_model::unset::{Arguments, Setting};
 use engine_model::value_paths::changed_paths;
 use values::schema::Block;
 use values::{Path, Value};
@@ -15,20 +15,15 @@ pub(super) struct Reads<'a> {
 }
 
 impl Reads<'_> {
-    /// Whether somebody else has changed an argument that a plan would revert.
-    pub(super) fn show_revertible_change(
+    /// Whether somebody else has changed an argument.
+    pub(super) fn show_outside_change(
         &self,
         ty: &str,
         schema: &Block,
         arguments: &Arguments,
     ) -> bool {
         for path in changed_arguments(schema, self.recorded, self.before) {
-            let is_left_by_plans = match arguments.at(ty, &path.0) {
-                Setting::ByService | Setting::Ignored => true,
-                Setting::Unset if is_filled_by_children(ty, &path) => true,
-                _ => is_computed_change(schema, arguments, &path, self.recorded, self.before),
-            };
-            if !is_left_by_plans {
+            if !matches!(arguments.at(ty, &path.0), Setting::ByService | Setting::Ignored) {
                 return true;
             }
         }

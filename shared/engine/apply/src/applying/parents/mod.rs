@@ -333,8 +333,8 @@ impl Parents {
         self.state().before.get(address)?.get()?.clone()
     }
 
-    /// Records the last read of an object, unless it has an outside change that a plan would
-    /// revert. The old record then stays, so that the plan shows drift and not a pending change.
+    /// Records the last read of an object, unless it has an outside change. The old record then
+    /// stays, so that a plan which reverts that change shows drift, and not a pending change.
     async fn record(&self, walk: &ApplyWalk, address: &ResourceInstance, read: &Object) -> Written {
         let Some(Recorded { provider, schema, object }) = self.recorded_now(walk, address) else {
             return Written::LeftBehind;
@@ -351,7 +351,7 @@ impl Parents {
             after: &read.value.unmark_deep(),
         };
         let arguments = self.log.arguments(address);
-        if reads.show_revertible_change(&address.resource.ty, &schema.block, &arguments) {
+        if reads.show_outside_change(&address.resource.ty, &schema.block, &arguments) {
             return Written::LeftBehind;
         }
         // The commit may have given the record new marks since the read.
