@@ -266,7 +266,30 @@ impl Run<'_> {
         if self.waiting(index).precedes_kill && refusals.iter().all(is_on_output) {
             return Ok(());
         }
+        let dependents = self.new_dependents(index).await;
+        let is_on_dependent = |refusal: &Verdict| {
+            refusal.address.as_ref().is_some_and(|address| dependents.contains(address))
+        };
+        if refusals.iter().all(is_on_dependent) {
+            return Ok(());
+        }
         self.check_refusal(index, &refusals)
+    }
+
+    /// The records that have gained a dependency since a plan was made. An apply that shows no
+    /// changes can add one, as with a new data source. Terraform then refuses the plan too.
+    async fn new_dependents(&self, index: usize) -> Vec<String> {
+        let planned = &self.waiting(index).saved.plan.previous.instances;
+        let state = self.estate.state().await;
+        let mut dependents = Vec::new();
+        for (address, instance) in &state.instances {
+            let then = planned.get(address).and_then(|instance| instance.current.as_ref());
+            let mut dependencies = instance.current.iter().flat_map(|now| now.dependencies.iter());
+            if dependencies.any(|on| then.is_none_or(|then| !then.dependencies.contains(on))) {
+                dependents.push(address.to_string());
+            }
+        }
+        dependents
     }
 
     fn note_applied(&mut self, index: usize) {
