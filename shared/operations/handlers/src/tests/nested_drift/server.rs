@@ -73,8 +73,8 @@ fn schema() -> TypedSchema {
 fn with_defaults(value: &Value) -> Value {
     let is_unread = value.attribute("image") == Some(Value::string(UNREAD_IMAGE));
     value.map_children(&mut |step, child| match step {
-        PathStep::Attribute(name) if &*name == "rules" => match child.ty() {
-            Type::List(rule) if child.is_null() => Value::list((*rule).clone(), Vec::new()),
+        PathStep::Attribute(name) if &*name == "rules" => match &child.ty() {
+            Type::List(rule) if child.is_null() => Value::list(Type::clone(rule), Vec::new()),
             _ => child.clone(),
         },
         _ if child.is_null() => Value::string(if is_unread { "" } else { "default" }),
