@@ -64,8 +64,8 @@ fn a_value_that_is_configured_or_would_be_lost_still_refuses_the_plan() {
     for (arguments, flags, attribute, value) in [
         ("zone = \"zone-a\"", &[][..], "zone", "zone-z"),
         ("", &[], "token", "added"),
-        ("", &["-replace=test_thing.server"], "zone", "zone-z"),
-        ("", &["-destroy"], "zone", "zone-z"),
+        ("", &["-replace=test_thing.server"], "token", "added"),
+        ("", &["-destroy"], "token", "added"),
     ] {
         let estate = resizing(arguments, flags);
         estate.drift("server", attribute, json!(value));
