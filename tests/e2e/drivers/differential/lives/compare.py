@@ -64,7 +64,8 @@ def aspects(theirs: Observation, ours: Observation) -> Iterator[tuple[str, set[s
         yield from map(of, [facts.planned_values, facts.planned_outputs, facts.drift])
     if theirs.apply_code != ours.apply_code:
         yield of(facts.apply_result)
-    yield from map(of, [facts.calls, facts.replacement_order])
+    yield from map(of, [facts.calls, facts.replacement_order, facts.invocations])
     tolerated = order.violations(theirs.graph, theirs.events)
     yield "order", set(), order.violations(theirs.graph, ours.events) - tolerated
     yield from map(of, [facts.recorded_objects, facts.sensitive_paths, facts.recorded_outputs])
+    yield from map(of, [facts.kept_objects, facts.message_keys])

@@ -70,6 +70,14 @@ def calls(seen: Observation) -> Iterator[str]:
     return (fact(call, count) for call, count in started.items() if not call.endswith(" read"))
 
 
+def invocations(seen: Observation) -> Iterator[str]:
+    return (fact(line, count) for line, count in Counter(seen.invocations).items())
+
+
+def message_keys(seen: Observation) -> Iterator[str]:
+    return iter(seen.message_keys)
+
+
 def replacement_order(seen: Observation) -> Iterator[str]:
     """A direct apply announces both kinds of replacement alike, so the calls must show the kind."""
     changes = Counter(it["resource"]["addr"] for it in seen.changes)
@@ -85,6 +93,10 @@ def recorded_objects(seen: Observation) -> Iterator[str]:
     for address, it in seen.objects():
         values = {key: value for key, value in it["attributes"].items() if value is not None}
         yield fact(address, "(deposed)" * ("deposed" in it), it.get("status", ""), values)
+
+
+def kept_objects(seen: Observation) -> Iterator[str]:
+    return (fact(address, it["attributes"]["id"]) for address, it in seen.objects() if it.get("skip_destroy"))
 
 
 def sensitive_paths(seen: Observation) -> Iterator[str]:

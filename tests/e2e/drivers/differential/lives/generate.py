@@ -3,8 +3,9 @@
 import copy
 import itertools
 import random
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
+from ..settings import Reference
 from .model import (
     VARIABLE,
     Drift,
@@ -17,6 +18,7 @@ from .model import (
     Repeat,
     Step,
     Trait,
+    Trigger,
     Use,
 )
 
@@ -29,20 +31,45 @@ TRAIT_CHANCES = {
     Trait.UNKNOWN: 0.08,
     Trait.OWN_OUTPUT: 0.3,
 }
+EVENTS = [f"{when}_{what}" for what in ("create", "update", "destroy") for when in ("before", "after")]
 
 
-def generate(seed: int, steps: int = 5, with_provider: bool = True) -> Life:
+@dataclass(frozen=True)
+class Language:
+    """The constructs that only some releases of Terraform or OpenTofu have."""
+
+    trait_chances: dict[Trait, float] = field(default_factory=dict)
+    has_destroy_actions: bool = False
+    has_module_imports: bool = False
+
+
+COMMON_LANGUAGE = Language()
+
+
+def language_of(reference: Reference) -> Language:
+    if reference.is_opentofu and reference.version >= (1, 12):
+        return Language({Trait.KEPT: 0.2, Trait.GUARDED: 0.15})
+    if not reference.is_opentofu and reference.version >= (1, 16):
+        store = {Trait.STORE: 0.25, Trait.STORE_VERSION: 0.4, Trait.STORE_REPLACES: 0.3}
+        return Language({Trait.KEPT: 0.15} | store, has_destroy_actions=True, has_module_imports=True)
+    return COMMON_LANGUAGE
+
+
+def generate(
+    seed: int, steps: int = 5, with_provider: bool = True, language: Language = COMMON_LANGUAGE
+) -> Life:
     """The first step creates everything, and each later one follows some random edits.
 
     The life of every third seed begins under Terraform.
     """
-    author = Author(random.Random(seed), with_provider)
+    author = Author(random.Random(seed), with_provider, language)
     life = [Step(copy.deepcopy(author.root))]
     life += [author.next_step() for _ in range(steps - 1)]
     if author.chance(0.25):
         life[-1].flags = ["-destroy"]
     for step in life:
         step.saves_plan = author.chance(0.3)
+        step.is_guarded = Trait.GUARDED in language.trait_chances and author.chance(0.15)
     if seed % 3 == 0 and steps > 1:
         for step in life[: author.dice.randrange(1, steps)]:
             step.precedes_migration = True
@@ -63,12 +90,15 @@ class Place:
 class Author:
     """Writes a random configuration, and keeps editing it."""
 
-    def __init__(self, dice: random.Random, with_provider: bool) -> None:
+    def __init__(self, dice: random.Random, with_provider: bool, language: Language) -> None:
         self.dice = dice
+        self.language = language
+        self.trait_chances = TRAIT_CHANCES | language.trait_chances
         self.uids = itertools.count(VARIABLE + 1)
         self.kinds = [Kind.BUILTIN] * 3 + [Kind.LOCAL]
         if with_provider and self.chance(0.6):
             self.kinds += [Kind.THING, Kind.DATA] + [dice.choice([Kind.THING, Kind.LEGACY])] * 2
+        self.has_actions = language.has_destroy_actions and with_provider and self.chance(0.4)
         self.root = Module()
         for _ in range(dice.randint(4, 6)):
             self.add(self.root, 0)
@@ -118,8 +148,10 @@ class Author:
         uid = next(self.uids)
         if kind is None:
             kind = Kind.MODULE if self.chance(0.13 * (2 - depth)) else self.dice.choice(self.kinds)
-        traits = {trait for trait, chance in TRAIT_CHANCES.items() if self.chance(chance)}
+        traits = {trait for trait, chance in self.trait_chances.items() if self.chance(chance)}
         node = Node(uid, kind, f"n{uid}", self.repetition(kind), traits)
+        while self.has_actions and kind.is_managed and self.chance(0.35):
+            node.triggers.append(self.trigger())
         module.nodes.insert(self.dice.randint(len(module.nodes) // 2, len(module.nodes)), node)
         for _ in range(self.dice.randint(1, 2)):
             self.link(Place(module, depth, node))
@@ -128,6 +160,11 @@ class Author:
             for _ in range(self.dice.randint(1, 3)):
                 self.add(node.body, depth + 1)
         return node
+
+    def trigger(self) -> Trigger:
+        events = tuple(self.dice.sample(EVENTS, self.dice.randint(1, 4)))
+        on_failure = self.dice.choice([None, "halt", "taint", "continue"])
+        return Trigger(events, on_failure, fails=self.chance(0.2), uses_caller=self.chance(0.6))
 
     def repetition(self, kind: Kind) -> Repeat:
         return None if kind is Kind.LOCAL else self.dice.choice(REPEATS)
@@ -172,7 +209,7 @@ class Author:
                 at.record_move(at.node.address + old, at.node.address + new)
 
     def toggle(self, at: Place) -> None:
-        at.node.traits ^= {self.dice.choice([Trait.CREATE_BEFORE_DESTROY, *Trait])}
+        at.node.traits ^= {self.dice.choice([Trait.CREATE_BEFORE_DESTROY, *self.trait_chances])}
 
     def link(self, at: Place) -> None:
         earlier = [node.uid for node in at.module.nodes[: at.module.nodes.index(at.node)]]
@@ -208,7 +245,8 @@ class Author:
                 at.record_move(f"{call.address}{call.keys[0]}.{inner.address}", inner.address)
 
     def add_import(self, at: Place) -> None:
-        node = self.add(self.root, 0, Kind.BUILTIN)
+        module, depth = (at.module, at.depth) if self.language.has_module_imports else (self.root, 0)
+        node = self.add(module, depth, Kind.BUILTIN)
         for key in node.keys[:1]:
             block = f'import {{\n  to = {node.address}{key}\n  id = "found{node.uid}"\n}}'
-            self.root.blocks.append(block)
+            module.blocks.append(block)

@@ -58,6 +58,24 @@ class Trait(StrEnum):
     SENSITIVE = auto()
     UNKNOWN = auto()
     OWN_OUTPUT = auto()
+    # `destroy = false`.
+    KEPT = auto()
+    # `prevent_destroy`, from a local value that is true in some steps.
+    GUARDED = auto()
+    # The `store` block of `terraform_data`, and its options.
+    STORE = auto()
+    STORE_VERSION = auto()
+    STORE_REPLACES = auto()
+
+
+@dataclass(frozen=True)
+class Trigger:
+    """An `action_trigger` block, and the action that only it invokes."""
+
+    events: tuple[str, ...]
+    on_failure: str | None
+    fails: bool
+    uses_caller: bool
 
 
 @dataclass(frozen=True)
@@ -82,6 +100,7 @@ class Node:
     updates: int = 0
     replacements: int = 0
     links: list[Link] = field(default_factory=list)
+    triggers: list[Trigger] = field(default_factory=list)
     body: Module | None = None
 
     @property
@@ -153,10 +172,16 @@ class Step:
     saves_plan: bool = True
     # Terraform runs this step on both sides. Its state is migrated before the next step of plumb.
     precedes_migration: bool = False
+    # The value of each `prevent_destroy`.
+    is_guarded: bool = False
 
 
 Life = list[Step]
 
 
+def all_nodes(life: Life) -> list[Node]:
+    return [node for step in life for node in step.root.all_nodes()]
+
+
 def kinds(life: Life) -> set[Kind]:
-    return {node.kind for step in life for node in step.root.all_nodes()}
+    return {node.kind for node in all_nodes(life)}

@@ -42,6 +42,10 @@ class Observation:
     plan: Json = field(default_factory=dict)
     # The type, address and action of each start and end of a change, in order.
     events: list[list[str]] = field(default_factory=list)
+    # Each planned or started invocation of an action, and each line that an action printed.
+    invocations: list[str] = field(default_factory=list)
+    # The command, type and key of each field that occurred in a message, such as `plan outputs.action`.
+    message_keys: list[str] = field(default_factory=list)
     # The apply graph in DOT. Only Terraform's is recorded.
     graph: str = ""
     state: Json = field(default_factory=dict)
@@ -59,7 +63,12 @@ class Observation:
         """Adds the results of a command that ran with -json."""
         self.errors += done.stderr
         for event in (json.loads(it) for it in done.stdout.splitlines() if it.startswith("{")):
+            self.message_keys += (f"{done.args[1]} {key}" for key in keys_of_message(event))
             match event["type"]:
+                case "planned_action_invocation" if plans:
+                    self.invocations.append(f"planned {invocation(event['invocation'])}")
+                case "action_start" | "action_progress" | "action_complete" | "action_errored":
+                    self.invocations.append(f"{event['type']} {invocation(event['hook'])}")
                 case "planned_change" if plans:
                     self.changes.append(event["change"])
                 case "outputs" if plans:
@@ -70,6 +79,33 @@ class Observation:
                     self.events.append([event["type"], hook["resource"]["addr"], hook["action"]])
                 case "diagnostic" if event["@level"] == "error":
                     self.errors += f"{event['@message']}: {event['diagnostic']['detail']}\n"
+
+
+def invocation(hook: Json) -> str:
+    """The action, its trigger, and what it printed."""
+    action = hook.get("action") or hook["action_addr"]
+    trigger = hook.get("lifecycle") or hook.get("lifecycle_trigger") or {}
+    resource = (trigger.get("resource") or trigger.get("triggering_resource", {})).get("addr")
+    event = trigger.get("trigger_event") or trigger.get("triggering_event")
+    return f"{action['addr']} {event} {resource} {hook.get('message', '')}"
+
+
+def keys_of_message(message: Json) -> Iterator[str]:
+    kind = message["type"]
+    yield kind
+    if kind == "outputs":
+        # The names and values of outputs are not part of the format.
+        yield from (f"{kind}.{key}" for output in message["outputs"].values() for key in output)
+    else:
+        yield from keys_within(message, kind)
+
+
+def keys_within(value: Json, path: str) -> Iterator[str]:
+    for key, inner in value.items():
+        yield f"{path}.{key}"
+        # Only some errors have a place in a file, and the programs need not report the same errors.
+        if isinstance(inner, dict) and key != "diagnostic":
+            yield from keys_within(inner, f"{path}.{key}")
 
 
 def observe(
@@ -100,6 +136,7 @@ def observe(
                 seen = session.apply_directly(step)
             if not seen.plan_code and index not in unapplied:
                 seen.state = session.state(index)
+            seen.invocations = [session.stable_text(line) for line in seen.invocations]
             yield seen
 
 
@@ -114,7 +151,7 @@ class Session:
     def __init__(self, folder: Folder, is_terraform: bool, provider: Provider) -> None:
         self.folder = folder
         self.is_terraform = is_terraform
-        self.environment = ENVIRONMENT | provider.environment
+        self.environment = ENVIRONMENT | provider.environment | settings.reference().environment
         self.ids: dict[str, str] = {}
         self.installed: set[tuple[str, str]] | None = None
 
@@ -184,4 +221,7 @@ class Session:
         return self.with_stable_ids(text)
 
     def with_stable_ids(self, text: str) -> Json:
-        return dict(json.loads(RANDOM_ID.sub(lambda found: self.ids.get(found[0], "?"), text)))
+        return dict(json.loads(self.stable_text(text)))
+
+    def stable_text(self, text: str) -> str:
+        return RANDOM_ID.sub(lambda found: self.ids.get(found[0], "?"), text)

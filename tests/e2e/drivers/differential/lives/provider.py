@@ -18,7 +18,8 @@ def install(directory: Path) -> Path:
     """Writes a mirror that has only the test provider, and returns a CLI configuration for it."""
     machine = platform.machine()
     system = f"{platform.system().lower()}_{ARCHITECTURES.get(machine, machine)}"
-    package = directory / "mirror/registry.terraform.io/hashicorp/test/1.0.0" / system
+    host = "registry.opentofu.org" if settings.reference().is_opentofu else "registry.terraform.io"
+    package = directory / "mirror" / host / "hashicorp/test/1.0.0" / system
     package.mkdir(parents=True)
     # Every command hashes the package, which is quicker for a script than for the program.
     launcher = package / "terraform-provider-test"

@@ -5,7 +5,7 @@ import json
 import shlex
 import textwrap
 
-from .model import VARIABLE, Instances, Kind, Life, Module, Node, Trait, Use, kinds
+from .model import VARIABLE, Instances, Kind, Life, Module, Node, Step, Trait, Use, all_nodes, kinds
 
 PROVIDER = 'variable "world" {}\nprovider "test" { world = var.world }'
 # The attribute that a reference reads if it does not read `id`.
@@ -17,23 +17,33 @@ UPDATED = {Kind.BUILTIN: "input", Kind.THING: "tags", Kind.LEGACY: "item"}
 def configurations(life: Life) -> list[dict[str, str]]:
     """The files of each step, by path."""
     # The state can need the provider, or hold sensitive values, after their nodes are gone.
-    head = [PROVIDER] if kinds(life) & {Kind.THING, Kind.LEGACY, Kind.DATA} else []
-    nodes = (node for step in life for node in step.root.all_nodes())
+    nodes = all_nodes(life)
+    has_actions = any(node.triggers for node in nodes)
+    head = [PROVIDER] if has_actions or kinds(life) & {Kind.THING, Kind.LEGACY, Kind.DATA} else []
     sensitive = any(Trait.SENSITIVE in node.traits for node in nodes)
-    return [files(step.root, head, sensitive) for step in life]
+    return [files(step, head, sensitive) for step in life]
 
 
-def files(root: Module, head: list[str], sensitive: bool) -> dict[str, str]:
-    blocks = {"main.tf": head + declarations(root, is_root=True) + outputs(root, sensitive)}
+def files(step: Step, head: list[str], sensitive: bool) -> dict[str, str]:
+    root = step.root
+    body = guard(root, step) + declarations(root, is_root=True)
+    blocks = {"main.tf": head + body + outputs(root, sensitive)}
     for node in root.all_nodes():
         if node.body:
-            body = declarations(node.body, is_root=False) + outputs(node.body, sensitive=False)
+            body = guard(node.body, step) + declarations(node.body, is_root=False)
+            body += outputs(node.body, sensitive=False)
             blocks[f"m{node.uid}/main.tf"] = ['variable "in" {}', *body]
     return {path: "\n".join(texts) + "\n" for path, texts in blocks.items()}
 
 
+def guard(module: Module, step: Step) -> list[str]:
+    if any(Trait.GUARDED in node.traits for node in module.nodes):
+        return [block("locals", [f"guarded = {json.dumps(step.is_guarded)}"])]
+    return []
+
+
 def block(head: str, lines: list[str]) -> str:
-    if len(lines) == 1:
+    if len(lines) == 1 and "\n" not in lines[0]:
         return f"{head} {{ {lines[0]} }}"
     return "\n".join([f"{head} {{", *(textwrap.indent(line, "  ") for line in lines), "}"])
 
@@ -43,6 +53,7 @@ def declarations(module: Module, is_root: bool) -> list[str]:
     texts = []
     for node in module.nodes:
         texts.append(declaration(node, expressions(node, earlier, is_root), is_root))
+        texts += actions(node)
         earlier[node.uid] = node
     return texts + module.blocks
 
@@ -62,11 +73,17 @@ def reference(node: Node, reads_id: bool, key: str = "") -> str:
     if node.kind is Kind.LOCAL:
         return node.address
     attribute = "id" if reads_id else RESULTS.get(node.kind, "output")
+    if has_store(node) and not reads_id:
+        attribute = "store.sensitive_output" if Trait.SENSITIVE in node.traits else "store.output"
     if node.repeat is None or key:
         return f"{node.address}{key}.{attribute}"
     if isinstance(node.repeat, int):
         return f"{node.address}[*].{attribute}"
     return f"[for x in {node.address} : x.{attribute}]"
+
+
+def has_store(node: Node) -> bool:
+    return node.kind is Kind.BUILTIN and Trait.STORE in node.traits
 
 
 def own_key(node: Node) -> str:
@@ -123,6 +140,7 @@ def declaration(node: Node, uses: dict[Use, str], is_root: bool) -> str:
             lines = [f'name = "shared${{substr(jsonencode({both}), 0, 0)}}"']
         case Kind.BUILTIN:
             lines = [f"input = {updating}", f"triggers_replace = {replacing}"]
+            lines += store(node, updating)
         case Kind.THING:
             lines = [f'name = "{node.uid}-${{{own_key(node)}}}"', f"kind = {as_string(replacing)}"]
             lines.append(f"tags = {{ v = {as_string(updating)} }}")
@@ -140,6 +158,32 @@ def declaration(node: Node, uses: dict[Use, str], is_root: bool) -> str:
     return block(f'{head} "{node.name}"', lines)
 
 
+def store(node: Node, value: str) -> list[str]:
+    if not has_store(node):
+        return []
+    lines = [f"input = {value}"]
+    if Trait.STORE_VERSION in node.traits:
+        lines.append(f"version = {node.updates // 2}")
+    if Trait.STORE_REPLACES in node.traits:
+        lines.append("replace = true")
+    if Trait.SENSITIVE in node.traits:
+        lines.append("sensitive = true")
+    return [block("store", lines)]
+
+
+def actions(node: Node) -> list[str]:
+    texts = []
+    for index, trigger in enumerate(node.triggers):
+        lines = [f'name = "a{node.uid}-{index}"']
+        if trigger.uses_caller:
+            lines.append('messages = ["for ${caller.id}"]')
+        if trigger.fails:
+            lines.append('fail_on = "invoke"')
+        config = "\n".join(["config {", *(f"  {line}" for line in lines), "}"])
+        texts.append(block(f'action "test_act" "a{node.uid}_{index}"', [config]))
+    return texts
+
+
 def lifecycle(node: Node, uses: dict[Use, str]) -> list[str]:
     lines = []
     if Trait.CREATE_BEFORE_DESTROY in node.traits:
@@ -148,6 +192,16 @@ def lifecycle(node: Node, uses: dict[Use, str]) -> list[str]:
         lines.append(f"ignore_changes = [{UPDATED[node.kind]}]")
     if Use.REPLACE_TRIGGERED_BY in uses:
         lines.append(f"replace_triggered_by = {uses[Use.REPLACE_TRIGGERED_BY]}")
+    if Trait.KEPT in node.traits:
+        lines.append("destroy = false")
+    if Trait.GUARDED in node.traits:
+        lines.append("prevent_destroy = local.guarded")
+    for index, trigger in enumerate(node.triggers):
+        settings = [f"events = [{', '.join(trigger.events)}]"]
+        settings.append(f"actions = [action.test_act.a{node.uid}_{index}]")
+        if trigger.on_failure:
+            settings.append(f"on_failure = {trigger.on_failure}")
+        lines.append(block("action_trigger", settings))
     return [block("lifecycle", lines)] if lines else []
 
 

@@ -12,7 +12,7 @@ from pathlib import Path
 from .. import settings
 from ..folder import Folder
 from .compare import Difference, compare, record
-from .generate import generate
+from .generate import generate, language_of
 from .model import Life
 from .observe import Observation
 from .render import reproduction
@@ -25,7 +25,8 @@ GATE_SEEDS = "12,59,68,95"
 
 def under_terraform(life: Life, cache: Path | None) -> list[Observation]:
     life = [dataclasses.replace(step, precedes_migration=False) for step in life]
-    file = cache / hashlib.sha256(reproduction(life).encode()).hexdigest() if cache else None
+    key = f"{settings.reference()}\n{reproduction(life)}"
+    file = cache / hashlib.sha256(key.encode()).hexdigest() if cache else None
     if file and file.exists():
         return [Observation(**fields) for fields in json.loads(file.read_text())]
     with tempfile.TemporaryDirectory() as directory:
@@ -58,7 +59,7 @@ def main(argv: list[str]) -> int:
 
     differing = applied = 0
     for seed in options.seeds:
-        life = generate(seed)
+        life = generate(seed, language=language_of(settings.reference()))
         expected = under_terraform(life, options.cache)
         applied += sum(seen.plan_code == 0 for seen in expected)
         difference = under_plumb(life, expected)

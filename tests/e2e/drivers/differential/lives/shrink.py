@@ -35,7 +35,7 @@ def simplifications(life: Life) -> Iterator[Callable[[Life], Life]]:
     yield partial(in_each_step, drop_migration)
     for uid in uids:
         yield partial(without_node, uid)
-    for edit in drop_blocks, drop_failure, drop_drift, drop_traits, drop_repeats, drop_edits:
+    for edit in drop_blocks, drop_failure, drop_drift, drop_actions, drop_traits, drop_repeats, drop_edits:
         yield partial(in_each_step, edit)
 
 
@@ -71,6 +71,11 @@ def drop_failure(step: Step) -> None:
 
 def drop_drift(step: Step) -> None:
     step.drift = None
+
+
+def drop_actions(step: Step) -> None:
+    for node in step.root.all_nodes():
+        node.triggers = []
 
 
 def drop_traits(step: Step) -> None:
