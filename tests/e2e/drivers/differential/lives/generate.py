@@ -164,7 +164,9 @@ class Author:
     def trigger(self) -> Trigger:
         events = tuple(self.dice.sample(EVENTS, self.dice.randint(1, 4)))
         on_failure = self.dice.choice([None, "halt", "taint", "continue"])
-        return Trigger(events, on_failure, fails=self.chance(0.2), uses_caller=self.chance(0.6))
+        # The caller's id is unknown before its create, which fails the apply.
+        uses_caller = self.chance(0.05 if "before_create" in events else 0.7)
+        return Trigger(events, on_failure, fails=self.chance(0.15), uses_caller=uses_caller)
 
     def repetition(self, kind: Kind) -> Repeat:
         return None if kind is Kind.LOCAL else self.dice.choice(REPEATS)

@@ -122,11 +122,11 @@ def observe(
         else:
             session = Session(folder, is_terraform, provider)
         for index, (step, files) in enumerate(zip(life, render.configurations(life), strict=True)):
-            if session.is_terraform and not is_terraform and not step.precedes_migration:
-                session.migrate(folder)
+            migrates = session.is_terraform and not is_terraform and not step.precedes_migration
+            failure = session.migrate(folder) if migrates else None
             if step.drift:
                 provider.change(step.drift)
-            if failure := session.prepare(files):
+            if failure := failure or session.prepare(files):
                 seen = failure
             elif index in unapplied:
                 seen = session.plan(step)
@@ -164,11 +164,14 @@ class Session:
             raise RuntimeError(f"{self.folder.program} {' '.join(arguments)}: {done.stderr}")
         return done.stdout
 
-    def migrate(self, plumb: Folder) -> None:
-        """Continues with plumb, in the directory and with the state that Terraform has left."""
+    def migrate(self, plumb: Folder) -> Observation | None:
+        """Continues with plumb, in the directory and state that Terraform has left. Returns a failure."""
         self.folder, self.is_terraform = plumb, False
         if (plumb.directory / "terraform.tfstate").exists():
-            self.read("migrate")
+            done = self.run("migrate")
+            if done.returncode:
+                return Observation(plan_code=done.returncode, errors=done.stderr)
+        return None
 
     def prepare(self, files: dict[str, str]) -> Observation | None:
         """Writes the files, and runs `init` if there are new module calls. Returns its failure."""
