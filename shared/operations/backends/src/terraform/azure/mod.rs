@@ -46,7 +46,11 @@ const VARIABLES: [(&str, &[&str]); 26] = [
     ("use_oidc", &["ARM_USE_OIDC"]),
     (
         "ado_pipeline_service_connection_id",
-        &["ARM_ADO_PIPELINE_SERVICE_CONNECTION_ID", "ARM_OIDC_AZURE_SERVICE_CONNECTION_ID"],
+        &[
+            "ARM_ADO_PIPELINE_SERVICE_CONNECTION_ID",
+            "ARM_OIDC_AZURE_SERVICE_CONNECTION_ID",
+            "AZURESUBSCRIPTION_SERVICE_CONNECTION_ID",
+        ],
     ),
     (
         "oidc_request_token",

@@ -23,7 +23,7 @@ use std::collections::BTreeSet;
 use url::Url;
 use writing::GcsState;
 
-const USED: [&str; 9] = [
+const USED: [&str; 10] = [
     "bucket",
     "prefix",
     "credentials",
@@ -33,6 +33,7 @@ const USED: [&str; 9] = [
     "encryption_key",
     "kms_encryption_key",
     "storage_custom_endpoint",
+    "universe_domain",
 ];
 const VARIABLES: [(&str, &[&str]); 6] = [
     ("access_token", &["GOOGLE_OAUTH_ACCESS_TOKEN"]),
@@ -48,6 +49,8 @@ const VARIABLES: [(&str, &[&str]); 6] = [
         &["GOOGLE_BACKEND_STORAGE_CUSTOM_ENDPOINT", "GOOGLE_STORAGE_CUSTOM_ENDPOINT"],
     ),
 ];
+/// OpenTofu's variable for `universe_domain`, which selects a sovereign cloud.
+const UNIVERSE_VARIABLE: &str = "GOOGLE_BACKEND_UNIVERSE_DOMAIN";
 const ENDPOINT: &str = "https://storage.googleapis.com/storage/v1/";
 const STATE: &str = ".tfstate";
 
@@ -202,6 +205,12 @@ impl Bucket {
         let access = access.with_sources(&VARIABLES);
         let settings = &access.complete(settings, &VARIABLES);
         settings.check(&USED, &[])?;
+        let universe = settings.text("universe_domain")?.or(access.variable(UNIVERSE_VARIABLE));
+        if universe.is_some_and(|domain| !["", "googleapis.com"].contains(&domain)) {
+            let problem =
+                "is supported only as googleapis.com, also in GOOGLE_BACKEND_UNIVERSE_DOMAIN";
+            return Err(settings.wrong("universe_domain", problem));
+        }
         let name = settings.required("bucket")?.to_owned();
         settings.text("prefix")?;
         let endpoint = match settings.text("storage_custom_endpoint")? {

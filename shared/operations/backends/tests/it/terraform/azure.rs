@@ -107,6 +107,9 @@ async fn unsupported_settings_and_credentials_are_refused_by_name() {
             .await;
         assert!(scene.internet.requests.lock().unwrap().is_empty());
     }
+    for name in ["ado_service_connection_id", "encryption_scope"] {
+        scene.assert_refused(&backend(json!({ name: "canary" })), &APPLICATION, name).await;
+    }
     scene.assert_refused(&backend(json!({})), &[], "resource_group_name").await;
 }
 

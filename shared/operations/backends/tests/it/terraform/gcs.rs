@@ -125,6 +125,10 @@ async fn unsupported_settings_and_credentials_are_refused_by_name() {
         scene.assert_refused(&backend(overrides), &[], says).await;
         assert!(scene.internet.requests.lock().unwrap().is_empty());
     }
+    let sovereign = [TOKEN, ("GOOGLE_BACKEND_UNIVERSE_DOMAIN", "example.test")];
+    scene.assert_refused(&backend(json!({})), &sovereign, "universe_domain").await;
+    assert!(scene.internet.requests.lock().unwrap().is_empty());
+    scene.read(&backend(json!({ "universe_domain": "googleapis.com" })), &[TOKEN]).await.unwrap();
 }
 
 #[tokio::test]
