@@ -30,6 +30,9 @@ pub(super) struct PackageUrl {
     pub(super) host: String,
     /// The path from its first slash, still percent-encoded.
     pub(super) path: String,
+    /// Whether it is written as `HOST:PATH`. The path then need not start with a slash, because it
+    /// may be relative to the user's home directory on the server.
+    is_scp_form: bool,
     /// The query parameters, still percent-encoded.
     query: Vec<(String, String)>,
 }
@@ -63,7 +66,14 @@ impl PackageAddress {
                 transport: split_forced(address).0.unwrap_or_default().to_owned(),
             });
         }
-        let url = PackageUrl::parse(address)?;
+        let url = match forced {
+            Some("git") if is_scp_form(address) => PackageUrl::parse_scp_form(address)?,
+            _ => PackageUrl::parse(address)?,
+        };
+        // Git takes the host from brackets after any `@`, even one in the path.
+        if url.scheme == "ssh" && url.unescaped_path().contains("@[") {
+            return Err(PackageError::InvalidUrl { url: masked(address) });
+        }
         let way = match forced.unwrap_or(&url.scheme) {
             "http" | "https" => DownloadMethod::Http,
             "git" => DownloadMethod::Git,
@@ -85,6 +95,17 @@ impl PackageAddress {
 
 /// Git's built-in schemes. Any other would start a helper program.
 const GIT_SCHEMES: [&str; 5] = ["https", "http", "ssh", "git", "file"];
+
+/// Whether a git address is `HOST:PATH`, which means SSH. The host is often an alias from
+/// `~/.ssh/config`. One that is the name of a scheme shows a mistyped URL instead.
+fn is_scp_form(address: &str) -> bool {
+    address.split_once(':').is_some_and(|(host, path)| {
+        host.starts_with(|c: char| c.is_ascii_alphabetic())
+            && host.chars().all(|c| c.is_ascii_alphanumeric() || "+-.".contains(c))
+            && !GIT_SCHEMES.contains(&&*host.to_lowercase())
+            && !path.starts_with("//")
+    })
+}
 
 fn split_forced(text: &str) -> (Option<&str>, &str) {
     match text.split_once("::") {
@@ -133,8 +154,27 @@ impl PackageUrl {
             user,
             host: host.to_owned(),
             path: path.to_owned(),
+            is_scp_form: false,
             query: query.collect(),
         })
+    }
+
+    /// Reads `HOST:PATH` as an SSH address.
+    fn parse_scp_form(text: &str) -> Result<PackageUrl, PackageError> {
+        let invalid = || PackageError::InvalidUrl { url: masked(text) };
+        let (host, rest) = text.split_once(':').ok_or_else(invalid)?;
+        // For a `transport::address`, git starts a helper program.
+        if rest.starts_with(':') {
+            return Err(PackageError::GitTransport { transport: host.to_owned() });
+        }
+        // Terraform reads the host as a URL's scheme, and so passes it on in lower case.
+        let url = PackageUrl::parse(&format!("ssh://{}/{rest}", host.to_lowercase()));
+        let url = url.map_err(|_| invalid())?;
+        let path = url.path.strip_prefix('/').unwrap_or_default().to_owned();
+        if path.is_empty() || path.starts_with('-') {
+            return Err(invalid());
+        }
+        Ok(PackageUrl { path, is_scp_form: true, ..url })
     }
 
     /// Removes a parameter from the URL and returns its value.
@@ -191,17 +231,20 @@ impl PackageUrl {
 
     /// The URL with user and password. Use it for requests, never for display.
     pub(super) fn with_credentials(&self) -> String {
+        if self.is_scp_form {
+            return format!("{}:{}", self.host, self.after_host());
+        }
         let user = self.user.as_deref().map(|user| format!("{user}@")).unwrap_or_default();
-        format!("{}://{user}{}", self.scheme, self.after_scheme())
+        format!("{}://{user}{}{}", self.scheme, self.host, self.after_host())
     }
 
     /// The URL without user and password. Its query may still hold secrets, so never display it.
     pub(super) fn without_user(&self) -> String {
-        format!("{}://{}", self.scheme, self.after_scheme())
+        PackageUrl { user: None, ..self.clone() }.with_credentials()
     }
 
-    fn after_scheme(&self) -> String {
-        let mut text = format!("{}{}", self.host, self.path);
+    fn after_host(&self) -> String {
+        let mut text = self.path.clone();
         for (at, (name, value)) in self.query.iter().enumerate() {
             let before = if at == 0 { '?' } else { '&' };
             // Writing into a string does not fail.

@@ -2,8 +2,9 @@
 
 use super::error::PackageError;
 use super::folder::{self, LeftOut};
-use super::packages::PackageSources;
+use super::packages::{Package, PackageKind, PackageSources};
 use super::registry::{Offered, RegistryError};
+use language::Dialect;
 use language::module::{RegistryModule, RemoteModule};
 use language::version::Version;
 use std::collections::HashMap;
@@ -16,6 +17,8 @@ use std::sync::{Arc, Mutex, PoisonError};
 use tokio::sync::OnceCell;
 
 type Shared<T, E> = Result<T, Arc<E>>;
+/// A module, its version, and whether the response is read as OpenTofu reads it.
+type LocationKey = (String, Version, bool);
 
 /// Results by key. A caller waits for the result that another is working on.
 struct Memo<K, V>(Mutex<HashMap<K, Arc<OnceCell<V>>>>);
@@ -38,9 +41,9 @@ pub struct PackageCache {
     /// Where packages are kept. Without it, each installation downloads its own.
     folder: Option<PathBuf>,
     downloads: AtomicUsize,
-    packages: Memo<String, Shared<(PathBuf, LeftOut), PackageError>>,
+    packages: Memo<Package, Shared<(PathBuf, LeftOut), PackageError>>,
     offered: Memo<String, Shared<Arc<Offered>, RegistryError>>,
-    locations: Memo<(String, Version), Shared<RemoteModule, RegistryError>>,
+    locations: Memo<LocationKey, Shared<(RemoteModule, PackageKind), RegistryError>>,
 }
 
 impl PackageCache {
@@ -65,9 +68,11 @@ impl PackageCache {
         sources: &PackageSources<'_>,
         module: &RegistryModule,
         version: &Version,
-    ) -> Shared<RemoteModule, RegistryError> {
-        let request = async { sources.location(module, version).await.map_err(Arc::new) };
-        let cell = self.locations.cell((module.to_string(), version.clone()));
+        dialect: Dialect,
+    ) -> Shared<(RemoteModule, PackageKind), RegistryError> {
+        let request = async { sources.location(module, version, dialect).await.map_err(Arc::new) };
+        let key = (module.to_string(), version.clone(), dialect == Dialect::OpenTofu);
+        let cell = self.locations.cell(key);
         cell.get_or_init(|| request).await.clone()
     }
 
@@ -75,7 +80,7 @@ impl PackageCache {
     pub(super) async fn link(
         &self,
         sources: &PackageSources<'_>,
-        package: &str,
+        package: &Package,
         to: &Path,
     ) -> Option<Shared<LeftOut, PackageError>> {
         let cache_folder = self.folder.as_ref()?;
@@ -88,7 +93,7 @@ impl PackageCache {
             let left_out = sources.fetch(package, &kept).await;
             left_out.map(|left_out| (kept, left_out)).map_err(Arc::new)
         };
-        let cell = self.packages.cell(package.to_owned());
+        let cell = self.packages.cell(package.clone());
         Some(cell.get_or_init(|| download).await.clone().and_then(|(kept, left_out)| {
             let parent = to.parent().map_or(Ok(()), fs::create_dir_all);
             let linked = parent.and_then(|()| folder::remove(to)).and_then(|()| symlink(kept, to));

@@ -16,7 +16,12 @@ pub enum PackageError {
         "the archive is empty, and using it as a module would destroy all of the module's resources. Publish the package again"
     )]
     EmptyArchive,
-    /// The network clients could not be created.
+    /// A registry's own package is in no supported format.
+    #[error(
+        "the registry's package is not a zip, tar.gz, tar.xz or tar.bz2 archive. Publish it again"
+    )]
+    NotAnArchive,
+    /// The network clients could not be created, or could not get a host's token.
     #[error("{0}")]
     Clients(String),
     /// A package that is not an archive, such as a folder or repository, could not be fetched.

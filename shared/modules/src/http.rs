@@ -4,7 +4,7 @@ use super::address::PackageUrl;
 use super::error::PackageError;
 use bytes::Bytes;
 use http::header::{AUTHORIZATION, USER_AGENT};
-use http::{Request, StatusCode};
+use http::{HeaderValue, Request, StatusCode};
 use providers::https::{AnsweredFrom, Https, Netrc, basic_of, retrying};
 use url::Url;
 
@@ -22,7 +22,22 @@ pub(super) async fn get(
     url: &PackageUrl,
     limit: u64,
 ) -> Result<Bytes, PackageError> {
-    let answer = retrying::download(https, request(url, netrc)?, limit).await?;
+    get_with_token(https, netrc, url, None, limit).await
+}
+
+/// Like [`get`]. A `token` is sent as the `Authorization` header, instead of other credentials.
+pub(super) async fn get_with_token(
+    https: &dyn Https,
+    netrc: &Netrc,
+    url: &PackageUrl,
+    token: Option<HeaderValue>,
+    limit: u64,
+) -> Result<Bytes, PackageError> {
+    let mut request = request(url, netrc)?;
+    if let Some(token) = token {
+        request.headers_mut().insert(AUTHORIZATION, token);
+    }
+    let answer = retrying::download(https, request, limit).await?;
     granted(answer.status())?;
     Ok(answer.into_body())
 }

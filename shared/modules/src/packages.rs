@@ -1,6 +1,7 @@
 //! Fetches packages by their download method.
 
 mod github;
+mod hosted;
 
 pub use github::GITHUB;
 
@@ -21,7 +22,7 @@ use language::module::RemoteModule;
 use lzma_rust2::XzReader;
 use project_settings::secrets::Secret;
 use providers::https::{Https, HttpsError, Netrc};
-use providers::services::Services;
+use providers::services::{HostName, Services};
 use std::fs;
 use std::io::Read;
 use std::path::{Path, PathBuf};
@@ -79,6 +80,25 @@ pub struct PackageSources<'a> {
     pub reach: Reach,
     /// The size limits for a package.
     pub bounds: Bounds,
+}
+
+/// A package to fetch.
+#[derive(Clone, PartialEq, Eq, Hash)]
+pub(super) struct Package {
+    pub(super) address: Arc<str>,
+    pub(super) kind: PackageKind,
+}
+
+/// What a package's address means.
+#[derive(Clone, PartialEq, Eq, Hash)]
+pub(super) enum PackageKind {
+    /// A module source, which selects its own download method.
+    Source,
+    /// The URL of an archive that a registry serves itself.
+    Hosted {
+        /// The registry, if it wants its token with the request.
+        token_host: Option<HostName>,
+    },
 }
 
 /// A supported archive format.
@@ -141,7 +161,8 @@ impl PackageSources<'_> {
     /// Downloads one package into `to`, without installing the modules that it calls.
     #[doc(hidden)]
     pub async fn download(&self, package: &str, to: &Path) -> Result<(), PackageError> {
-        self.fetch(package, to).await.map(drop)
+        let package = Package { address: package.into(), kind: PackageKind::Source };
+        self.fetch(&package, to).await.map(drop)
     }
 
     /// Fetches a package into `to`, which must be an absolute path that does not exist yet.
@@ -150,15 +171,18 @@ impl PackageSources<'_> {
     /// If it cannot be fetched, or is refused.
     pub(super) fn fetch<'a>(
         &'a self,
-        package: &'a str,
+        package: &'a Package,
         to: &'a Path,
     ) -> BoxFuture<'a, Result<LeftOut, PackageError>> {
         Box::pin(async move {
-            let address = PackageAddress::parse(package)?;
+            if let PackageKind::Hosted { token_host } = &package.kind {
+                return self.fetch_hosted(&package.address, token_host.as_ref(), to).await;
+            }
+            let address = PackageAddress::parse(&package.address)?;
             let mut url = address.url.clone();
             let is_archive =
                 address.way != DownloadMethod::Git && archive_format(&mut url)?.is_some();
-            self.follow(package, to).await.map_err(|source| {
+            self.follow(&package.address, to).await.map_err(|source| {
                 if is_archive {
                     source
                 } else {
@@ -244,12 +268,7 @@ impl PackageSources<'_> {
             if let Some(checksum) = checksum {
                 checksum.verify(&archive, &url.to_string())?;
             }
-            let files = unpack(format, &archive, self.bounds)?;
-            if files.iter().next().is_none() {
-                return Err(PackageError::EmptyArchive);
-            }
-            files.write_to(to)?;
-            return Ok(Fetched::Package(files.left_out().to_vec()));
+            return write_archive(format, &archive, self.bounds, to).map(Fetched::Package);
         }
         if checksum.is_some() {
             return Err(PackageError::InvalidChecksum {
@@ -370,6 +389,21 @@ impl PackageSources<'_> {
         }
         Ok(left_out)
     }
+}
+
+/// Unpacks an archive into `to`.
+fn write_archive(
+    format: ArchiveFormat,
+    archive: &[u8],
+    bounds: Bounds,
+    to: &Path,
+) -> Result<LeftOut, PackageError> {
+    let files = unpack(format, archive, bounds)?;
+    if files.iter().next().is_none() {
+        return Err(PackageError::EmptyArchive);
+    }
+    files.write_to(to)?;
+    Ok(files.left_out().to_vec())
 }
 
 fn unpack(

@@ -2,8 +2,9 @@
 
 use super::address::{describe_source_error, masked};
 use super::error::PackageError;
-use super::packages::PackageSources;
+use super::packages::{PackageKind, PackageSources};
 use http::StatusCode;
+use language::Dialect;
 use language::module::{ModuleSource, RegistryModule, RemoteModule};
 use language::version::{Version, VersionConstraints};
 use providers::services::{Answer, DiscoveryError, HostName, InvalidHostName, RequestError};
@@ -93,6 +94,13 @@ struct Location {
     location: String,
 }
 
+/// The response of a registry that serves a package itself. Only OpenTofu reads it.
+#[derive(Deserialize)]
+struct HostedLocation {
+    location: String,
+    use_registry_credentials: bool,
+}
+
 /// The versions that a registry lists for a module, and the entries that are not valid versions.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Offered {
@@ -177,10 +185,23 @@ impl PackageSources<'_> {
         &self,
         module: &RegistryModule,
         version: &Version,
-    ) -> Result<RemoteModule, RegistryError> {
+        dialect: Dialect,
+    ) -> Result<(RemoteModule, PackageKind), RegistryError> {
         let host: HostName = module.host.parse()?;
         let path = format!("{}/{version}/download", module.path());
         let answer = self.get_from_registry(&host, &path).await?;
+        let failed =
+            |problem: String| RegistryError::Location { module: module.package(), problem };
+        if dialect == Dialect::OpenTofu
+            && answer.status == StatusCode::OK
+            && let Ok(hosted) = serde_json::from_slice::<HostedLocation>(&answer.body)
+        {
+            let url = self.hosted_url(&answer.url, &hosted.location).map_err(failed)?;
+            let subdirectory = module.subdirectory.clone();
+            let token_host = hosted.use_registry_credentials.then_some(host);
+            let remote = RemoteModule { package: url.as_str().into(), subdirectory };
+            return Ok((remote, PackageKind::Hosted { token_host }));
+        }
         let header = answer
             .headers
             .get(HEADER)
@@ -207,8 +228,6 @@ impl PackageSources<'_> {
                 });
             }
         };
-        let failed =
-            |problem: String| RegistryError::Location { module: module.package(), problem };
         if address.is_empty() {
             return Err(failed("no source address in response".to_owned()));
         }
@@ -223,13 +242,24 @@ impl PackageSources<'_> {
         match ModuleSource::parse(&address) {
             Ok(ModuleSource::Remote(remote)) => {
                 self.check_remote(&remote.package).map_err(|error| failed(error.to_string()))?;
-                remote.below(&module.subdirectory).map_err(|error| failed(error.to_string()))
+                let remote = remote.below(&module.subdirectory);
+                Ok((remote.map_err(|error| failed(error.to_string()))?, PackageKind::Source))
             }
             Ok(_) => Err(failed(format!("{:?} is not a valid module source", masked(&address)))),
             Err(error) => {
                 Err(failed(format!("{:?}: {}", masked(&address), describe_source_error(&error))))
             }
         }
+    }
+
+    /// Resolves and checks the address of an archive that the registry serves itself.
+    fn hosted_url(&self, base: &Url, location: &str) -> Result<Url, String> {
+        let url = match base.join(location) {
+            Ok(url) if !location.is_empty() && matches!(url.scheme(), "http" | "https") => url,
+            _ => return Err(format!("{:?} is not an HTTP or HTTPS URL", masked(location))),
+        };
+        self.check_remote(url.as_str()).map_err(|error| error.to_string())?;
+        Ok(url)
     }
 
     async fn get_from_registry(

@@ -3,6 +3,7 @@
 use super::address::masked;
 use super::cache::PackageCache;
 use super::error::PackageError;
+use super::packages::{Package, PackageKind};
 use super::paths::{clean_join, follow_links};
 use super::registry::{Choice, RegistryError};
 use super::{ModuleInstallObserver, ModuleInstallation, ModuleInstaller, folder};
@@ -69,7 +70,7 @@ pub(super) struct Walk<'a> {
     temporary_failures: usize,
     permanent_failures: usize,
     /// Folders that packages were fetched into.
-    fetched: HashMap<Arc<str>, PathBuf>,
+    fetched: HashMap<Package, PathBuf>,
     cache: Arc<PackageCache>,
 }
 
@@ -182,7 +183,7 @@ impl<'a> Walk<'a> {
                 let installed = match &source {
                     ModuleSource::Local(relative) => self.local(caller, call, relative),
                     ModuleSource::Remote(remote) => {
-                        self.remote(caller, call, &path, remote, None).await
+                        self.remote(caller, call, &path, remote, PackageKind::Source, None).await
                     }
                     ModuleSource::Registry(module) => {
                         self.registry(caller, call, &path, module).await
@@ -356,8 +357,9 @@ impl<'a> Walk<'a> {
             }
         };
         self.observer.downloading(&module_key(path), &package, Some(&version));
-        let response = self.cache.location(self.installer.packages, module, &version).await;
-        let location = response.map_err(|problem| {
+        let packages = self.installer.packages;
+        let response = self.cache.location(packages, module, &version, self.dialect).await;
+        let (location, kind) = response.map_err(|problem| {
             error(
                 "Error accessing remote module registry",
                 format!(
@@ -366,7 +368,7 @@ impl<'a> Walk<'a> {
             )
             .retryable(problem.may_pass())
         })?;
-        self.remote(caller, call, path, &location, Some(version)).await
+        self.remote(caller, call, path, &location, kind, Some(version)).await
     }
 
     /// Fetches a call's package. `version` is set if it came from a registry.
@@ -376,6 +378,7 @@ impl<'a> Walk<'a> {
         call: &ModuleCall,
         path: &ModulePath,
         remote: &RemoteModule,
+        kind: PackageKind,
         version: Option<Version>,
     ) -> Installation {
         let error = |summary: &str, detail: String| Refusal::new(call, summary, detail);
@@ -389,10 +392,11 @@ impl<'a> Walk<'a> {
         }
         let directory = self.installer.directory.join(&key);
         let full_path = self.installer.root.join(&directory);
-        let linked = self.cache.link(self.installer.packages, &remote.package, &full_path).await;
+        let package = Package { address: remote.package.clone(), kind };
+        let linked = self.cache.link(self.installer.packages, &package, &full_path).await;
         let fetched = match linked {
             Some(linked) => linked,
-            None => self.fetch(&remote.package, &full_path).await.map_err(Arc::new),
+            None => self.fetch(&package, &full_path).await.map_err(Arc::new),
         };
         let left_out = fetched.map_err(|problem| {
             let ending = if version.is_some() { "." } else { "" };
@@ -431,7 +435,7 @@ impl<'a> Walk<'a> {
 
     /// Fetches a package into a folder, or copies an earlier download of it. The folder is never
     /// left partly written.
-    async fn fetch(&mut self, package: &Arc<str>, to: &Path) -> Result<Vec<String>, PackageError> {
+    async fn fetch(&mut self, package: &Package, to: &Path) -> Result<Vec<String>, PackageError> {
         let failed =
             |path: &Path, source| PackageError::Files { path: path.display().to_string(), source };
         let partial = self.installer.root.join(self.installer.directory).join(".partial");

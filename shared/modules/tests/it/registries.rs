@@ -85,6 +85,43 @@ async fn the_token_goes_to_the_registry_alone() {
     }
 }
 
+/// An OpenTofu configuration, and a registry that serves its module at `/hosted`.
+fn hosting(use_credentials: bool) -> (Site, Fixture) {
+    let server = registry();
+    let location =
+        format!(r#"{{"location":"/hosted","use_registry_credentials":{use_credentials}}}"#);
+    server.put("/v1/acme/net/aws/1.10.0/download", Page::json(location));
+    server.put("/hosted", Page::file(zip(&[("modules/x/main.tf", "# hosted")])));
+    let fixture = fixture(&server, "acme/net/aws//modules/x", "");
+    fixture.write("root/dialect.tofu", "");
+    (server, fixture)
+}
+
+#[tokio::test]
+async fn a_hosted_archive_gets_the_token_on_request() {
+    for use_credentials in [true, false] {
+        let (server, fixture) = hosting(use_credentials);
+        fixture.install().await.assert_installed();
+        assert_eq!(fixture.read("root/.terraform/modules/a/modules/x/main.tf"), "# hosted");
+        let download = server.take_visits().pop().unwrap();
+        assert_eq!(download.path, "/hosted");
+        assert_eq!(download.authorization.as_deref(), use_credentials.then_some("Bearer canary"));
+
+        server.put("/hosted", Page::file("<html>"));
+        fixture.install().await.assert_refused("Failed to download module", "is not a zip");
+    }
+}
+
+#[tokio::test]
+async fn the_token_does_not_follow_a_redirect() {
+    let (server, fixture) = hosting(true);
+    let storage = Site::start_plain();
+    storage.put("/blob", Page::file(tar_gz(&[("modules/x/main.tf", "")])));
+    server.put("/hosted", Page::redirect(storage.url("/blob")));
+    fixture.install().await.assert_installed();
+    assert_eq!(storage.take_visits().pop().unwrap().authorization, None);
+}
+
 #[tokio::test]
 async fn a_version_that_will_do_stays_until_it_is_upgraded() {
     let server = registry();

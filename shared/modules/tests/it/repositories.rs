@@ -107,6 +107,45 @@ async fn branches_and_commits_are_checked_out() {
     refused.assert_refused("Failed to download module", &downloading);
 }
 
+/// Replaces `ssh` with a script that notes its arguments in the file `ssh.log`, and serves the
+/// fixture's repository.
+fn use_fake_ssh(fixture: &mut Fixture) {
+    let folder = fixture.path("").display().to_string();
+    fixture.write(
+        "ssh",
+        &format!("echo \"$@\" >{folder}/ssh.log\nexec git upload-pack {folder}/repository\n"),
+    );
+    let mut environment: Vec<_> = std::env::vars_os().filter(|(name, _)| name == "PATH").collect();
+    environment.push(("GIT_SSH_COMMAND".into(), format!("sh {folder}/ssh").into()));
+    environment.push(("GIT_SSH_VARIANT".into(), "simple".into()));
+    fixture.packages.git = GitProgram::find(environment, false);
+}
+
+#[tokio::test]
+async fn an_alias_and_a_path_mean_ssh() {
+    let (mut fixture, _) = fixture();
+    use_fake_ssh(&mut fixture);
+    fixture.packages.reach = modules::Reach::Networks;
+    for path in ["acme/library.git", "/srv/library.git"] {
+        calls(&fixture, &[("a", format!("git::modules-host:{path}//other?ref=v1"))]);
+        fixture.install().await.assert_installed();
+        assert_eq!(fixture.read("root/.terraform/modules/a/other/main.tf"), "# one");
+        assert_eq!(fixture.read("ssh.log"), format!("modules-host git-upload-pack '{path}'\n"));
+    }
+    std::fs::remove_file(fixture.path("ssh.log")).unwrap();
+    for (source, problem) in [
+        ("git::LocalHost:library.git", "refers to the machine that installs modules"),
+        ("git::modules-host:x@[other-host]:library.git", "is not a supported download URL"),
+        ("git::modules-host:-library.git", "is not a supported download URL"),
+        ("git::my-helper::library.git", "the git transport \"my-helper\""),
+        ("git::https:/modules-host/library.git", "download not supported for scheme"),
+    ] {
+        calls(&fixture, &[("a", source.to_owned())]);
+        fixture.install().await.assert_refused("Failed to download module", problem);
+    }
+    assert!(!fixture.path("ssh.log").exists());
+}
+
 #[tokio::test]
 async fn git_is_given_no_options_and_no_programs() {
     let fixture = Fixture::new("");

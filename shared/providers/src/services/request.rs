@@ -67,7 +67,11 @@ impl Services {
     }
 
     /// The `Authorization` header for a host's token, if it has one.
-    async fn bearer(&self, host: &HostName) -> Result<Option<HeaderValue>, RequestError> {
+    ///
+    /// # Errors
+    /// If the token cannot be obtained, or is not a valid header value.
+    #[doc(hidden)]
+    pub async fn bearer(&self, host: &HostName) -> Result<Option<HeaderValue>, RequestError> {
         let token = self
             .token(host)
             .await
