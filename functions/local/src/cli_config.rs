@@ -4,7 +4,7 @@ use crate::environment::ProcessEnvironment;
 use crate::failure::Failure;
 use language::Dialect;
 use language::diagnostics::Diagnostic;
-use providers::install::{CliConfig, CliConfigSurroundings, Platform};
+use providers::install::{CliConfig, CliConfigSurroundings, Platform, TrustedHashSources};
 use providers::plugin::RunningPlugin;
 use providers::services::{Credentials, CredentialsHelper, HelperSettings};
 use std::io;
@@ -67,6 +67,29 @@ pub(crate) fn read_file(
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(CliConfig::default()),
         Err(error) => Err(unreadable(path, &error)),
     }
+}
+
+/// The sources whose checksums for other platforms `init` adds to the lock file.
+///
+/// # Errors
+/// If a file is unreadable or invalid.
+pub(crate) fn trusted_hash_sources(
+    environment: &ProcessEnvironment,
+    dialect: Dialect,
+) -> Result<TrustedHashSources, Failure> {
+    if dialect == Dialect::Terraform {
+        return Ok(TrustedHashSources::default());
+    }
+    let mut trusted = TrustedHashSources::registries();
+    for path in files(environment, dialect) {
+        let text = match std::fs::read(&path) {
+            Ok(text) => text,
+            Err(error) if error.kind() == io::ErrorKind::NotFound => continue,
+            Err(error) => return Err(unreadable(&path, &error)),
+        };
+        trusted.add_mirrors(&path.to_string_lossy(), &text).map_err(|error| invalid(&error))?;
+    }
+    Ok(trusted)
 }
 
 /// The file in which `plumb login` and `terraform login` store tokens.

@@ -1,5 +1,6 @@
 //! Installs and locks the providers that a configuration requires, and prints the progress.
 
+use crate::cli_config;
 use crate::failure::Failure;
 use crate::reporter::OutputFormat;
 use crate::session::Session;
@@ -126,7 +127,8 @@ pub(crate) async fn install(
     let request = InstallRequest { requirements: &requirements, locks: &selected, mode };
     let mut install_progress =
         InstallProgress { session, third_party: false, incomplete: BTreeSet::new() };
-    let new = installer.install(request, &mut install_progress).await;
+    let trusted = cli_config::trusted_hash_sources(&session.environment, configuration.dialect())?;
+    let new = installer.install_trusting(request, &trusted, &mut install_progress).await;
     if install_progress.third_party {
         say(session, SIGNING);
     }

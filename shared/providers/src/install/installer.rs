@@ -6,6 +6,7 @@ use super::hash::PackageHash;
 use super::lock::{Locks, ProviderLock};
 use super::placing::{Placed, Placing};
 use super::platform::Platform;
+use super::reported_hashes::TrustedHashSources;
 use super::source::{self, Available, Network, PackageLocation, SourceError};
 use super::version::{Version, VersionConstraints};
 use std::collections::{BTreeMap, BTreeSet};
@@ -75,6 +76,21 @@ impl Installer {
         request: InstallRequest<'_>,
         observer: &mut dyn InstallObserver,
     ) -> Result<Locks, Vec<InstallError>> {
+        self.install_trusting(request, &TrustedHashSources::default(), observer).await
+    }
+
+    /// Like [`Installer::install`], and also locks the checksums that `trusted` sources report for
+    /// other platforms.
+    ///
+    /// # Errors
+    /// As [`Installer::install`].
+    #[doc(hidden)]
+    pub async fn install_trusting(
+        &self,
+        request: InstallRequest<'_>,
+        trusted: &TrustedHashSources,
+        observer: &mut dyn InstallObserver,
+    ) -> Result<Locks, Vec<InstallError>> {
         let mut locks = Locks::default();
         let mut errors = Vec::new();
         let mut chosen = Vec::new();
@@ -93,7 +109,7 @@ impl Installer {
             }
         }
         for choice in chosen {
-            match self.ensure_installed(&choice, request, observer).await {
+            match self.ensure_installed(&choice, request, trusted, observer).await {
                 Ok(lock) => {
                     locks.0.insert(choice.provider.clone(), lock);
                 }
@@ -237,6 +253,7 @@ impl Installer {
         &self,
         choice: &Chosen<'_>,
         request: InstallRequest<'_>,
+        trusted: &TrustedHashSources,
         observer: &mut dyn InstallObserver,
     ) -> Result<ProviderLock, InstallError> {
         let Chosen { provider, constraints, version, lock } = choice;
@@ -303,16 +320,21 @@ impl Installer {
             // Also remove any installed copy, which does not match the lock file either.
             placing.remove_package().await?;
         }
-        let Placed { hash, signed, authentication } = placed?;
+        let Placed { hash, signed: mut published, authentication } = placed?;
+        if let PackageLocation::Remote { reported, .. } = &location
+            && trusted.trusts(reported)
+        {
+            published.extend(reported.hashes.iter().cloned());
+        }
         if let Some(cached) = &cached {
             placing.link(&cached.target()).await?;
         }
-        if signed.is_empty() && locked.iter().all(|locked_hash| *locked_hash == hash) {
+        if published.is_empty() && locked.iter().all(|locked_hash| *locked_hash == hash) {
             observer.event(InstallEvent::LockedForThisPlatform { provider });
         }
         let authentication = &authentication;
         observer.event(InstallEvent::Installed { provider, version, authentication });
-        Ok(lock_with(signed.into_iter().chain([hash]).collect()))
+        Ok(lock_with(published.into_iter().chain([hash]).collect()))
     }
 
     /// The plugin cache directory, if one is configured. It is created if necessary.

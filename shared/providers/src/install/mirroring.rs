@@ -58,7 +58,7 @@ impl Installer {
             .map_err(|error| files(&directory, error))?;
         let archive = staging.path().join("archive.zip");
         let expected = match location {
-            PackageLocation::Remote { url, expected } => {
+            PackageLocation::Remote { url, expected, .. } => {
                 fetch(self.network.as_ref(), &url, &archive, self.limits)
                     .await
                     .map_err(|failure| download_error(provider, version, &archive, failure))?;

@@ -17,6 +17,7 @@ mod package;
 mod parts;
 mod placing;
 mod platform;
+mod reported_hashes;
 mod settings;
 mod source;
 mod staging;
@@ -42,6 +43,8 @@ pub use package::{Package, PackageError, ProviderPackages};
 #[doc(hidden)]
 pub use parts::PartList;
 pub use platform::{InvalidPlatform, Platform};
+#[doc(hidden)]
+pub use reported_hashes::TrustedHashSources;
 pub use settings::InvalidSettings;
 pub use source::{Network, SourceError};
 pub use streaming::StreamingInstaller;

@@ -86,7 +86,7 @@ impl Placing<'_> {
                 let staging = self.staging().await?;
                 self.unpacked(&staging, archive, &Expected::Anything, allowed).await
             }
-            PackageLocation::Remote { url, expected } => {
+            PackageLocation::Remote { url, expected, .. } => {
                 let staging = self.staging().await?;
                 let archive = staging.path().join("archive.zip");
                 fetch(self.network, url, &archive, self.limits).await.map_err(|failure| {

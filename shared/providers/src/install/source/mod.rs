@@ -13,6 +13,7 @@ use super::cli_config::InstallationKind;
 use super::hash::PackageHash;
 use super::openpgp::Signer;
 use super::platform::Platform;
+use super::reported_hashes::ReportedHashes;
 use super::version::Version;
 use crate::https;
 use crate::services::Services;
@@ -47,6 +48,7 @@ pub(super) enum PackageLocation {
         url: Url,
         /// The checksum that the archive must have.
         expected: Expected,
+        reported: ReportedHashes,
     },
 }
 

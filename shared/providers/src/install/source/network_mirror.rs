@@ -5,6 +5,7 @@ use super::{
 };
 use crate::install::hash::PackageHash;
 use crate::install::platform::Platform;
+use crate::install::reported_hashes::{ReportedHashes, known_hashes};
 use crate::install::version::Version;
 use crate::services::HostName;
 use http::StatusCode;
@@ -78,7 +79,10 @@ pub(super) async fn package(
         .map(|text| text.parse().map_err(|_| invalid("provider hash", text)))
         .collect::<Result<Vec<PackageHash>, _>>()?;
     let expected = if hashes.is_empty() { Expected::Anything } else { Expected::AnyOf(hashes) };
-    Ok(Some(PackageLocation::Remote { url, expected }))
+    let all_hashes = index.archives.values().flat_map(|archive| archive.hashes.iter().flatten());
+    let hashes = known_hashes(all_hashes.map(String::as_str));
+    let reported = ReportedHashes { mirror: Some(mirror.into()), hashes };
+    Ok(Some(PackageLocation::Remote { url, expected, reported }))
 }
 
 /// Fetches a JSON file from the mirror, with its final URL. Returns `None` if it does not exist.

@@ -5,6 +5,7 @@ use super::{Available, Expected, Network, PackageLocation, RESPONSE_LIMIT, Sourc
 use crate::install::hash::PackageHash;
 use crate::install::openpgp;
 use crate::install::platform::Platform;
+use crate::install::reported_hashes::{ReportedHashes, known_hashes};
 use crate::install::version::Version;
 use crate::services::{Answer, DiscoveryError, HostName};
 use bytes::Bytes;
@@ -59,6 +60,10 @@ struct Download {
     shasums_signature_url: String,
     #[serde(default)]
     signing_keys: SigningKeys,
+    /// OpenTofu's addition: the checksums of each platform's package. Accepts any JSON value,
+    /// because the installation does not depend on it.
+    #[serde(default)]
+    packages: Value,
 }
 
 #[derive(Default, Deserialize)]
@@ -153,8 +158,23 @@ pub(super) async fn package(
             "checksum list has unexpected SHA-256 hash {signed} (expected {archive})"
         )));
     }
-    let expected = Expected::Listed { archive, all: checksums::all(&document), signer };
-    Ok(Some(PackageLocation::Remote { url, expected }))
+    let all = checksums::all(&document);
+    let reported = reported_hashes(&download.packages, &all);
+    let expected = Expected::Listed { archive, all, signer };
+    Ok(Some(PackageLocation::Remote { url, expected, reported }))
+}
+
+/// The checksums that the registry reports for the packages whose archives are in `listed`.
+fn reported_hashes(packages: &Value, listed: &BTreeSet<PackageHash>) -> ReportedHashes {
+    let mut hashes = BTreeSet::new();
+    for package in packages.as_object().into_iter().flat_map(|packages| packages.values()) {
+        let texts = package["hashes"].as_array().into_iter().flatten();
+        let package_hashes = known_hashes(texts.filter_map(Value::as_str));
+        if !package_hashes.is_disjoint(listed) {
+            hashes.extend(package_hashes);
+        }
+    }
+    ReportedHashes { mirror: None, hashes }
 }
 
 impl<'a> Registry<'a> {
