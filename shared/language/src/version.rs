@@ -4,49 +4,17 @@ use std::cmp::Ordering;
 use std::fmt;
 use std::str::FromStr;
 
-/// The newest Terraform release whose language is implemented. Plans, states and providers are
-/// given this version.
+/// The version of Terraform that Plumbline reports in `plumb version`, plans and states, and to
+/// providers and registries.
+///
+/// It is older than the [language that is implemented](IMPLEMENTED_RELEASES). Other programs
+/// compare it with their users' pins, such as Terragrunt's `terraform_version_constraint`, so a
+/// newer one would stop setups that work.
 pub const COMPATIBLE_TERRAFORM_VERSION: &str = "1.15.5";
 
-/// The last patch release of each earlier minor version, starting with 1.0.
-const LAST_PATCHES: [u64; 15] = [11, 9, 9, 10, 7, 7, 6, 5, 5, 8, 5, 4, 2, 5, 9];
-
-/// Every Terraform release from 1.0.0 to [`COMPATIBLE_TERRAFORM_VERSION`], newest first. Terraform
-/// 1.x keeps the configurations of earlier 1.x releases working, so a module written for any of
-/// them is accepted.
-pub(crate) fn compatible_releases() -> impl Iterator<Item = Version> {
-    let newest = parse_version(COMPATIBLE_TERRAFORM_VERSION).map_or(0, |newest| newest.segment(2));
-    let minors: Vec<(u64, u64)> = (0..).zip(LAST_PATCHES.into_iter().chain([newest])).collect();
-    minors.into_iter().rev().flat_map(|(minor, last)| {
-        (0..=last).rev().map(move |patch| Version {
-            segments: vec![1, minor, patch],
-            prerelease: String::new(),
-            metadata: String::new(),
-        })
-    })
-}
-
-/// The newest minor version of Terraform whose additions to the language are all either implemented
-/// or refused by name.
-pub(crate) const NEWEST_KNOWN_MINOR: u64 = 16;
-/// Patch releases add no syntax, so any patch number up to this one is accepted for the newer
-/// versions.
-const MAX_PATCH: u64 = 99;
-
-/// The releases after [`COMPATIBLE_TERRAFORM_VERSION`] that a module may require, with a warning.
-pub(crate) fn newer_known_releases() -> impl Iterator<Item = Version> {
-    let implemented = parse_version(COMPATIBLE_TERRAFORM_VERSION);
-    let (minor, patch) =
-        implemented.map_or((0, 0), |version| (version.segment(1), version.segment(2)));
-    (minor..=NEWEST_KNOWN_MINOR)
-        .flat_map(|minor| (0..=MAX_PATCH).map(move |patch| (minor, patch)))
-        .filter(move |release| *release > (minor, patch))
-        .map(|(minor, patch)| Version {
-            segments: vec![1, minor, patch],
-            prerelease: String::new(),
-            metadata: String::new(),
-        })
-}
+/// The releases whose configurations are accepted, for people to read.
+#[doc(hidden)]
+pub const IMPLEMENTED_RELEASES: &str = "Terraform 1.0 to 1.17 and OpenTofu 1.6 to 1.13";
 
 /// A version: numbers, a pre-release and build metadata.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]

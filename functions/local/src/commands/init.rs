@@ -18,7 +18,7 @@ use backends::resolver::{Claim, Intent, Occasion, Selection};
 use engine_model::state::existing_state::{ExistingStateError, NewEstate, check_existing_state};
 use handlers::source::RootFolder;
 use language::diagnostics::{Diagnostic, Diagnostics};
-use language::module::{Configuration, Module, Queries, Settings, unmet_versions_by_file};
+use language::module::{Configuration, Module, Queries, Settings, unmet_versions};
 use language::source::Sources;
 use records::Opening;
 use std::sync::Arc;
@@ -74,7 +74,7 @@ async fn init(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     let sources = Arc::new(Sources::new());
     let (mut root, mut diagnostics) = session.read_root(&sources);
     // Check `required_version` first: other errors may only be due to the wrong language version.
-    let unmet = unmet_versions_by_file(&root, &sources);
+    let unmet = unmet_versions(&root);
     if unmet.has_errors() && !session.load_inputs().ignore_required_version {
         return Err(Failure::Diagnostics(unmet, sources));
     }

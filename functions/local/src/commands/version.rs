@@ -3,6 +3,7 @@
 use crate::environment::ProcessEnvironment;
 use crate::invocation::Invocation;
 use crate::terragrunt;
+use language::version::IMPLEMENTED_RELEASES;
 use providers::install::Platform;
 use serde_json::json;
 use views::product::{NAME, TERRAFORM_VERSION};
@@ -37,7 +38,8 @@ pub(super) fn run(invocation: &Invocation, environment: ProcessEnvironment) -> u
         format!("Terraform v{TERRAFORM_VERSION}\non {platform}\n{NAME} v{plumb_version}\n")
     } else {
         format!(
-            "{NAME} v{plumb_version}\non {platform}\nimplements Terraform v{TERRAFORM_VERSION}\n"
+            "{NAME} v{plumb_version}\non {platform}\nimplements Terraform v{TERRAFORM_VERSION}\n\
+             accepts configurations of {IMPLEMENTED_RELEASES}\n"
         )
     };
     for (address, lock) in &locks.0 {

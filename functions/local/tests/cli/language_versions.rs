@@ -11,52 +11,40 @@ fn requiring(constraint: &str) -> Scene {
 }
 
 #[test]
-fn required_version_passes_if_any_release_since_1_0_satisfies_it() {
-    for constraint in ["1.0.0", "= 1.5.7", "~> 1.9.0", "~> 1.15", "1.15.5", ">= 0.13, < 1.3"] {
+fn required_version_accepts_terraform_1_0_to_1_17() {
+    for constraint in ["1.0.0", "~> 1.9.0", ">= 0.13, < 1.3", "1.15.9", ">= 1.16", "~> 1.17.12"] {
         let validated = requiring(constraint).succeed(&["validate", "-json"]).json();
         assert_eq!(validated["warning_count"], 0, "{constraint}");
     }
-    // Terraform 1.5.8 was never released.
-    for constraint in [">= 1.17", "~> 1.17.0", "~> 2.0", "< 1.0", "1.5.8"] {
-        requiring(constraint).run(&["validate"]).assert_refused("1.0 to 1.15.5");
+    for constraint in [">= 1.18", "~> 2.0", "< 1.0"] {
+        requiring(constraint).run(&["validate"]).assert_refused("1.0 to 1.17");
     }
 }
 
 #[test]
-fn a_pin_up_to_terraform_1_16_passes_with_a_warning() {
-    for constraint in ["> 1.15.5", "1.15.9", ">= 1.16", "~> 1.16.2"] {
-        let validated = requiring(constraint).succeed(&["validate", "-json"]).json();
-        assert_eq!(validated["warning_count"], 1, "{constraint}");
-        assert_eq!(validated["diagnostics"][0]["summary"], "Newer Terraform version required");
-    }
-    let scene = requiring("~> 1.16.0");
-    scene.succeed(&["init"]);
-    scene.succeed(&["plan", "-out=plan"]);
-    scene.succeed(&["apply", "plan"]);
-}
-
-#[test]
-fn a_pin_in_a_tofu_file_is_judged_by_the_releases_of_opentofu() {
+fn opentofu_is_bound_only_by_its_own_constraints() {
     let pin = |constraint: &str| format!("terraform {{ required_version = \"{constraint}\" }}\n");
     let json = r#"{"terraform": {"required_version": ">= 1.16"}}"#;
-    for file in [("main.tofu", &*pin(">= 1.12")), ("main.tofu.json", json)] {
+    let language = "language {\ncompatible_with { opentofu = \">= 1.14\" }\n}\n";
+    for file in [("main.tofu", &*pin(">= 1.14")), ("main.tofu.json", json), ("a.tofu", language)] {
         for command in ["init", "validate"] {
-            Scene::new(&[file]).run(&[command]).assert_refused("1.6 to 1.11.5");
+            Scene::new(&[file]).run(&[command]).assert_refused("1.6 to 1.13");
         }
     }
-    Scene::new(&[("main.tofu", &pin("1.10.10")), ("both.tf", &pin(">= 1.12"))]).succeed(&["init"]);
+    Scene::new(&[("main.tofu", &pin("~> 1.13.2")), ("both.tf", &pin("< 1.0"))]).succeed(&["init"]);
+    Scene::new(&[("main.tf", language)]).run(&["init"]).assert_refused("dialect = \"opentofu\"");
 
     // The pin explains the syntax that is not understood, so it comes first.
     let call = ("main.tofu", "module \"m\" { source = \"./m\" }");
     let output =
-        Scene::new(&[call, ("m/main.tofu", &(pin(">= 1.12") + "language {}"))]).run(&["init"]);
+        Scene::new(&[call, ("m/main.tf", &format!("{language}newer {{}}"))]).run(&["init"]);
     let (cause, _) = output.stderr.split_once("Unsupported block type").unwrap();
-    assert!(cause.contains("Unsupported OpenTofu Core version"), "{}", output.stderr);
+    assert!(cause.contains("Incompatible module"), "{}", output.stderr);
 }
 
 #[test]
 fn a_setting_skips_required_version() {
-    let scene = requiring(">= 1.17");
+    let scene = requiring(">= 1.18");
     scene.run(&["init"]).assert_refused("ignore_required_version = true");
     scene.write("plumb.toml", b"[language]\nignore_required_version = true\n");
     scene.succeed(&["init"]);
@@ -64,7 +52,7 @@ fn a_setting_skips_required_version() {
     scene.succeed(&["apply", "plan"]);
 
     let setting = [("PLUMB__LANGUAGE__IGNORE_REQUIRED_VERSION", "true")];
-    let output = requiring(">= 1.17").run_with(&["validate"], &setting, "");
+    let output = requiring(">= 1.18").run_with(&["validate"], &setting, "");
     assert_eq!(output.code, 0, "{}", output.stderr);
 }
 
@@ -81,10 +69,6 @@ fn the_syntax_of_terraform_1_16_is_refused_by_name() {
         (resource("input = caller.id"), "\"caller\" in an action"),
         (resource("input = caller"), "\"caller\" in an action"),
         (resource("input = contains([1], null)"), "searching for null"),
-        (
-            "terraform {\nrequired_providers {\na = { source = \"b_c/a\" }\n}\n}".to_owned(),
-            "underscore in a provider's namespace",
-        ),
         (trigger("events = [after_create]\non_failure = taint"), "in an action_trigger block"),
         (trigger("events = [after_create, before_destroy]"), "before_destroy"),
     ] {

@@ -14,6 +14,7 @@ mod checks;
 mod cluster_proxies;
 mod commit_order;
 mod completing;
+mod computed_providers;
 mod conformance;
 mod doctor;
 mod doctor_estates;

@@ -339,3 +339,90 @@ fn archives_are_fetched_with_what_netrc_has() {
     let visits = estate.registry.site.take_visits().into_iter();
     assert_eq!(Vec::from_iter(visits.filter_map(|visit| visit.authorization)), ["Basic YTpi"]);
 }
+
+#[test]
+fn variables_choose_the_provider_that_is_locked() {
+    let estate = Estate::new("");
+    estate.registry.publish(&Release { namespace: "my_team", ..release("1.1.0") });
+    let main = r#"
+        variable "from" { const = true }
+        terraform {
+          required_providers {
+            x = { source = "${var.from}/x", version = "~> ${local.pin}" }
+          }
+        }
+        locals { pin = "1.0" }
+    "#;
+    estate.scene.write("main.tf", main.as_bytes());
+    let from = format!("-var=from={}/my_team", estate.registry.site.host());
+    estate.succeed(&["init", &from]);
+    let locks = estate.locks();
+    assert!(locks.contains("/my_team/x\"") && locks.contains("\"~> 1.0\""), "{locks}");
+    assert!(estate.succeed(&["init", &from]).stdout.contains("Reusing previous version"));
+}
+
+#[test]
+fn an_overridden_provider_keeps_its_lock() {
+    let estate = Estate::new("1.0.0");
+    estate.succeed(&["init"]);
+    let locks = estate.locks();
+    let host = estate.registry.site.host();
+    let config =
+        format!("provider_installation {{\ndev_overrides {{ \"{host}/acme/x\" = \".\" }}\n}}");
+    estate.scene.write(".terraformrc", config.as_bytes());
+    estate.succeed(&["init", "-upgrade"]);
+    assert_eq!(estate.locks(), locks);
+}
+
+#[test]
+fn opentofu_locks_the_hashes_that_a_registry_reports() {
+    let estate = Estate::new("1.0.0");
+    let site = &estate.registry.site;
+    let release = release("1.0.0");
+    let mut packages = serde_json::json!({ "plan9_mips": { "hashes": ["zh:00", "h1:unlisted"] } });
+    for platform in PLATFORMS {
+        let archive = test_servers::sha256(&site.page(&release.archive_path(platform)).body);
+        packages[platform] =
+            serde_json::json!({ "hashes": [format!("zh:{archive}"), "h1:reported"] });
+    }
+    for platform in PLATFORMS {
+        let path = release.download_path(platform);
+        let mut download: serde_json::Value =
+            serde_json::from_slice(&site.page(&path).body).unwrap();
+        download["packages"] = packages.clone();
+        site.put(path, Page::json(download.to_string()));
+    }
+    estate.succeed(&["init"]);
+    assert!(!estate.locks().contains("h1:reported"));
+
+    estate.remove(".terraform.lock.hcl");
+    estate.scene.write("dialect.tofu", b"");
+    estate.succeed(&["init"]);
+    let locks = estate.locks();
+    assert!(locks.contains("h1:reported") && !locks.contains("h1:unlisted"), "{locks}");
+}
+
+#[test]
+fn opentofu_locks_all_hashes_of_a_trusted_mirror() {
+    let estate = Estate::new("1.0.0");
+    estate.scene.write("dialect.tofu", b"");
+    let site = &estate.registry.site;
+    let mut index =
+        serde_json::json!({ "plan9_mips": { "url": "x.zip", "hashes": ["h1:reported"] } });
+    for platform in PLATFORMS {
+        index[platform] = serde_json::json!({ "url": release("1.0.0").archive_path(platform) });
+    }
+    let folder = format!("/mirror/{}/acme/x", site.host());
+    site.put(format!("{folder}/index.json"), Page::json(r#"{"versions":{"1.0.0":{}}}"#));
+    site.put(format!("{folder}/1.0.0.json"), Page::json(format!("{{\"archives\":{index}}}")));
+    for is_trusted in [false, true] {
+        let url = site.url("/mirror/");
+        let mirror =
+            format!("network_mirror {{\nurl = \"{url}\"\ntrust_all_hashes = {is_trusted}\n}}");
+        estate.scene.write(".tofurc", format!("provider_installation {{\n{mirror}\n}}").as_bytes());
+        estate.remove(".terraform.lock.hcl");
+        let output = estate.succeed(&["init"]);
+        assert_eq!(estate.locks().contains("h1:reported"), is_trusted);
+        assert_eq!((output.stdout + &output.stderr).contains("Incomplete lock file"), !is_trusted);
+    }
+}

@@ -4,8 +4,7 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::{Mutex, PoisonError};
 
-use super::Module;
-use crate::diagnostics::Diagnostics;
+use super::load::DecodedModule;
 use crate::source::Sources;
 
 /// Everything that a decoded module depends on.
@@ -19,14 +18,14 @@ pub(super) struct ModuleTexts {
 
 /// The spans in its modules refer to the [`Sources`] that hold it.
 #[derive(Debug, Default)]
-pub(super) struct ModuleCache(Mutex<BTreeMap<ModuleTexts, (Module, Diagnostics)>>);
+pub(super) struct ModuleCache(Mutex<BTreeMap<ModuleTexts, DecodedModule>>);
 
 impl ModuleCache {
     pub(super) fn get_or_decode(
         &self,
         texts: ModuleTexts,
-        decode: impl FnOnce(&ModuleTexts) -> (Module, Diagnostics),
-    ) -> (Module, Diagnostics) {
+        decode: impl FnOnce(&ModuleTexts) -> DecodedModule,
+    ) -> DecodedModule {
         let mut entries = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         entries.entry(texts).or_insert_with_key(decode).clone()
     }

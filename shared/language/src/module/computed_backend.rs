@@ -31,7 +31,8 @@ fn is_computed(body: &Body) -> bool {
         || body.blocks.iter().any(|block| is_computed(&block.body))
 }
 
-fn needs_scope(expression: &Expression) -> bool {
+/// Whether an expression is more than a constant.
+pub(super) fn needs_scope(expression: &Expression) -> bool {
     // Without a scope, a string of a JSON file is taken literally.
     let is_template = matches!(expression.kind, ExpressionKind::JsonString(_))
         && expression.as_text().is_some_and(|text| text.contains("${"));

@@ -104,18 +104,29 @@ impl EarlyScope<'_> {
 
     /// Evaluates the argument `name` of a module call to a string, or to `None` if it is null.
     fn text(&self, name: &str, expression: &Expression) -> Result<Option<String>, Diagnostics> {
-        if self.module.dialect == Dialect::OpenTofu {
-            return self.opentofu_text(name, expression);
+        match self.module.dialect {
+            Dialect::OpenTofu => self.opentofu_text(name, expression),
+            Dialect::Terraform => self.terraform_text("module", name, expression),
         }
-        let invalid = format!("Invalid module {name}");
+    }
+
+    /// Like [`EarlyScope::text`], by Terraform's rules. `owner` is `module` or `provider`.
+    pub(super) fn terraform_text(
+        &self,
+        owner: &str,
+        name: &str,
+        expression: &Expression,
+    ) -> Result<Option<String>, Diagnostics> {
+        let invalid = format!("Invalid {owner} {name}");
         for reference in references_in(expression).into_iter().flatten() {
             let allowed = matches!(
-                (&reference.subject, name),
-                (Subject::Variable(_) | Subject::Local(_), _) | (Subject::Path(_), "source")
+                (&reference.subject, owner, name),
+                (Subject::Variable(_) | Subject::Local(_), ..)
+                    | (Subject::Path(_), "module", "source")
             );
             if !allowed {
                 let detail = format!(
-                    "Modules are installed before anything is planned, so a module's {name} can refer only to const variables and local values."
+                    "A {owner} is installed before anything is planned, so its {name} can refer only to const variables and local values."
                 );
                 return Err(Diagnostic::error(invalid, detail).at(reference.span).into());
             }
@@ -126,12 +137,12 @@ impl EarlyScope<'_> {
         }
         let (summary, detail) = if !value.is_known() {
             let detail = format!(
-                "This {name} depends on a value that is not known when modules are installed. Use only literals, variables declared with const = true, and locals made from them."
+                "This {name} depends on a value that is not known when {owner}s are installed. Use only literals, variables declared with const = true, and locals made from them."
             );
-            (format!("Unknown module {name}"), detail)
+            (format!("Unknown {owner} {name}"), detail)
         } else if !value.marks().is_empty() {
             let detail = format!(
-                "A module's {name} appears in logs and plans, so it cannot depend on a sensitive or ephemeral value."
+                "A {owner}'s {name} appears in logs and plans, so it cannot depend on a sensitive or ephemeral value."
             );
             (invalid, detail)
         } else {

@@ -139,7 +139,7 @@ impl<'a> EarlyScope<'a> {
     }
 
     fn cycle(&self, subject: &Subject) -> Diagnostic {
-        let detail = "This local value is needed to install modules, and it depends on itself. Remove one of the references in the cycle.";
+        let detail = "This local value is needed to install modules or providers, and it depends on itself. Remove one of the references in the cycle.";
         let error = Diagnostic::error("Self-referencing local value", detail);
         match subject {
             Subject::Local(name) => match self.module.locals.get(name) {
@@ -188,7 +188,7 @@ impl<'a> EarlyScope<'a> {
         let LoadInputs { files, variables, secret_variables, .. } = self.inputs;
         if secret_variables.contains(&*variable.name) {
             let detail = format!(
-                "The variable \"{}\" is needed to install modules, so its value appears in logs and plans and cannot come from a secret or a parameter. Set it to a plain string in deployment.toml, or in a variable file.",
+                "The variable \"{}\" is needed to install modules or providers, so its value appears in logs and plans and cannot come from a secret or a parameter. Set it to a plain string in deployment.toml, or in a variable file.",
                 variable.name
             );
             let error = Diagnostic::error("Secret value not allowed", detail);

@@ -20,6 +20,7 @@ const SCHEMA: BlockSchema = BlockSchema {
     attributes: &[],
     blocks: &[
         block("terraform"),
+        block("language"),
         // Not valid at the top level. It is listed so that the error can say where it belongs.
         block("required_providers"),
         labelled("provider", &["name"]),
@@ -73,6 +74,7 @@ impl ModuleFile {
             let header = block.header_span();
             match &*block.type_name {
                 "terraform" => decoder.terraform_block(block, &mut file.settings),
+                "language" => file.settings.required_version.extend(decoder.language_block(block)),
                 "provider" => file.providers.extend(decoder.provider_block(block)),
                 "variable" => file.variables.extend(decoder.variable_block(block)),
                 "locals" => file.locals.extend(decoder.locals_block(block)),

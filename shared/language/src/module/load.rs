@@ -10,10 +10,11 @@ use values::address::ModulePath;
 
 use super::assemble::assemble;
 use super::cache::{ModuleCache, ModuleTexts};
+use super::computed_provider::ComputedProvider;
 use super::directory::{file_names, shown_directory};
-use super::early::EarlyScope;
+use super::early::{EarlyScope, distinct};
 use super::file::ModuleFile;
-use super::load_inputs::LoadInputs;
+use super::load_inputs::{ComputedSources, LoadInputs};
 use super::manifest::{ModuleManifest, ModuleRecord, join};
 use super::module_call::ModuleCall;
 use super::parsing::parse_file;
@@ -75,7 +76,7 @@ pub fn load(
     load_with(files, directory, sources, options, &LoadInputs::new(files))
 }
 
-/// Like [`load`], with values for the variables that module sources depend on.
+/// Like [`load`], with values for the variables that module and provider sources depend on.
 pub fn load_with(
     files: &dyn FileSystem,
     directory: &Path,
@@ -83,6 +84,19 @@ pub fn load_with(
     options: LoadOptions<'_>,
     inputs: &LoadInputs<'_>,
 ) -> (Configuration, Diagnostics) {
+    let (configuration, _, diagnostics) =
+        load_for_saving(files, directory, sources, options, inputs);
+    (configuration, diagnostics)
+}
+
+/// Like [`load_with`]. Also returns what a saved plan needs to load it again without variables.
+pub fn load_for_saving(
+    files: &dyn FileSystem,
+    directory: &Path,
+    sources: Arc<Sources>,
+    options: LoadOptions<'_>,
+    inputs: &LoadInputs<'_>,
+) -> (Configuration, ComputedSources, Diagnostics) {
     let dialect = inputs.dialect();
     let mut loader = Loader {
         files,
@@ -90,15 +104,13 @@ pub fn load_with(
         sources: &sources,
         options,
         known: HashMap::new(),
+        computed_providers: HashMap::new(),
+        computed: ComputedSources::default(),
         diagnostics: Diagnostics::new(),
     };
     let (module, diagnostics) = match options.queries {
         Queries::Ignored => loader.module(&join(directory, ".")),
-        Queries::Read => {
-            let (module, diagnostics) =
-                read_files(dialect, files, &join(directory, "."), &sources, Queries::Read);
-            (Arc::new(module), diagnostics)
-        }
+        Queries::Read => loader.read(&join(directory, "."), Queries::Read),
     };
     loader.diagnostics.extend(diagnostics);
     // If the root module has errors, its calls are not loaded.
@@ -109,6 +121,7 @@ pub fn load_with(
         loader.children(&EarlyScope::root(module, inputs, &sources), &mut Vec::new())
     };
     let mut diagnostics = loader.diagnostics;
+    let mut computed = loader.computed;
     let root =
         ModuleNode { path: ModulePath::root(), module, children, source: None, call_span: None };
     let configuration = Configuration { root: Arc::new(root), sources };
@@ -123,10 +136,12 @@ pub fn load_with(
     if !diagnostics.has_errors() && !inputs.ignore_required_version {
         diagnostics.extend(required_version::check(&configuration));
     }
-    (configuration, diagnostics)
+    computed.extend(ComputedSources::of(&configuration));
+    (configuration, computed, diagnostics)
 }
 
-/// Reads the module in a directory, but not the modules that it calls.
+/// Reads the module in a directory, but not the modules that it calls. A `source` or `version` that
+/// needs early evaluation stays unresolved.
 pub fn read_module(
     files: &dyn FileSystem,
     directory: &Path,
@@ -142,7 +157,16 @@ pub fn read_module_as(
     directory: &Path,
     sources: &Sources,
 ) -> (Module, Diagnostics) {
-    read_files(dialect, files, directory, sources, Queries::Ignored)
+    let decoded = read_files(dialect, files, directory, sources, Queries::Ignored);
+    (decoded.module, decoded.diagnostics)
+}
+
+/// What the files of one directory declare.
+#[derive(Clone, Debug)]
+pub(super) struct DecodedModule {
+    module: Module,
+    computed_providers: Vec<ComputedProvider>,
+    diagnostics: Diagnostics,
 }
 
 fn read_files(
@@ -151,7 +175,7 @@ fn read_files(
     directory: &Path,
     sources: &Sources,
     queries: Queries,
-) -> (Module, Diagnostics) {
+) -> DecodedModule {
     let mut diagnostics = Diagnostics::new();
     let shown_path = shown_directory(directory);
     let Some(all_names) = file_names(files, directory) else {
@@ -160,7 +184,7 @@ fn read_files(
             format!("Module directory {} does not exist or cannot be read.", shown_path.display()),
         ));
         let module = Module { directory: directory.to_owned(), dialect, ..Module::default() };
-        return (module, diagnostics);
+        return DecodedModule { module, computed_providers: Vec::new(), diagnostics };
     };
     let mut names = dialect.select_files(&all_names, &MODULE_FILES);
     names.extend(
@@ -178,20 +202,25 @@ fn read_files(
         files: contents,
     };
     let decode = |texts: &ModuleTexts| {
-        let mut decoded = Vec::new();
+        let mut decoded: Vec<ModuleFile> = Vec::new();
         for (name, text) in &texts.files {
             let path = directory.join(name);
             let text = text.as_deref();
             decoded.extend(decode_file(dialect, text, &path, name, sources, &mut diagnostics));
         }
+        let mut computed_providers = Vec::new();
+        for file in &mut decoded {
+            computed_providers.append(&mut file.settings.computed_providers);
+        }
         let (module, assembly_diagnostics) =
             assemble(directory.to_owned(), decoded, sources, dialect);
         diagnostics.extend(assembly_diagnostics);
-        // Terraform's newer syntax is refused by name, but OpenTofu's is not known.
+        computed_providers.retain(|entry| entry.is_used_by(&module));
+        // OpenTofu reports an unmet constraint even if the module has other errors.
         if dialect == Dialect::OpenTofu && diagnostics.has_errors() {
             diagnostics.extend(required_version::cause_of_errors(&module, sources));
         }
-        (module, diagnostics)
+        DecodedModule { module, computed_providers, diagnostics }
     };
     match sources.cache::<ModuleCache>() {
         Some(cache) => cache.get_or_decode(texts, decode),
@@ -234,6 +263,10 @@ struct Loader<'a> {
     options: LoadOptions<'a>,
     /// The directories already read, so that a module that is called many times is read once.
     known: HashMap<PathBuf, (Arc<Module>, Diagnostics)>,
+    /// The entries of `required_providers` that need early evaluation, by directory.
+    computed_providers: HashMap<PathBuf, Vec<ComputedProvider>>,
+    /// What those entries have evaluated to.
+    computed: ComputedSources,
     diagnostics: Diagnostics,
 }
 
@@ -243,22 +276,33 @@ impl Loader<'_> {
         if let Some(cached) = self.known.get(directory) {
             return cached.clone();
         }
-        let (module, diagnostics) =
-            read_module_as(self.dialect, self.files, directory, self.sources);
-        let loaded = (Arc::new(module), diagnostics);
+        let loaded = self.read(directory, Queries::Ignored);
         self.known.insert(directory.to_owned(), loaded.clone());
         loaded
     }
 
-    /// Evaluates the module calls of a scope's module and loads them. Returns the module with its
-    /// calls evaluated.
+    fn read(&mut self, directory: &Path, queries: Queries) -> (Arc<Module>, Diagnostics) {
+        let decoded = read_files(self.dialect, self.files, directory, self.sources, queries);
+        if !decoded.computed_providers.is_empty() {
+            self.computed_providers.insert(directory.to_owned(), decoded.computed_providers);
+        }
+        (Arc::new(decoded.module), decoded.diagnostics)
+    }
+
+    /// Evaluates the module calls and provider requirements of a scope's module, and loads the
+    /// called modules. Returns the evaluated module.
     fn children(
         &mut self,
         scope: &Arc<EarlyScope<'_>>,
         ancestors: &mut Vec<PathBuf>,
     ) -> (Arc<Module>, IndexMap<Arc<str>, Arc<ModuleNode>>) {
-        let (module, diagnostics) = scope.resolve_calls();
-        self.diagnostics.extend(diagnostics);
+        let (mut module, mut diagnostics) = scope.resolve_calls();
+        if let Some(entries) = self.computed_providers.get(&module.directory) {
+            // Other calls of the same directory may pass other values, so each gets its own copy.
+            let copy = Arc::make_mut(&mut module);
+            diagnostics.extend(scope.resolve_providers(copy, entries, &mut self.computed));
+        }
+        self.diagnostics.extend(distinct(diagnostics));
         ancestors.push(module.directory.clone());
         let mut calls: Vec<&ModuleCall> = module.module_calls.values().collect();
         calls.sort_by(|a, b| a.name.cmp(&b.name));

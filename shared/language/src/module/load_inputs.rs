@@ -7,6 +7,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 use values::address::ModulePath;
 
+use super::RequiredProvider;
 use super::manifest::module_key;
 use super::tree::Configuration;
 use crate::Dialect;
@@ -62,7 +63,8 @@ impl<'a> LoadInputs<'a> {
     }
 }
 
-/// The evaluated `source` and `version` of each module call that computes them, by module key.
+/// The evaluated `source` and `version` of each module call that computes them, by module key, and
+/// of each such entry of `required_providers`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ComputedSources(BTreeMap<String, ComputedSource>);
 
@@ -77,7 +79,7 @@ impl ComputedSources {
     /// The name of the file that holds the sources in a saved plan.
     pub const PATH: &str = ".terraform/modules/sources.json";
 
-    /// Collects the computed sources of a loaded configuration.
+    /// Collects the computed sources of a loaded configuration's module calls.
     pub fn of(configuration: &Configuration) -> ComputedSources {
         let sources = configuration.modules().flat_map(|node| {
             node.module.module_calls.values().filter(|call| call.expressions.computed).filter_map(
@@ -100,4 +102,26 @@ impl ComputedSources {
     pub(super) fn get(&self, path: &ModulePath) -> Option<&ComputedSource> {
         self.0.get(&module_key(path))
     }
+
+    pub(super) fn provider(&self, path: &ModulePath, local_name: &str) -> Option<&ComputedSource> {
+        self.0.get(&provider_key(path, local_name))
+    }
+
+    pub(super) fn insert_provider(&mut self, path: &ModulePath, required: &RequiredProvider) {
+        let source = match &required.source {
+            Some(source) => source.to_string(),
+            None => required.provider.to_string(),
+        };
+        let version = required.version.as_ref().map(|version| version.text.to_string());
+        self.0.insert(provider_key(path, &required.local_name), ComputedSource { source, version });
+    }
+
+    pub(super) fn extend(&mut self, other: ComputedSources) {
+        self.0.extend(other.0);
+    }
+}
+
+/// No module key has a colon.
+fn provider_key(path: &ModulePath, local_name: &str) -> String {
+    format!("{}:provider.{local_name}", module_key(path))
 }

@@ -9,6 +9,7 @@ mod assemble;
 mod cache;
 mod check_rule;
 mod computed_backend;
+mod computed_provider;
 mod computed_source;
 mod declaration_order;
 mod decoder;
@@ -16,6 +17,7 @@ mod directory;
 mod early;
 mod enabled;
 mod file;
+mod language_block;
 mod load;
 mod load_inputs;
 mod manifest;
@@ -53,6 +55,8 @@ pub use address::{is_reserved, reserved};
 pub use check_rule::CheckRule;
 pub use declaration_order::in_declaration_order;
 pub use early::EarlyScope;
+#[doc(hidden)]
+pub use load::load_for_saving;
 pub use load::{
     InstalledModules, LoadOptions, Queries, installed_directory, load, load_with, read_module,
     read_module_as,
@@ -70,8 +74,6 @@ pub use refactoring::{
 };
 pub use references::{Available, validate_module_arguments, validate_references};
 pub use required_version::unmet_versions;
-#[doc(hidden)]
-pub use required_version::unmet_versions_by_file;
 pub use resource::{IgnoreChanges, IgnoredPath, Lifecycle, ListArguments, ResourceBlock};
 pub use settings::{Backend, Cloud, ProviderMeta, RequiredProvider, Settings, Storage};
 pub use source_address::{

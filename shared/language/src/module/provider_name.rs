@@ -1,15 +1,14 @@
 //! Normalizes provider names, and parses a provider's `source` argument.
 
-use values::address::ProviderAddress;
+use values::address::{ProviderAddress, normalize_namespace};
 
 use crate::Dialect;
 use crate::diagnostics::Diagnostic;
-use crate::version::needs_newer_terraform;
 
 const BAD_CHARACTERS: &str =
     "must contain only letters, digits, and dashes, and may not use leading or trailing dashes";
 
-/// Normalizes a namespace or type to lower case.
+/// Normalizes a local name or type to lower case.
 ///
 /// # Errors
 /// The reason why the name is invalid.
@@ -62,12 +61,7 @@ pub(super) fn parse_source(
         None => "hashicorp".to_owned(),
         // The legacy namespace, for providers that were installed before namespaces existed.
         Some("-") => "-".to_owned(),
-        Some(namespace) if namespace.contains('_') => {
-            let reason = needs_newer_terraform("An underscore in a provider's namespace");
-            let detail = format!("{reason} The source \"{source}\" cannot be used.");
-            return Err(Box::new(Diagnostic::error("Invalid provider namespace", detail)));
-        }
-        Some(namespace) => normalize(namespace)
+        Some(namespace) => normalize_namespace(namespace)
             .map_err(|reason| refused("Invalid provider namespace", "namespace", "", reason))?,
     };
     let host = match host {

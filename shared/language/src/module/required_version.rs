@@ -1,70 +1,54 @@
-//! Checks `required_version` against the releases of Terraform and OpenTofu whose language is
-//! implemented.
+//! Checks `required_version` and `compatible_with` against the releases of Terraform or OpenTofu
+//! whose language is implemented.
+
+use std::ops::RangeInclusive;
 
 use super::tree::Configuration;
 use super::{Module, VersionRequirement};
 use crate::Dialect;
 use crate::diagnostics::{Diagnostic, Diagnostics};
-use crate::dialect::MODULE_FILES;
 use crate::source::Sources;
-use crate::version::{
-    COMPATIBLE_TERRAFORM_VERSION, NEWEST_KNOWN_MINOR, Version, VersionConstraints,
-    compatible_releases, newer_known_releases,
-};
+use crate::version::{Version, VersionConstraints};
 
-/// The last patch of each minor release of OpenTofu 1 that is implemented.
-const OPENTOFU_PATCHES: [(u64, u64); 6] = [(6, 3), (7, 10), (8, 11), (9, 4), (10, 10), (11, 5)];
-const OPENTOFU_RANGE: &str = "1.6 to 1.11.5";
+/// Patch releases add no syntax, so every patch number up to this one counts as implemented.
+const MAX_PATCH: u64 = 99;
 const ROOT: &str = "This configuration";
 
-/// The program whose versions a constraint names.
-#[derive(Clone, Copy, PartialEq)]
-enum Program {
-    Terraform,
-    OpenTofu,
-    /// A `.tf` file in OpenTofu's dialect may be written for either.
-    Either,
+/// The minor versions of release 1 that are implemented. Both programs keep the configurations of
+/// their earlier 1.x releases working.
+fn implemented_minors(dialect: Dialect) -> RangeInclusive<u64> {
+    match dialect {
+        Dialect::Terraform => 0..=17,
+        Dialect::OpenTofu => 6..=13,
+    }
 }
 
-impl Program {
-    fn detect(
-        module: &Module,
-        requirement: &VersionRequirement,
-        sources: Option<&Sources>,
-    ) -> Program {
-        let file = sources.map(|sources| sources.name(requirement.span.file)).unwrap_or_default();
-        match module.dialect {
-            _ if MODULE_FILES.iter().any(|(_, tofu)| file.ends_with(tofu)) => Program::OpenTofu,
-            Dialect::OpenTofu => Program::Either,
-            Dialect::Terraform => Program::Terraform,
+/// Whether an implemented release of the dialect's program satisfies the constraint.
+fn is_satisfied(dialect: Dialect, requirement: &VersionRequirement) -> bool {
+    let mut release =
+        Version { segments: Vec::new(), prerelease: String::new(), metadata: String::new() };
+    for minor in implemented_minors(dialect).rev() {
+        for patch in 0..=MAX_PATCH {
+            release.segments.clear();
+            release.segments.extend([1, minor, patch]);
+            if requirement.constraints.matches(&release) {
+                return true;
+            }
         }
     }
+    false
+}
 
-    /// Whether an implemented release satisfies the constraint.
-    fn satisfies(self, requirement: &VersionRequirement) -> bool {
-        let matches = |release: Version| requirement.constraints.matches(&release);
-        self != Program::OpenTofu && compatible_releases().any(matches)
-            || self != Program::Terraform && opentofu_releases().any(matches)
-    }
-
-    /// Whether a later release satisfies the constraint, whose additions are refused by name.
-    fn will_satisfy(self, requirement: &VersionRequirement) -> bool {
-        self != Program::OpenTofu
-            && newer_known_releases().any(|release| requirement.constraints.matches(&release))
-    }
-
-    fn error(self, subject: &str, advice: &str) -> Diagnostic {
-        let (article, name, range) = match self {
-            Program::OpenTofu => ("an", "OpenTofu", OPENTOFU_RANGE.to_owned()),
-            _ => ("a", "Terraform", format!("1.0 to {COMPATIBLE_TERRAFORM_VERSION}")),
-        };
-        Diagnostic::error(
-            format!("Unsupported {name} Core version"),
-            format!(
-                "{subject} requires {article} {name} version outside the range that Plumbline implements, {range}. {advice}"
-            ),
-        )
-    }
+fn unsupported_version(dialect: Dialect, subject: &str, advice: &str) -> Diagnostic {
+    let (summary, program) = match dialect {
+        Dialect::Terraform => ("Unsupported Terraform Core version", "a Terraform"),
+        Dialect::OpenTofu => ("Incompatible module", "an OpenTofu"),
+    };
+    let (oldest, newest) = implemented_minors(dialect).into_inner();
+    let detail = format!(
+        "{subject} requires {program} version outside the range that Plumbline implements, 1.{oldest} to 1.{newest}. {advice}"
+    );
+    Diagnostic::error(summary, detail)
 }
 
 /// Checks every module of a configuration.
@@ -74,8 +58,7 @@ pub(super) fn check(configuration: &Configuration) -> Diagnostics {
         .flat_map(|node| {
             let called =
                 node.source.as_ref().map(|source| format!("Module {} (from {source})", node.path));
-            let subject = called.as_deref().unwrap_or(ROOT);
-            unmet_versions_of(&node.module, subject, Some(&configuration.sources))
+            unmet_versions_of(&node.module, called.as_deref().unwrap_or(ROOT))
         })
         .collect()
 }
@@ -83,29 +66,19 @@ pub(super) fn check(configuration: &Configuration) -> Diagnostics {
 /// The likely cause of the errors in a module that is written for another release. It has no
 /// location, so it is shown before them.
 pub(super) fn cause_of_errors(module: &Module, sources: &Sources) -> Option<Diagnostic> {
-    module.settings.required_version.iter().find_map(|requirement| {
-        let program = Program::detect(module, requirement, Some(sources));
-        (!program.satisfies(requirement) && !program.will_satisfy(requirement)).then(|| {
-            let file = sources.name(requirement.span.file);
-            let subject = format!("The constraint {:?} in {file}", requirement.text);
-            program.error(&subject, "That may be the cause of the module's other errors.")
-        })
-    })
+    let mut requirements = module.settings.required_version.iter();
+    let unmet = requirements.find(|requirement| !is_satisfied(module.dialect, requirement))?;
+    let subject = format!("The constraint {:?} in {}", unmet.text, sources.name(unmet.span.file));
+    let advice = "That may be the cause of the module's other errors.";
+    Some(unsupported_version(module.dialect, &subject, advice))
 }
 
-/// Reports each `required_version` constraint of a root module that no compatible Terraform release
-/// satisfies. It is only a warning if a newer release does whose syntax is known.
+/// Reports each version constraint of a root module that no implemented release satisfies.
 pub fn unmet_versions(root: &Module) -> Diagnostics {
-    unmet_versions_of(root, ROOT, None)
+    unmet_versions_of(root, ROOT)
 }
 
-/// Like [`unmet_versions`], but judges a constraint in a `.tofu` file by OpenTofu's releases.
-#[doc(hidden)]
-pub fn unmet_versions_by_file(root: &Module, sources: &Sources) -> Diagnostics {
-    unmet_versions_of(root, ROOT, Some(sources))
-}
-
-fn unmet_versions_of(module: &Module, subject: &str, sources: Option<&Sources>) -> Diagnostics {
+fn unmet_versions_of(module: &Module, subject: &str) -> Diagnostics {
     let mut diagnostics = Diagnostics::new();
     for requirement in &module.settings.required_version {
         let before = diagnostics.len();
@@ -117,27 +90,11 @@ fn unmet_versions_of(module: &Module, subject: &str, sources: Option<&Sources>) 
                 ),
             ).at(requirement.span));
         }
-        let program = Program::detect(module, requirement, sources);
-        if diagnostics.len() > before || program.satisfies(requirement) {
-            continue;
+        if diagnostics.len() == before && !is_satisfied(module.dialect, requirement) {
+            let advice = "Change the constraint, or skip this check by setting ignore_required_version = true under [language] in plumb.toml.";
+            let error = unsupported_version(module.dialect, subject, advice);
+            diagnostics.push(error.at(requirement.span));
         }
-        if program.will_satisfy(requirement) {
-            diagnostics.push(Diagnostic::warning(
-                "Newer Terraform version required",
-                format!(
-                    "{subject} requires a Terraform version after {COMPATIBLE_TERRAFORM_VERSION}, which is the one that Plumbline implements. It is evaluated as in {COMPATIBLE_TERRAFORM_VERSION}, and syntax that was added up to 1.{NEWEST_KNOWN_MINOR} is refused by name. To hide this warning, set ignore_required_version = true under [language] in plumb.toml."
-                ),
-            ).at(requirement.span));
-            continue;
-        }
-        let advice = "Change the constraint, or skip this check by setting ignore_required_version = true under [language] in plumb.toml.";
-        diagnostics.push(program.error(subject, advice).at(requirement.span));
     }
     diagnostics
-}
-
-fn opentofu_releases() -> impl Iterator<Item = Version> {
-    OPENTOFU_PATCHES.into_iter().flat_map(|(minor, last)| {
-        (0..=last).filter_map(move |patch| format!("1.{minor}.{patch}").parse().ok())
-    })
 }

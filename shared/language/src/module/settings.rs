@@ -7,12 +7,15 @@ use indexmap::IndexMap;
 use values::Type;
 use values::address::ProviderAddress;
 
+use super::computed_backend::needs_scope;
+use super::computed_provider::{ComputedProvider, unresolved_provider};
 use super::decoder::{BlockSchema, Decoder, block, labelled, optional};
 use super::provider::LocalProviderConfig;
 use super::provider_name::{normalize, parse_source};
 use super::version_requirement::VersionRequirement;
 use crate::Dialect;
 use crate::diagnostics::{Diagnostic, Diagnostics};
+use crate::dialect::MODULE_FILES;
 use crate::evaluate::constant;
 use crate::source::Span;
 use crate::syntax::ast::{
@@ -23,7 +26,8 @@ use crate::version::COMPATIBLE_TERRAFORM_VERSION;
 /// The merged content of a module's `terraform` blocks.
 #[derive(Clone, Debug, Default)]
 pub struct Settings {
-    /// `required_version`, one for each block that sets it. Loading the configuration checks them.
+    /// The constraints on the version of the dialect's program, from `required_version` and
+    /// `compatible_with`. Loading the configuration checks them.
     pub required_version: Vec<VersionRequirement>,
     /// `required_providers`, by local name.
     pub required_providers: IndexMap<Arc<str>, RequiredProvider>,
@@ -172,6 +176,7 @@ const TERRAFORM: BlockSchema = BlockSchema {
 pub(super) struct SettingsBlocks {
     pub(super) required_version: Vec<VersionRequirement>,
     pub(super) required_providers: Vec<(Vec<RequiredProvider>, Span)>,
+    pub(super) computed_providers: Vec<ComputedProvider>,
     pub(super) backends: Vec<Backend>,
     pub(super) clouds: Vec<Cloud>,
     pub(super) provider_metas: Vec<ProviderMeta>,
@@ -179,14 +184,19 @@ pub(super) struct SettingsBlocks {
 
 impl Decoder<'_> {
     pub(super) fn terraform_block(&mut self, block: Block, blocks: &mut SettingsBlocks) {
+        let file_name = self.sources.name(block.type_span.file);
         let mut content = self.content(block.body, &TERRAFORM);
-        if let Some(attribute) = content.take("required_version") {
+        // OpenTofu leaves what selects Terraform's version and language to Terraform.
+        let is_terraform = self.dialect == Dialect::Terraform;
+        if let Some(attribute) = content.take("required_version")
+            && (is_terraform || MODULE_FILES.iter().any(|(_, tofu)| file_name.ends_with(tofu)))
+        {
             blocks.required_version.extend(self.version_requirement(&attribute));
         }
-        if let Some(attribute) = content.take("language") {
+        if is_terraform && let Some(attribute) = content.take("language") {
             self.language_edition(&attribute.expression);
         }
-        if let Some(attribute) = content.take("experiments") {
+        if is_terraform && let Some(attribute) = content.take("experiments") {
             self.error(
                 "Module uses experimental features",
                 "Experimental features are intended only for gathering early feedback on new language designs, and so are available only in alpha releases of Terraform.",
@@ -214,7 +224,8 @@ impl Decoder<'_> {
                 ),
                 "cloud" => blocks.clouds.push(Cloud { config: Arc::new(inner.body), span }),
                 "required_providers" => {
-                    if let Some(providers) = self.required_providers(inner.body) {
+                    let computed = &mut blocks.computed_providers;
+                    if let Some(providers) = self.required_providers(inner.body, computed) {
                         blocks.required_providers.push((providers, span));
                     }
                 }
@@ -302,13 +313,23 @@ impl Decoder<'_> {
         }
     }
 
-    fn required_providers(&mut self, body: Body) -> Option<Vec<RequiredProvider>> {
+    fn required_providers(
+        &mut self,
+        body: Body,
+        computed: &mut Vec<ComputedProvider>,
+    ) -> Option<Vec<RequiredProvider>> {
         let (attributes, clean) = self.only_attributes(body);
         let entries = attributes.iter();
-        clean.then(|| entries.filter_map(|entry| self.required_provider(entry)).collect())
+        clean.then(|| entries.filter_map(|entry| self.required_provider(entry, computed)).collect())
     }
 
-    fn required_provider(&mut self, attribute: &Attribute) -> Option<RequiredProvider> {
+    /// Decodes an entry. One whose `source` or `version` needs early evaluation lacks that part,
+    /// and is added to `computed`.
+    fn required_provider(
+        &mut self,
+        attribute: &Attribute,
+        computed: &mut Vec<ComputedProvider>,
+    ) -> Option<RequiredProvider> {
         let name = &attribute.name;
         let span = attribute.expression.span;
         let items = match &attribute.expression.kind {
@@ -346,10 +367,28 @@ impl Decoder<'_> {
         let mut provider = None;
         let mut version = None;
         let mut configuration_aliases = Vec::new();
+        let mut expressions = ComputedProvider::new(attribute);
         for item in items.iter() {
             let key_span = item.key.expression.span;
             let Some(key) = self.object_key(item) else { continue };
             match &*key {
+                "version" | "source"
+                    if self.dialect == Dialect::OpenTofu && needs_scope(&item.value) =>
+                {
+                    let summary =
+                        if &*key == "source" { "Invalid source" } else { VERSION_SUMMARY };
+                    let detail = format!(
+                        "OpenTofu requires a literal string as a provider's {key}. If this configuration is for Terraform, set dialect = \"terraform\" under [language] in plumb.toml."
+                    );
+                    self.error(summary, detail, item.value.span);
+                }
+                "version" if needs_scope(&item.value) => {
+                    expressions.version = Some(item.value.clone());
+                }
+                "source" if needs_scope(&item.value) => {
+                    expressions.source = Some(item.value.clone());
+                    provider = Some(unresolved_provider(name));
+                }
                 "version" => match self.plain_string(&item.value) {
                     Some(text) => {
                         version = self.version_text(&text, item.value.span, attribute.span);
@@ -394,6 +433,9 @@ impl Decoder<'_> {
             Some(provider) => provider,
             None => self.implied_provider(name, span)?,
         };
+        if expressions.source.is_some() || expressions.version.is_some() {
+            computed.push(expressions);
+        }
         Some(RequiredProvider {
             local_name: name.clone(),
             source,

@@ -8,6 +8,7 @@ use values::address::{
     ConfigAction, ConfigResource, ModulePath, ProviderAddress, ProviderConfigAddress,
 };
 
+use super::computed_provider::is_unresolved;
 use super::provider::{LocalProviderConfig, ProviderConfig};
 use super::version_requirement::VersionRequirement;
 use super::{ActionBlock, Module, ModuleSource, ResourceBlock};
@@ -314,5 +315,6 @@ impl Module {
             };
             requirements.entry(self.provider_for_local_name(local_name)).or_default();
         }
+        requirements.retain(|provider, _| !is_unresolved(provider));
     }
 }

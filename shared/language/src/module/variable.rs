@@ -7,6 +7,7 @@ use values::{Type, Value};
 
 use super::decoder::{BlockSchema, Decoder, block, optional};
 use super::{CheckRule, Deprecation};
+use crate::Dialect;
 use crate::source::Span;
 use crate::syntax::ast::{Block, Expression, ExpressionKind};
 use crate::typeexpr::{TypeConstraint, type_constraint};
@@ -136,7 +137,9 @@ impl Decoder<'_> {
         let nullable = flag(self, "nullable");
         let constant = flag(self, "const");
         for (kind, is_set) in [("sensitive", sensitive), ("ephemeral", ephemeral)] {
-            if constant == Some(true) && is_set == Some(true) {
+            // OpenTofu refuses such a value only in an argument that is shown.
+            if constant == Some(true) && is_set == Some(true) && self.dialect == Dialect::Terraform
+            {
                 let detail = format!(
                     "A const variable can choose a module source, which appears in logs and plans. Remove either const or {kind}."
                 );

@@ -9,7 +9,7 @@ use language::diagnostics::Diagnostics;
 use language::files::{DirectoryEntry, FileKind, FileSystem, Memory};
 use language::module::{
     ComputedSources, Configuration, InstalledModules, LoadInputs, LoadOptions, ModuleManifest,
-    Queries, Settings, Storage, load_with,
+    Queries, Settings, Storage, load_for_saving,
 };
 use language::source::Sources;
 use std::collections::{BTreeMap, BTreeSet};
@@ -72,8 +72,9 @@ pub fn read_into(
         Modules::All => InstalledModules::Local,
         Modules::Installed(manifest) => InstalledModules::Listed(manifest),
     };
-    let (configuration, diagnostics) =
-        load_with(&noting, Path::new("."), sources, LoadOptions { installed, queries }, inputs);
+    let options = LoadOptions { installed, queries };
+    let (configuration, computed, diagnostics) =
+        load_for_saving(&noting, Path::new("."), sources, options, inputs);
     let mut read = noting.read.into_inner().unwrap_or_else(PoisonError::into_inner);
     let folders: BTreeSet<PathBuf> =
         read.keys().filter_map(|file| Some(Path::new(&**file).parent()?.into())).collect();
@@ -94,7 +95,6 @@ pub fn read_into(
     if configuration.dialect() == Dialect::OpenTofu {
         read.insert(OPENTOFU_MARKER.into(), Bytes::new());
     }
-    let computed = ComputedSources::of(&configuration);
     if !computed.is_empty()
         && let Ok(json) = serde_json::to_vec(&computed)
     {

@@ -16,3 +16,5 @@ pub use resource::{
     WrittenInstance,
 };
 pub use source::ProviderSourceError;
+#[doc(hidden)]
+pub use source::normalize_namespace;

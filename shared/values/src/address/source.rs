@@ -38,7 +38,7 @@ impl ProviderAddress {
             [host, namespace, ty, ..] => (Some(*host), Some(*namespace), *ty),
             [] => (None, None, ""),
         };
-        let ty = match part(ty) {
+        let ty = match normalize_type(ty) {
             Ok(ty) => ty,
             Err(reason) => {
                 let detail = format!("Invalid provider type {ty:?} in source {source:?}: {reason}");
@@ -48,7 +48,7 @@ impl ProviderAddress {
         let namespace = match namespace.unwrap_or("hashicorp") {
             // Terraform's namespace for legacy providers, which have none.
             "-" => "-".to_owned(),
-            namespace_text => match part(namespace_text) {
+            namespace_text => match normalize_namespace(namespace_text) {
                 Ok(namespace) => namespace,
                 Err(reason) => {
                     let detail = format!(
@@ -93,19 +93,37 @@ impl ProviderAddress {
     }
 }
 
-/// Validates a namespace or type and converts it to lower case.
-fn part(text: &str) -> Result<String, &'static str> {
+/// Validates a provider's namespace and converts it to lower case.
+///
+/// # Errors
+/// The reason why it is invalid.
+pub fn normalize_namespace(text: &str) -> Result<String, &'static str> {
+    let invalid = "must contain only letters, digits, dashes, and underscores, and may not use leading or trailing dashes or underscores";
+    normalize_part(text, &['-', '_'], invalid)
+}
+
+/// Validates a provider's type and converts it to lower case.
+fn normalize_type(text: &str) -> Result<String, &'static str> {
+    let invalid =
+        "must contain only letters, digits, and dashes, and may not use leading or trailing dashes";
+    normalize_part(text, &['-'], invalid)
+}
+
+/// `separators` are the characters that may appear between letters and digits.
+fn normalize_part(
+    text: &str,
+    separators: &[char],
+    invalid: &'static str,
+) -> Result<String, &'static str> {
     if text.contains('.') {
         return Err("dots are not allowed");
     }
     if text.contains("--") {
         return Err("cannot use multiple consecutive dashes");
     }
-    let allowed = text.chars().all(|c| c.is_alphanumeric() || c == '-');
-    if !allowed || text.starts_with('-') || text.ends_with('-') || text.is_empty() {
-        return Err(
-            "must contain only letters, digits, and dashes, and may not use leading or trailing dashes",
-        );
+    let allowed = text.chars().all(|c| c.is_alphanumeric() || separators.contains(&c));
+    if !allowed || text.starts_with(separators) || text.ends_with(separators) || text.is_empty() {
+        return Err(invalid);
     }
     Ok(text.to_lowercase())
 }

@@ -1,4 +1,4 @@
-//! Module sources that depend on variables, and `required_version`, in a deployment.
+//! Module and provider sources that depend on variables, and `required_version`, in a deployment.
 
 use super::{DEPLOYMENT, PLUMB, Scene, scene, success};
 use modules::bundle::BundleFiles;
@@ -39,6 +39,23 @@ async fn the_deployment_and_the_commit_choose_the_module_that_is_fetched_and_app
     let text = scene.report(&run, Outcome::Applied, None).await.text;
     assert!(text.contains("module.m.terraform_data.chosen"), "{text}");
     assert_eq!(server.take_visits().len(), 1);
+}
+
+#[tokio::test]
+async fn the_deployment_chooses_the_provider() {
+    let main = "variable \"from\" { const = true }\n\
+        terraform {\nrequired_providers {\ncore = { source = \"${var.from}/terraform\" }\n}\n}\n\
+        resource \"terraform_data\" \"a\" { provider = core }\n";
+    let files =
+        [("plumb.toml", PLUMB), ("network/main.tf", main), ("network/.terraform.lock.hcl", "")];
+    let text = refusal(&scene(&format!("{DEPLOYMENT}variables.from = 'acme'")), &files).await;
+    assert!(text.contains("requires registry.terraform.io/acme/terraform"), "{text}");
+
+    let scene = scene(&format!("{DEPLOYMENT}variables.from = 'terraform.io/builtin'"));
+    let run = success(scene.fetch(&scene.begin("r1", Mode::Deploy).await, &files).await);
+    let Answer::ApprovalRequired { run } = scene.plan(&run).await else { panic!("no plan") };
+    scene.approve(&run).await;
+    success(scene.apply(&success(scene.validate(&run).await)).await);
 }
 
 #[tokio::test]

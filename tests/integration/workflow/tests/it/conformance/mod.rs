@@ -100,6 +100,7 @@ groups!(
     opentofu_exclude,
     opentofu_language,
     opentofu_providers,
+    opentofu_settings,
     operators,
     orders,
     partial,
