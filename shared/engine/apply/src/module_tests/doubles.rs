@@ -11,7 +11,7 @@ use language::module::test_file::{
 use language::source::Sources;
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use values::address::{ModulePath, ProviderConfigAddress, ResourceInstance, ResourceMode};
+use values::address::{ModulePath, ProviderConfigAddress, ResourceInstance};
 
 /// The overrides of a run. Its own take precedence over the file's.
 pub(super) fn overrides<'a>(
@@ -57,9 +57,8 @@ pub(super) fn doubles(
 }
 
 fn mocked(mock: &Mock, sources: &Sources) -> MockedProvider {
-    let managed = mock.resources.iter().map(|(ty, v)| ((ResourceMode::Managed, ty.clone()), v));
-    let data = mock.data.iter().map(|(ty, v)| ((ResourceMode::Data, ty.clone()), v));
-    let types = managed.chain(data).map(|(key, values)| (key, double(values, sources)));
+    let types =
+        mock.defaults().map(|(mode, ty, values)| ((mode, Arc::from(ty)), double(values, sources)));
     MockedProvider { types: types.collect(), instances: instances(mock.overrides.iter(), sources) }
 }
 

@@ -91,7 +91,7 @@ impl Opening {
                 return false;
             }
         };
-        let provider = self.declared.provider.clone();
+        let provider = self.declared.provider_of(context, &self.address);
         context.pool.ephemerals.keep(&self.address, provider, &answer, &context.environment);
         if !self.is_valid(&answer) {
             return false;
@@ -126,7 +126,7 @@ impl Opening {
         &self,
         config: Value,
     ) -> Result<(OpenEphemeralResponse, Vec<ProviderDiagnostic>), CallFailure> {
-        let provider = &self.declared.provider;
+        let provider = self.declared.provider_of(&self.context, &self.address);
         let ty = self.address.resource.ty.clone();
         let ((), mut warnings) = accepted(provider.validate_ephemeral_config(&ty, &config).await)?;
         let environment = &self.context.environment;

@@ -23,6 +23,7 @@ const FILE: BlockSchema = BlockSchema {
         block("variables"),
         block("override_resource"),
         block("override_data"),
+        block("override_ephemeral"),
         block("override_module"),
     ],
 };
@@ -34,6 +35,7 @@ const RUN_BLOCKS: &[BlockType] = &[
     block("module"),
     block("override_resource"),
     block("override_data"),
+    block("override_ephemeral"),
     block("override_module"),
 ];
 

@@ -9,7 +9,7 @@ use values::address::ResourceMode;
 use super::super::address::{AddressOf, Target, parse_target};
 use super::super::decoder::{BAD_IDENTIFIER, BlockSchema, Decoder, block, labelled, optional};
 use super::super::provider::ProviderConfig;
-use super::{Mock, Override, OverrideTarget, TestProvider, Values};
+use super::{EPHEMERAL_PREFIX, Mock, Override, OverrideTarget, TestProvider, Values};
 use crate::reference::visit_traversals;
 use crate::source::Span;
 use crate::syntax::ast::{Attribute, Block, Body};
@@ -26,8 +26,10 @@ const FILE: BlockSchema = BlockSchema { attributes: &[], blocks: MOCKS };
 const MOCKS: &[super::super::decoder::BlockType] = &[
     labelled("mock_resource", &["type"]),
     labelled("mock_data", &["type"]),
+    labelled("mock_ephemeral", &["type"]),
     block("override_resource"),
     block("override_data"),
+    block("override_ephemeral"),
 ];
 
 const DEFAULTS: BlockSchema =
@@ -55,6 +57,7 @@ pub(super) struct MockBlock {
 pub(super) enum Kind {
     Resource,
     Data,
+    Ephemeral,
     Module,
 }
 
@@ -63,6 +66,7 @@ impl Kind {
         match block {
             "override_resource" => Some(Kind::Resource),
             "override_data" => Some(Kind::Data),
+            "override_ephemeral" => Some(Kind::Ephemeral),
             "override_module" => Some(Kind::Module),
             _ => None,
         }
@@ -72,6 +76,7 @@ impl Kind {
         match self {
             Kind::Resource => "override_resource",
             Kind::Data => "override_data",
+            Kind::Ephemeral => "override_ephemeral",
             Kind::Module => "override_module",
         }
     }
@@ -80,6 +85,7 @@ impl Kind {
         match self {
             Kind::Resource => "resources",
             Kind::Data => "data sources",
+            Kind::Ephemeral => "ephemeral resources",
             Kind::Module => "modules",
         }
     }
@@ -90,7 +96,8 @@ impl Kind {
             OverrideTarget::Resource(address) => match address.resource.mode {
                 ResourceMode::Managed => self == Kind::Resource,
                 ResourceMode::Data => self == Kind::Data,
-                ResourceMode::Ephemeral | ResourceMode::List => false,
+                ResourceMode::Ephemeral => self == Kind::Ephemeral,
+                ResourceMode::List => false,
             },
         }
     }
@@ -147,7 +154,7 @@ impl Decoder<'_> {
 
     fn mocks(&mut self, blocks: Vec<Block>, known_in_plan: bool) -> Mock {
         let mut mock = Mock::default();
-        let mut places: IndexMap<(bool, Arc<str>), Span> = IndexMap::new();
+        let mut places: IndexMap<(Arc<str>, Arc<str>), Span> = IndexMap::new();
         for block in blocks {
             let name = block.type_name.clone();
             if let Some(kind) = Kind::from_block_type(&name) {
@@ -155,7 +162,6 @@ impl Decoder<'_> {
                 self.add_override(&mut mock.overrides, decoded, kind);
                 continue;
             }
-            let managed = &*name == "mock_resource";
             let (header, Some(label)) = (block.header_span(), block.labels.first().cloned()) else {
                 continue;
             };
@@ -163,7 +169,7 @@ impl Decoder<'_> {
             let during = self.override_during(content.take("override_during"));
             let values = self.object(content.take("defaults"), &name, "defaults", header);
             let Some(values) = values else { continue };
-            if let Some(first) = places.get(&(managed, label.text.clone())) {
+            if let Some(first) = places.get(&(name.clone(), label.text.clone())) {
                 let location = self.place(*first);
                 self.error(
                     format!("Duplicate {name} block"),
@@ -175,11 +181,14 @@ impl Decoder<'_> {
                 );
                 continue;
             }
-            places.insert((managed, label.text.clone()), header);
+            places.insert((name.clone(), label.text.clone()), header);
             let known_in_plan = during.unwrap_or(known_in_plan);
             let values = Values { known_in_plan, ..values };
-            let into = if managed { &mut mock.resources } else { &mut mock.data };
-            into.insert(label.text, values);
+            match &*name {
+                "mock_resource" => mock.resources.insert(label.text, values),
+                "mock_data" => mock.data.insert(label.text, values),
+                _ => mock.data.insert(format!("{EPHEMERAL_PREFIX}{}", label.text).into(), values),
+            };
         }
         mock
     }
@@ -194,7 +203,7 @@ impl Decoder<'_> {
         let header = block.header_span();
         let (schema, argument) = match kind {
             Kind::Module => (&MODULE, "outputs"),
-            Kind::Resource | Kind::Data => (&RESOURCE, "values"),
+            Kind::Resource | Kind::Data | Kind::Ephemeral => (&RESOURCE, "values"),
         };
         let mut content = self.content(block.body, schema);
         let target = match content.take("target") {

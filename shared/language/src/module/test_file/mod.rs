@@ -16,7 +16,7 @@ use std::sync::Arc;
 
 use indexmap::IndexMap;
 use values::Value;
-use values::address::{InstanceKey, ModuleInstance, ModulePath, ResourceInstance};
+use values::address::{InstanceKey, ModuleInstance, ModulePath, ResourceInstance, ResourceMode};
 
 use super::{CheckRule, LocalProviderConfig, ModuleCall, PassedProvider, ProviderConfig, Variable};
 use crate::source::Span;
@@ -123,10 +123,29 @@ pub struct TestProvider {
 pub struct Mock {
     /// Values of computed attributes, by type of managed resource.
     pub resources: IndexMap<Arc<str>, Values>,
-    /// Values of computed attributes, by type of data source.
+    /// Values of computed attributes, by type of data source. Those of an ephemeral resource type
+    /// are under `ephemeral.TYPE`.
     pub data: IndexMap<Arc<str>, Values>,
     /// Overrides for individual resources and data sources of this provider.
     pub overrides: Vec<Override>,
+}
+
+/// Marks the ephemeral resource types in [`Mock::data`]. `Mock` is part of the stable interface, so
+/// they cannot have a field of their own.
+const EPHEMERAL_PREFIX: &str = "ephemeral.";
+
+impl Mock {
+    /// The default values of every mocked type, with its mode and name.
+    #[doc(hidden)]
+    pub fn defaults(&self) -> impl Iterator<Item = (ResourceMode, &str, &Values)> {
+        let managed =
+            self.resources.iter().map(|(ty, values)| (ResourceMode::Managed, &**ty, values));
+        let read = self.data.iter().map(|(key, values)| match key.strip_prefix(EPHEMERAL_PREFIX) {
+            Some(ty) => (ResourceMode::Ephemeral, ty, values),
+            None => (ResourceMode::Data, &**key, values),
+        });
+        managed.chain(read)
+    }
 }
 
 /// Values that replace those that a provider would compute.
@@ -143,7 +162,7 @@ pub struct Values {
     pub span: Span,
 }
 
-/// An `override_resource`, `override_data` or `override_module` block.
+/// An `override_resource`, `override_data`, `override_ephemeral` or `override_module` block.
 #[derive(Clone, Debug)]
 pub struct Override {
     /// The resource, data source or module to override.

@@ -25,6 +25,7 @@ mod killed;
 mod leftovers;
 mod long_calls;
 mod main_job;
+mod mocked_ephemerals;
 mod older_plans;
 mod opentofu;
 mod overtaken;

@@ -208,12 +208,21 @@ impl Provider for Double {
 
     async fn open_ephemeral(
         &self,
-        _: OpenEphemeralRequest,
+        request: OpenEphemeralRequest,
     ) -> Result<Response<OpenEphemeralResponse>, ProviderError> {
-        Ok(Response::failed(ProviderDiagnostic::error(
-            "No ephemeral resource types in mock providers",
-            "The provider mocking mechanism does not yet support ephemeral resource types.",
-        )))
+        let opened = self.composed(
+            ResourceMode::Ephemeral,
+            &request.ty,
+            &request.config,
+            Missing::Null,
+            true,
+        );
+        Ok(opened.map(|result| OpenEphemeralResponse {
+            result,
+            private: None,
+            renew_at: None,
+            deferred: None,
+        }))
     }
 
     async fn renew_ephemeral(
