@@ -5,6 +5,7 @@ mod importing;
 mod inputs;
 pub mod observing;
 mod planning;
+mod rehearsal_hook;
 mod replanning;
 pub mod settler;
 mod supervising;

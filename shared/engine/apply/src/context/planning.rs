@@ -1,5 +1,6 @@
 //! Validates a configuration, and runs the planner for a plan, a query or generated configuration.
 
+use super::rehearsal_hook::RehearsalHook;
 use super::{Context, Variables, interrupted, without_repetitions};
 use crate::applying;
 use crate::operation_graph::OperationGraph;
@@ -184,9 +185,12 @@ impl Context {
         now: Timestamp,
     ) -> Result<Rehearsed, Diagnostics> {
         let pool = self.pool();
-        let unobserved = self.unobserved();
+        let mut rehearsal = self.unobserved();
+        for hook in &self.environment.hooks {
+            rehearsal.environment.hooks.push(Arc::new(RehearsalHook(hook.clone())));
+        }
         let operation = Operation::Plan;
-        let context = unobserved.evaluation(configuration, operation, variables, Some(now), &pool);
+        let context = rehearsal.evaluation(configuration, operation, variables, Some(now), &pool);
         let rehearsed = planner::rehearse(context, options, previous).await;
         pool.close().await;
         rehearsed
