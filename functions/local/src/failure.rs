@@ -31,6 +31,19 @@ impl Failure {
     pub(crate) fn from_error(summary: impl Into<String>, error: &dyn std::error::Error) -> Failure {
         Failure::error(summary, sentence(&error.to_string()))
     }
+
+    /// The diagnostics, for a command that puts them in its JSON document.
+    pub(crate) fn into_diagnostics(self) -> (Diagnostics, Arc<Sources>) {
+        match self {
+            Failure::Usage(error) => {
+                let (summary, detail) = error.parts();
+                (Diagnostic::error(summary, detail).into(), Arc::default())
+            }
+            Failure::Diagnostics(diagnostics, sources) => (diagnostics, sources),
+            Failure::Refused(_, diagnostics) => (diagnostics, Arc::default()),
+            Failure::Reported => (Diagnostics::new(), Arc::default()),
+        }
+    }
 }
 
 impl From<UsageError> for Failure {

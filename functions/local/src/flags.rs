@@ -82,6 +82,9 @@ impl UsageError {
                 ),
             ),
             UsageError::Undefined { flag, similar } => {
+                if let Some(reason) = unsupported_feature(flag) {
+                    return (format!("Unsupported option: -{flag}"), reason.to_owned());
+                }
                 let hint = match (flag.as_str(), similar) {
                     ("chdir", _) => format!("\n\n{GOES_FIRST}: plumb -chdir=DIR COMMAND"),
                     ("estate", _) => format!("\n\n{GOES_FIRST}: plumb -estate=NAME COMMAND"),
@@ -102,6 +105,23 @@ impl UsageError {
             ),
             UsageError::Other { summary, detail } => (summary.clone(), detail.clone()),
         }
+    }
+}
+
+/// Why no command has this flag of Terraform or OpenTofu, and what to use instead.
+fn unsupported_feature(flag: &str) -> Option<&'static str> {
+    match flag {
+        "policies" => Some(
+            "Plumbline does not evaluate the policies of HCP Terraform. Remove the option. To check plans, give the estate a policy in plumb.toml.",
+        ),
+        "json-into" => Some(
+            "Plumbline does not support OpenTofu's -json-into option. Use -json, and redirect standard output to the file.",
+        ),
+        "lint" => Some("Plumbline does not have OpenTofu's linter. Remove the option."),
+        "oci-mirror" => Some(
+            "Plumbline does not install providers from OCI registries. Use -net-mirror or -fs-mirror.",
+        ),
+        _ => None,
     }
 }
 

@@ -4,7 +4,7 @@
 use engine_apply::operation_graph::{OperationGraph, Step, StepSubject};
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Write};
-use values::address::ConfigResource;
+use values::address::{ConfigResource, ResourceMode};
 
 /// Writes a graph with a box for each resource, grouped by module, and an arrow to each of its
 /// dependencies.
@@ -21,13 +21,8 @@ pub fn write_dependency_graph(
     if dependencies.is_empty() {
         out.write_all(b"  /* This configuration does not contain any resources. */\n")?;
     }
-    let mut modules = BTreeMap::<String, Vec<(String, &ConfigResource)>>::new();
-    for resource in dependencies.keys() {
-        let resources = modules.entry(resource.module.to_string()).or_default();
-        resources.push((resource.resource.to_string(), resource));
-    }
-    for (module, resources) in &mut modules {
-        resources.sort();
+    let modules = by_module(dependencies.keys());
+    for (module, resources) in &modules {
         if module.is_empty() {
             boxes(resources, "  ", out)?;
             continue;
@@ -37,14 +32,40 @@ pub fn write_dependency_graph(
         boxes(resources, "    ", out)?;
         out.write_all(b"  }\n")?;
     }
-    for (_, resource) in modules.values().flatten() {
-        let on: BTreeSet<String> =
-            dependencies.get(resource).into_iter().flatten().map(ToString::to_string).collect();
-        for on in on {
-            writeln!(out, "  {} -> {};", quoted(&resource.to_string()), quoted(&on))?;
-        }
+    for (from, to) in arrows(dependencies) {
+        writeln!(out, "  {} -> {};", quoted(&from.to_string()), quoted(&to.to_string()))?;
     }
     out.write_all(b"}\n")
+}
+
+/// Groups resources by their module's address. Each group is in Terraform's order: data sources
+/// first, then by type and name.
+pub(crate) fn by_module<'a>(
+    resources: impl IntoIterator<Item = &'a ConfigResource>,
+) -> BTreeMap<String, Vec<&'a ConfigResource>> {
+    let mut modules = BTreeMap::<String, Vec<&ConfigResource>>::new();
+    for resource in resources {
+        modules.entry(resource.module.to_string()).or_default().push(resource);
+    }
+    for resources in modules.values_mut() {
+        resources.sort_by_key(|&address| {
+            let resource = &address.resource;
+            (resource.mode != ResourceMode::Data, &resource.ty, &resource.name)
+        });
+    }
+    modules
+}
+
+/// Each resource with each of its dependencies, both in the order of [`by_module`].
+pub(crate) fn arrows(
+    dependencies: &BTreeMap<ConfigResource, BTreeSet<ConfigResource>>,
+) -> Vec<(&ConfigResource, &ConfigResource)> {
+    let mut arrows = Vec::new();
+    for from in by_module(dependencies.keys()).into_values().flatten() {
+        let targets = by_module(dependencies.get(from).into_iter().flatten());
+        arrows.extend(targets.into_values().flatten().map(|to| (from, to)));
+    }
+    arrows
 }
 
 /// How the edges of a dependency cycle are drawn.
@@ -99,14 +120,10 @@ pub fn write_operation_graph(
     out.write_all(b"\t}\n}\n")
 }
 
-fn boxes(
-    resources: &[(String, &ConfigResource)],
-    indent: &str,
-    out: &mut dyn Write,
-) -> io::Result<()> {
-    for (name, resource) in resources {
+fn boxes(resources: &[&ConfigResource], indent: &str, out: &mut dyn Write) -> io::Result<()> {
+    for resource in resources {
         let address = quoted(&resource.to_string());
-        let name = quoted(name);
+        let name = quoted(&resource.resource.to_string());
         writeln!(out, "{indent}{address} [label={name}];")?;
     }
     Ok(())

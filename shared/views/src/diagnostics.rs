@@ -7,7 +7,7 @@ use language::rendering::{Layout, render, view};
 use language::source::Sources;
 use std::io::{self, Write};
 
-/// Version of the JSON of `validate -json`.
+/// Version of the JSON of `validate -json`, `state show -json` and `workspace list -json`.
 pub const FORMAT_VERSION: &str = "1.0";
 
 /// How diagnostics are laid out.
@@ -102,17 +102,30 @@ pub fn write_validation(
     out: &mut dyn Write,
 ) -> io::Result<()> {
     let errors = diagnostics.iter().filter(|diagnostic| diagnostic.is_error()).count();
+    write_document(diagnostics, sources, out, |fields| {
+        fields.bool("valid", errors == 0);
+        fields.raw("error_count", errors);
+        fields.raw("warning_count", diagnostics.len() - errors);
+    })
+}
+
+/// Writes a command's result as one JSON document: the format's version, the fields that
+/// `add_result` adds, and the diagnostics.
+pub(crate) fn write_document(
+    diagnostics: &Diagnostics,
+    sources: &Sources,
+    out: &mut dyn Write,
+    add_result: impl FnOnce(&mut Fields<'_>),
+) -> io::Result<()> {
     let mut text = String::new();
     let mut fields = Fields::begin(&mut text, Escape::Html);
     fields.string("format_version", FORMAT_VERSION);
-    fields.bool("valid", errors == 0);
-    fields.raw("error_count", errors);
-    fields.raw("warning_count", diagnostics.len() - errors);
+    add_result(&mut fields);
     write_array(diagnostics.iter(), fields.key("diagnostics"), |diagnostic, out| {
         push(diagnostic, sources, out)
     });
     fields.end();
-    // Terraform indents this document.
+    // Terraform indents these documents.
     writeln!(out, "{}", indent(&text))
 }
 

@@ -46,6 +46,8 @@ mod json;
 pub mod junit;
 mod layout;
 pub mod live;
+#[doc(hidden)]
+pub mod mermaid;
 mod module_outputs;
 pub mod module_tests;
 mod module_tree;
@@ -82,6 +84,8 @@ mod value_json;
 pub mod verdicts;
 mod visible;
 mod waits;
+#[doc(hidden)]
+pub mod workspaces;
 
 pub use activity::Clock;
 pub use checks::checks_json;

@@ -1,12 +1,15 @@
 //! A state in Terraform's JSON representation, format version 1.0.
 
 use crate::checks::checks_json;
+use crate::diagnostics::write_document;
 use crate::json::{Escape, Fields, Json, write_array};
 use crate::module_tree::ModuleTree;
 use crate::product::TERRAFORM_VERSION;
 use crate::shown_state::{Dependencies, ShownInstance, ShownState};
 use crate::value_json::{Shape, index_json, known, sensitive, type_json};
 use engine_model::object::{DeposedKey, Object, ObjectStatus};
+use language::diagnostics::Diagnostics;
+use language::source::Sources;
 use std::io::{self, Write};
 use values::Value;
 use values::address::{ResourceInstance, ResourceMode};
@@ -31,6 +34,31 @@ pub fn write_state(state: &ShownState, out: &mut dyn Write) -> io::Result<()> {
 /// If the writer fails.
 pub fn write_no_state(out: &mut dyn Write) -> io::Result<()> {
     writeln!(out, "{{\"format_version\":\"{FORMAT_VERSION}\"}}")
+}
+
+/// Writes the document of `state show -json`: the current object of `instance`, which is one of
+/// `state`. Without an instance, the document has an empty resource, as Terraform's does.
+///
+/// # Errors
+/// If the writer fails.
+#[doc(hidden)]
+pub fn write_instance(
+    state: &ShownState,
+    instance: Option<&ShownInstance>,
+    diagnostics: &Diagnostics,
+    sources: &Sources,
+    out: &mut dyn Write,
+) -> io::Result<()> {
+    write_document(diagnostics, sources, out, |fields| {
+        if let Some(instance) = instance
+            && let Some(object) = &instance.current
+        {
+            let dependencies = Dependencies::from_state(state);
+            push_resource(instance, None, object, &dependencies, fields.key("resource"));
+        } else {
+            fields.raw("resource", r#"{"provider_name":"","schema_version":0}"#);
+        }
+    })
 }
 
 pub(crate) fn push_state(state: &ShownState, out: &mut String) {

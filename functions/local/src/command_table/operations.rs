@@ -123,6 +123,10 @@ const MODES: &[FlagEntry] = &[
         Candidates::Addresses,
     ),
     REFRESH_OR_CHANGED,
+    FlagEntry::switch(
+        "minimal-refresh",
+        "The same as -refresh=changed. A destroy plan still checks every instance.",
+    ),
     FlagEntry::switch("refresh-only", "Only update the state to match real infrastructure."),
 ];
 
@@ -391,7 +395,7 @@ pub(super) const COMMANDS: &[Command] = &[
         about: "",
         flags: &[
             WORK,
-            &[REFRESH, VERDICT_EXIT_CODE],
+            &[REFRESH, FlagEntry::hidden(Flag::Switch("minimal-refresh")), VERDICT_EXIT_CODE],
             OTHER_MODES,
             VARIABLES,
             JSON_STREAM,
@@ -479,9 +483,16 @@ pub(super) const COMMANDS: &[Command] = &[
         about: "Evaluates expressions against the configuration and the current state. If input is piped, evaluates every line and prints the last result. Changes nothing.",
         flags: &[
             VARIABLES,
+            UNUSED_LOCKS,
             &[
                 NO_COLOR,
                 COMPACT,
+                FlagEntry::value(
+                    "scope",
+                    "MODULE",
+                    "Evaluate expressions in this module instance, such as module.app[0], instead of the root module.",
+                    Candidates::None,
+                ),
                 FlagEntry::switch(
                     "plan",
                     "Create a plan first, and evaluate expressions against the planned values.",

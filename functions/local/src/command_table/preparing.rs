@@ -79,13 +79,19 @@ pub(super) const COMMANDS: &[Command] = &[
     Command {
         name: "graph",
         prints: Prints::Data,
-        does: "Print the dependency graph in DOT format",
+        does: "Print the dependency graph in DOT or Mermaid format",
         usage: "[options]",
-        about: "Prints the resources of the configuration and their dependencies in the DOT format of Graphviz.",
+        about: "Prints the resources of the configuration and their dependencies in the DOT format of Graphviz, or as a Mermaid flowchart.",
         flags: &[
             VARIABLES,
             &[
                 QUIET,
+                FlagEntry::value(
+                    "format",
+                    "FORMAT",
+                    "The output format: dot (the default) or mermaid.",
+                    Candidates::Words(&["dot", "mermaid"]),
+                ),
                 FlagEntry::value(
                     "type",
                     "TYPE",

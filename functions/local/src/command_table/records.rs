@@ -292,7 +292,7 @@ pub(super) const COMMANDS: &[Command] = &[
         does: "Show a resource instance in the state",
         usage: "[options] ADDRESS",
         about: "",
-        flags: &[BACKEND_VARIABLES, &[NO_COLOR, STATE_FILE]],
+        flags: &[BACKEND_VARIABLES, &[DOCUMENT, NO_COLOR, STATE_FILE]],
         arguments: &[Candidates::Addresses],
     },
     Command {
@@ -334,9 +334,9 @@ pub(super) const COMMANDS: &[Command] = &[
         name: "workspace list",
         prints: Prints::Data,
         does: "List workspaces",
-        usage: "",
+        usage: "[options]",
         about: "",
-        flags: &[BACKEND_VARIABLES, PLAIN, UNUSED_LOCKS],
+        flags: &[BACKEND_VARIABLES, &[DOCUMENT], PLAIN, UNUSED_LOCKS],
         arguments: &[],
     },
     Command {

@@ -240,6 +240,9 @@ async fn saved(
     let key = plan_keys::for_verifying(session).await?;
     session.reporter.report(Box::pin(local_records::warnings(session, &contents.plan)).await);
     let advice = session.reporter.advice.for_plan(path, contents, flags);
+    if let OutputFormat::Json(stream) = &session.reporter.output_format {
+        stream.changes_to_apply(&PlanView::new(&contents.plan));
+    }
     loop {
         let plan = PlanToApply::Saved { bytes: &bytes, verifier: &key };
         session.reporter.work_begins(Some(&contents.plan));

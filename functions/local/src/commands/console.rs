@@ -2,7 +2,7 @@
 
 use crate::environment::ProcessEnvironment;
 use crate::failure::Failure;
-use crate::flags::Flags;
+use crate::flags::{Flags, UsageError};
 use crate::invocation::Invocation;
 use crate::parallelism::Parallelism;
 use crate::session::Session;
@@ -11,7 +11,7 @@ use backends::RunError;
 use backends::error::StateSourceError;
 use backends::resolver::{Intent, Selection};
 use engine_apply::context::Context;
-use engine_evaluate::inspection::{Basis, Inspection};
+use engine_evaluate::inspection::{Basis, ModuleConsole};
 use engine_model::environment::stop::Stop;
 use engine_model::state::State;
 use engine_plan::planner::PlanOptions;
@@ -21,6 +21,7 @@ use language::source::Sources;
 use language::syntax::is_unfinished;
 use std::io::{self, BufRead, IsTerminal};
 use std::sync::Arc;
+use values::address::{AddressError, ModuleInstance};
 
 const HELP: &str = "Enter an expression to see its value. You can use variables, locals, module outputs, resources from\nthe state (with -plan, their planned values) and all functions. type(EXPRESSION) shows the type.\n\nTo exit, type \"exit\", or press Control-C or Control-D.\n";
 
@@ -31,6 +32,7 @@ pub(super) async fn run(invocation: &Invocation, environment: ProcessEnvironment
 async fn console(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     flags
         .at_most(0, "This command takes no arguments. It reads expressions from standard input.")?;
+    let scope = scope(flags)?;
     let (source, warnings, _) = session.checked_configuration()?;
     let configuration = Arc::new(source.configuration.clone());
     let sources = configuration.sources.clone();
@@ -60,11 +62,32 @@ async fn console(session: &Session, flags: &Flags) -> Result<u8, Failure> {
         context.inspect(&configuration, variables, basis).await;
     session.reporter.diagnostics(&inspection_diagnostics, &sources);
     let Some(inspection) = inspection else { return Ok(1) };
-    let console = Console { session, inspection, sources };
+    let Some(module) = ModuleConsole::new(&inspection, &scope) else {
+        inspection.close().await;
+        let detail = format!(
+            "The configuration has no module instance {scope}, or its instances are not known yet. If a module call has count or for_each, give the key, as in -scope='module.app[0]'."
+        );
+        return Err(Failure::error("Failed to retrieve evaluation scope after graph walk", detail));
+    };
+    let console = Console { session, module, sources };
     let code =
         if io::stdin().is_terminal() { console.run_interactive() } else { console.answer_last() };
-    console.inspection.close().await;
+    inspection.close().await;
     code.map_err(|error| Failure::error("Failed to read standard input", format!("{error}.")))
+}
+
+/// The module instance that `-scope` names, or else the root module.
+fn scope(flags: &Flags) -> Result<ModuleInstance, UsageError> {
+    let Some(text) = flags.value("scope").filter(|text| !text.is_empty()) else {
+        return Ok(ModuleInstance::root());
+    };
+    text.parse().map_err(|error: AddressError| {
+        let detail = format!(
+            "-scope={text} is invalid: {}. Give the address of a module instance, such as module.app or module.app[0].",
+            error.reason
+        );
+        UsageError::other("Invalid module instance address", detail)
+    })
 }
 
 /// The recorded state, or Terraform's until it is migrated. Empty if there is neither.
@@ -89,7 +112,7 @@ pub(super) async fn recorded(session: &Session) -> Result<Arc<State>, Failure> {
 
 struct Console<'s> {
     session: &'s Session,
-    inspection: Inspection,
+    module: ModuleConsole<'s>,
     sources: Arc<Sources>,
 }
 
@@ -105,7 +128,7 @@ impl Console<'_> {
             "" => Ok(Answer::Text(String::new())),
             "exit" => Ok(Answer::Leave),
             "help" => Ok(Answer::Text(HELP.to_owned())),
-            _ => match self.inspection.console(line) {
+            _ => match self.module.evaluate(line) {
                 (Some(result), warnings) => {
                     self.session.reporter.diagnostics(&warnings, &self.sources);
                     Ok(Answer::Text(console_text(&result)))

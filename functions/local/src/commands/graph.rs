@@ -1,4 +1,4 @@
-//! `plumb graph`: prints the dependency graph in DOT format.
+//! `plumb graph`: prints the dependency graph in DOT or Mermaid format.
 
 use crate::environment::ProcessEnvironment;
 use crate::failure::Failure;
@@ -13,7 +13,15 @@ use engine_model::environment::stop::Stop;
 use engine_model::plan::PlanMode;
 use language::module::Configuration;
 use std::sync::Arc;
-use views::dependency_graph::{Cycles, write_dependency_graph, write_operation_graph};
+use views::dependency_graph::{self, Cycles};
+use views::mermaid;
+
+/// The language that a graph is written in.
+#[derive(Clone, Copy)]
+enum Format {
+    Dot,
+    Mermaid,
+}
 
 pub(super) async fn run(invocation: &Invocation, environment: ProcessEnvironment) -> u8 {
     super::run_in_session(invocation, environment, graph).await
@@ -21,10 +29,21 @@ pub(super) async fn run(invocation: &Invocation, environment: ProcessEnvironment
 
 async fn graph(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     flags.at_most(0, "To specify a working directory, use the global -chdir flag.")?;
+    let format = match flags.value("format") {
+        None | Some("" | "dot") => Format::Dot,
+        Some("mermaid") => Format::Mermaid,
+        Some(other) => {
+            let summary = format!("Unsupported graph format: {other}");
+            return Err(UsageError::other(&summary, "Use -format=dot or -format=mermaid.").into());
+        }
+    };
     let graph = match (flags.value("type"), flags.value("plan")) {
         (None, None) => {
             let dependencies = resource_dependencies(&*configuration(session)?);
-            session.reporter.write(|out| write_dependency_graph(&dependencies, out));
+            session.reporter.write(|out| match format {
+                Format::Dot => dependency_graph::write_dependency_graph(&dependencies, out),
+                Format::Mermaid => mermaid::write_dependency_graph(&dependencies, out),
+            });
             return Ok(0);
         }
         (Some("plan"), None) => planning(session, PlanMode::Normal).await?,
@@ -38,7 +57,10 @@ async fn graph(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     };
     let cycles =
         if flags.switch("draw-cycles", false) { Cycles::Highlighted } else { Cycles::Plain };
-    session.reporter.write(|out| write_operation_graph(&graph, cycles, out));
+    session.reporter.write(|out| match format {
+        Format::Dot => dependency_graph::write_operation_graph(&graph, cycles, out),
+        Format::Mermaid => mermaid::write_operation_graph(&graph, cycles, out),
+    });
     Ok(0)
 }
 

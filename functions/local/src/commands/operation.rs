@@ -11,9 +11,9 @@ use crate::resolver::{PreparedEstate, Purpose};
 use crate::session::Session;
 use crate::{local_records, local_server, variables};
 use backends::checkout;
-use engine_model::plan::PlanMode;
 use engine_model::plan::clean::RefreshScope;
 use engine_model::plan::deferral::Deferral;
+use engine_model::plan::{Plan, PlanMode};
 use engine_model::saved_plan::PlannedCommit;
 use engine_model::state::existing_state::NewEstate;
 use engine_model::target::Target;
@@ -38,7 +38,7 @@ use views::{PlanView, relevant_attributes};
 /// The options for planning and applying, from the command's flags.
 pub(super) struct Operation {
     pub(super) options: PlanOptions,
-    /// Which instances to refresh, if `-refresh` was given.
+    /// Which instances to refresh, if `-refresh` or `-minimal-refresh` was given.
     refresh: Option<Refresh>,
     pub(super) new_estate: NewEstate,
     pub(super) parallelism: Parallelism,
@@ -89,6 +89,7 @@ impl Operation {
             let detail = "It doesn't make sense to use -refresh-only at the same time as -refresh=false, because there would be nothing to do.";
             return Err(UsageError::other("Incompatible refresh options", detail).into());
         }
+        let scope = minimal_refresh(flags, mode, refresh)?.or(scope);
         let parallelism = parallelism(flags)?;
         let new_estate = if flags.switch("new-estate", false) {
             NewEstate::Declared
@@ -120,6 +121,27 @@ impl Operation {
             generate_config_out: None,
         })
     }
+}
+
+/// The scope that `-minimal-refresh` selects, which is that of `-refresh=changed`. Terraform also
+/// accepts the flag for a destroy plan, which reads every instance whatever the scope.
+fn minimal_refresh(
+    flags: &Flags,
+    mode: PlanMode,
+    refresh: bool,
+) -> Result<Option<Refresh>, UsageError> {
+    if !flags.switch("minimal-refresh", false) {
+        return Ok(None);
+    }
+    if mode == PlanMode::RefreshOnly {
+        let detail = "-minimal-refresh cannot be combined with -refresh-only or -invoke, which read every instance that they cover. Remove one of the options.";
+        return Err(UsageError::other("Incompatible plan mode options", detail));
+    }
+    if !refresh {
+        let detail = "-minimal-refresh selects which instances to refresh, and -refresh=false refreshes none. Remove one of the options.";
+        return Err(UsageError::other("Incompatible refresh options", detail));
+    }
+    Ok(Some(Refresh::Changed))
 }
 
 /// The instances that `-replace` names.
@@ -361,7 +383,7 @@ async fn load_and_plan(
         diagnostics.push(interrupted("Nothing was changed."));
     }
     if operation.shown {
-        show(session, &outcome, &configuration, &generated);
+        show(session, &outcome, &configuration, &generated, purpose);
     }
     session.reporter.diagnostics(&diagnostics, &sources);
     session.reporter.report(outcome.verdicts.iter().filter_map(warning));
@@ -397,6 +419,7 @@ fn show(
     outcome: &PlanOutcome,
     configuration: &Configuration,
     generated: &[GeneratedResource],
+    purpose: Purpose,
 ) {
     let mut view = PlanView::new(outcome.plan());
     for resource in generated {
@@ -409,14 +432,25 @@ fn show(
     }
     let errors = outcome.diagnostics.has_errors();
     match &session.reporter.output_format {
-        // After errors, show the partial plan only if it has changes.
-        _ if errors && outcome.plan().changes.resources.is_empty() => {}
+        OutputFormat::Json(_) if errors && !streams_failed_plan(outcome.plan(), purpose) => {}
         OutputFormat::Json(stream) => stream.plan(&view),
+        // After errors, show the partial plan only if it has changes.
+        OutputFormat::Human(_) if errors && outcome.plan().changes.resources.is_empty() => {}
         OutputFormat::Human(_) => {
             let options = session.reporter.text;
             session.reporter.write(|out| write_plan(&view, options, out));
         }
     }
+}
+
+/// Whether the JSON stream has a plan that failed. As in Terraform, `apply` writes it if it has
+/// changes, and `plan` also if it has evaluated anything, which is not the case for an invalid
+/// configuration.
+fn streams_failed_plan(plan: &Plan, purpose: Purpose) -> bool {
+    let has_changes = !plan.changes.resources.is_empty() || !plan.changes.outputs.is_empty();
+    let has_evaluated =
+        !plan.variables.is_empty() || !plan.checks.is_empty() || !plan.schemas.0.is_empty();
+    has_changes || (has_evaluated && !matches!(purpose, Purpose::Change))
 }
 
 /// Converts a warning of the snapshot check, which detects writes during planning, to a diagnostic.

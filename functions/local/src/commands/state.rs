@@ -12,12 +12,13 @@ use engine_model::state_file;
 use engine_transaction::editing::{identifier, select};
 use engine_transaction::estate::history::Selection;
 use handlers::state::mark_sensitive_by_schema;
-use language::diagnostics::Diagnostic;
+use language::diagnostics::{Diagnostic, Diagnostics};
+use language::source::Sources;
 use std::sync::Arc;
 use values::address::ResourceInstance;
 use values::remedy::PLUMB;
 use views::product::TERRAFORM_VERSION;
-use views::state_text;
+use views::{ShownInstance, ShownState, state_json, state_text};
 
 pub(super) async fn list(invocation: &Invocation, environment: ProcessEnvironment) -> u8 {
     super::run_in_session(invocation, environment, addresses).await
@@ -64,28 +65,73 @@ async fn instance(session: &Session, flags: &Flags) -> Result<u8, Failure> {
         )
         .into());
     };
+    let reading = address_and_state(session, text).await;
+    if flags.switch("json", false) {
+        return Ok(instance_as_json(session, reading));
+    }
+    let (address, state, diagnostics) = reading?;
+    session.reporter.report(diagnostics);
+    let instance = current_instance(&state, &address).ok_or_else(no_instance)?;
+    let colour = session.reporter.text.colour;
+    session.reporter.write(|out| state_text::write_instance(instance, colour, out));
+    Ok(0)
+}
+
+/// The address to show, the state to look it up in, and the diagnostics of decoding that state.
+type Reading = (ResourceInstance, ShownState, Diagnostics);
+
+async fn address_and_state(session: &Session, text: &str) -> Result<Reading, Failure> {
     let address: ResourceInstance = text.parse().map_err(|error| {
         Diagnostic::error(
             "Error parsing instance address",
             backends::error::sentence(&format!("{error}")),
         )
     })?;
-    let Some((state, diagnostics)) = show::read(session).await? else {
-        return Err(record_edit::no_records());
+    let (state, diagnostics) = show::read(session).await?.ok_or_else(record_edit::no_records)?;
+    Ok((address, state, diagnostics))
+}
+
+/// Prints the document of `state show -json`, which includes any errors, and returns the exit code.
+fn instance_as_json(session: &Session, reading: Result<Reading, Failure>) -> u8 {
+    let (address, state, mut diagnostics) = match reading {
+        Ok(reading) => reading,
+        Err(failure) => {
+            let (errors, sources) = failure.into_diagnostics();
+            let empty = ShownState::default();
+            session
+                .reporter
+                .write(|out| state_json::write_instance(&empty, None, &errors, &sources, out));
+            return 1;
+        }
     };
-    session.reporter.report(diagnostics);
-    let Some(instance) =
-        state.instances.iter().find(|i| i.address == address && i.current.is_some())
-    else {
-        return Err(Diagnostic::error(
-            "No instance found for the given address!",
-            format!("This command requires that the address references one specific instance. To view the available instances, use \"{PLUMB} state list\". Please modify the address to reference a specific instance."),
-        )
-        .into());
-    };
-    let colour = session.reporter.text.colour;
-    session.reporter.write(|out| state_text::write_instance(instance, colour, out));
-    Ok(0)
+    let instance = current_instance(&state, &address);
+    if instance.is_none() {
+        diagnostics.push(no_instance());
+    }
+    let sources = Sources::new();
+    session
+        .reporter
+        .write(|out| state_json::write_instance(&state, instance, &diagnostics, &sources, out));
+    u8::from(diagnostics.has_errors())
+}
+
+fn current_instance<'s>(
+    state: &'s ShownState,
+    address: &ResourceInstance,
+) -> Option<&'s ShownInstance> {
+    state
+        .instances
+        .iter()
+        .find(|instance| instance.address == *address && instance.current.is_some())
+}
+
+fn no_instance() -> Diagnostic {
+    Diagnostic::error(
+        "No instance found for the given address!",
+        format!(
+            "This command requires that the address references one specific instance. To view the available instances, use \"{PLUMB} state list\". Please modify the address to reference a specific instance."
+        ),
+    )
 }
 
 pub(super) async fn pull(invocation: &Invocation, environment: ProcessEnvironment) -> u8 {

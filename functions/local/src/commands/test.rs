@@ -11,9 +11,11 @@ use crate::reporter::OutputFormat;
 use crate::session::Session;
 use crate::signals;
 use crate::whole_file::{self, Readers};
-use engine_apply::module_tests::{TestStatus, Tester};
+use engine_apply::module_tests::{TestStatus, TestSuite, Tester};
 use engine_model::environment::stop::StopLevel;
+use language::diagnostics::Diagnostic;
 use observer::Observer;
+use std::collections::BTreeSet;
 use std::path::Path;
 use views::junit;
 use views::module_tests::summary_text;
@@ -54,6 +56,7 @@ async fn test(session: &Session, flags: &Flags) -> Result<u8, Failure> {
             session.reporter.print(&summary_text(summary, session.reporter.text.colour));
         }
     }
+    session.reporter.report(unknown_files(flags, &suite));
     if let Some(path) = flags.value("junit-xml") {
         let mut document = Vec::new();
         junit::write(&observer.tested(), &sources, &mut document)
@@ -67,4 +70,17 @@ async fn test(session: &Session, flags: &Flags) -> Result<u8, Failure> {
         TestStatus::Fail | TestStatus::Error => 1,
         TestStatus::Pass | TestStatus::Skip | TestStatus::Pending => 0,
     })
+}
+
+/// A warning for each `-filter` that names no test file.
+fn unknown_files(flags: &Flags, suite: &TestSuite) -> Vec<Diagnostic> {
+    let loaded: BTreeSet<&str> = suite.files.iter().map(|file| &*file.file.name).collect();
+    let mut warnings = Vec::new();
+    for (_, name) in flags.all(&["filter"]) {
+        if !loaded.contains(name) {
+            let detail = format!("The specified test file, {name}, could not be found.");
+            warnings.push(Diagnostic::warning("Unknown test file", detail));
+        }
+    }
+    warnings
 }

@@ -21,6 +21,7 @@ pub(super) fn run(invocation: &Invocation, environment: ProcessEnvironment) -> u
         let selections: serde_json::Map<String, serde_json::Value> =
             locks.0.iter().map(|(a, l)| (a.to_string(), l.version.to_string().into())).collect();
         let document = json!({
+            "format_version": "1.0",
             "plumbline_version": plumb_version,
             "terraform_version": TERRAFORM_VERSION,
             "platform": platform,

@@ -16,12 +16,19 @@ use engine_transaction::estate::{Estate, EstateError, EstateReading, PushRules};
 use handlers::source::RootFolder;
 use handlers::state_edits::edit::Editor;
 use handlers::state_edits::push;
+use language::diagnostics::{Diagnostic, Diagnostics};
 use project_settings::workspace::WorkspaceName;
 use records::Opening;
 use std::collections::BTreeSet;
 use std::path::PathBuf;
+use std::sync::Arc;
 use values::address::ResourceMode;
 use values::remedy::PLUMB;
+use views::workspaces;
+
+/// Terraform's note about `TF_WORKSPACE`. In JSON it is a warning's summary, unchanged.
+const OVERRIDDEN: &str =
+    "\n\nThe active workspace is being overridden using the TF_WORKSPACE environment\nvariable.\n";
 
 pub(super) async fn run(invocation: &Invocation, environment: ProcessEnvironment) -> u8 {
     let command = invocation.command.last().map(String::as_str).unwrap_or_default();
@@ -42,20 +49,50 @@ fn show(session: &Session, flags: &Flags) -> Result<u8, Failure> {
 }
 
 async fn list(session: &Session, flags: &Flags) -> Result<u8, Failure> {
-    flags.at_most(0, "This command takes no arguments.")?;
+    if flags.switch("json", false) {
+        return Ok(list_as_json(session, listed(session, flags).await));
+    }
     let mut text = String::new();
-    for name in existing(session).await? {
+    for name in listed(session, flags).await? {
         let mark = if name == session.workspace.as_str() { '*' } else { ' ' };
         text.push_str(&format!("{mark} {name}\n"));
     }
     text.push('\n');
     if session.workspace_is_overridden {
-        text.push_str(
-            "\n\nThe active workspace is being overridden using the TF_WORKSPACE environment\nvariable.\n\n",
-        );
+        text.push_str(OVERRIDDEN);
+        text.push('\n');
     }
     session.reporter.print(&text);
     Ok(0)
+}
+
+/// The names that `workspace list` prints. As in Terraform, the default workspace is first.
+async fn listed(session: &Session, flags: &Flags) -> Result<Vec<String>, Failure> {
+    flags.at_most(0, "This command takes no arguments.")?;
+    let mut names: Vec<String> = existing(session).await?.into_iter().collect();
+    names.sort_by_key(|name| name != DEFAULT_WORKSPACE);
+    Ok(names)
+}
+
+/// Prints the document of `workspace list -json`, which includes any errors, and returns the exit
+/// code.
+fn list_as_json(session: &Session, listing: Result<Vec<String>, Failure>) -> u8 {
+    let code = u8::from(listing.is_err());
+    let (names, (diagnostics, sources)) = match listing {
+        Ok(names) => {
+            let mut warnings = Diagnostics::new();
+            if session.workspace_is_overridden {
+                warnings.push(Diagnostic::warning(OVERRIDDEN, ""));
+            }
+            (names, (warnings, Arc::default()))
+        }
+        Err(failure) => (Vec::new(), failure.into_diagnostics()),
+    };
+    let current = session.workspace.as_str();
+    session
+        .reporter
+        .write(|out| workspaces::write_json(&names, current, &diagnostics, &sources, out));
+    code
 }
 
 /// Refuses to manage workspaces through an estate that has only one. The others belong to other

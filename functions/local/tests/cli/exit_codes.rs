@@ -109,3 +109,29 @@ fn the_variable_with_the_arguments_of_a_command_has_underscores_for_its_hyphens(
     );
     output.assert_refused("flag provided but not defined: -x");
 }
+
+#[test]
+fn an_error_in_a_variable_file_exits_with_1() {
+    let scene = Scene::new(&[
+        ("main.tf", "variable \"a\" { default = 0 }\n"),
+        (
+            "main.tfquery.hcl",
+            "list \"terraform_data\" \"all\" {\n  provider = terraform\n  config {}\n}\n",
+        ),
+        ("twice.tfvars", "a = 1\na = 2\n"),
+    ]);
+    for command in ["plan", "query", "refresh"] {
+        scene.run(&[command, "-var-file=twice.tfvars"]).assert_refused("Attribute redefined");
+    }
+}
+
+#[test]
+fn flags_of_unsupported_features_are_refused_by_name() {
+    let scene = Scene::new(&[("main.tf", "")]);
+    for command in ["init", "plan", "apply", "query"] {
+        scene.run(&[command, "-policies=policies"]).assert_refused("HCP Terraform");
+    }
+    scene.run(&["output", "-json-into=out.json"]).assert_refused("Unsupported option: -json-into");
+    scene.run(&["validate", "-lint=all"]).assert_refused("Unsupported option: -lint");
+    scene.run(&["providers", "lock", "-oci-mirror=x"]).assert_refused("OCI registries");
+}

@@ -159,3 +159,24 @@ fn a_plan_that_prevent_destroy_stops_shows_the_change() {
     }
     scene.succeed(&["plan", "-detailed-exitcode"]);
 }
+
+#[test]
+fn minimal_refresh_skips_unchanged_instances() {
+    let scene = Scene::new(&[("main.tf", CHAIN)]);
+    scene.succeed(&["apply", "-auto-approve", "-minimal-refresh"]);
+    scene.succeed(&["plan", "-minimal-refresh"]);
+    let refreshes = |flags: &[&str]| {
+        scene.succeed(&[&["plan"], flags].concat()).stdout.matches("Refreshing state").count()
+    };
+    // Libraries that run Terraform always pass -refresh=true.
+    assert_eq!(refreshes(&["-minimal-refresh", "-refresh=true"]), 0);
+    assert_eq!(refreshes(&["-minimal-refresh=false"]), 2);
+    assert_eq!(refreshes(&["-minimal-refresh", "-destroy"]), 2);
+    scene
+        .run(&["plan", "-minimal-refresh", "-refresh=false"])
+        .assert_refused("Incompatible refresh options");
+    scene
+        .run(&["plan", "-minimal-refresh", "-refresh-only"])
+        .assert_refused("Incompatible plan mode options");
+    scene.succeed(&["destroy", "-auto-approve", "-minimal-refresh"]);
+}

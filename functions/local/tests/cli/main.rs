@@ -31,6 +31,8 @@ mod generating;
 mod handover;
 mod help;
 mod initialization;
+mod json_documents;
+mod json_stream;
 mod language_versions;
 mod lifecycle;
 mod limits;

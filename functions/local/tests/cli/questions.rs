@@ -150,3 +150,48 @@ fn the_steps_of_operations_are_drawn() {
     has(&["-type=plan", "-draw-cycles"], red);
     scene.run(&["graph", "-type=validate"]).assert_refused("Unsupported graph type");
 }
+
+#[test]
+fn the_console_evaluates_in_a_module_instance() {
+    let scene = scene();
+    let calls = "module \"many\" {\n  source = \"./m\"\n  count = 2\n  x = count.index + 10\n}\n";
+    scene.write("many.tf", calls.as_bytes());
+    scene.succeed(&["init"]);
+    let run =
+        |flags: &[&str], line: &str| scene.run_with(&[&["console"], flags].concat(), &[], line);
+    assert_eq!(run(&["-scope=module.m", "-lock=false", "-lock-timeout=1s"], "var.x").stdout, "1\n");
+    let planned = ["-scope=module.many[1]", "-plan", "-var=missing=m"];
+    assert_eq!(run(&planned, "terraform_data.inner.input").stdout, "11\n");
+    run(&["-scope=module.m"], "var.given").assert_refused("undeclared input variable");
+    for absent in ["-scope=module.many", "-scope=module.many[2]", "-scope=module.other"] {
+        run(&[absent], "1").assert_refused("has no module instance");
+    }
+    run(&["-scope=terraform_data.one"], "1").assert_refused("Invalid module instance address");
+}
+
+#[test]
+fn a_graph_is_written_as_a_mermaid_flowchart() {
+    let scene = scene();
+    let expected = r#"flowchart LR
+  terraform_data.last["terraform_data.last"]
+  terraform_data.none["terraform_data.none"]
+  terraform_data.one["terraform_data.one"]
+  terraform_data.two["terraform_data.two"]
+  subgraph module.m
+    module.m.terraform_data.inner["terraform_data.inner"]
+  end
+  terraform_data.last --> terraform_data.two
+  terraform_data.two --> terraform_data.one
+"#;
+    assert_eq!(scene.succeed(&["graph", "-format=mermaid"]).stdout, expected);
+    assert_eq!(scene.succeed(&["graph", "-format=dot"]).stdout, scene.succeed(&["graph"]).stdout);
+    scene.run(&["graph", "-format=svg"]).assert_refused("Unsupported graph format: svg");
+
+    scene.write("cycle.tf", b"locals {\n  a = local.b\n  b = local.a\n}\n");
+    let steps = scene.succeed(&["graph", "-format=mermaid", "-type=plan", "-draw-cycles"]).stdout;
+    assert!(
+        steps.contains(r#"{"provider[&quot;terraform.io/builtin/terraform&quot;]"}"#),
+        "{steps}"
+    );
+    assert_eq!(steps.matches(":::cycle").count(), 2, "{steps}");
+}

@@ -12,6 +12,7 @@ use engine_model::plan::actions::ActionInvocation;
 use engine_model::plan::changes::Action;
 use engine_model::plan::query::{ListRequested, Listing};
 use jiff::Timestamp;
+use std::sync::atomic::Ordering;
 use values::Value;
 use values::address::ResourceInstance;
 
@@ -251,6 +252,7 @@ impl Hook for Stream {
                 self.invocation("action_complete", invocation, &text, |_| {});
             }
             Some(error) => {
+                self.failed_actions.fetch_add(1, Ordering::Relaxed);
                 let text = format!("Action errored: {address} - {error}");
                 self.invocation("action_errored", invocation, &text, |fields| {
                     fields.string("error", error);

@@ -24,6 +24,7 @@ use language::source::Sources;
 use message::{Level, Message};
 use std::collections::BTreeMap;
 use std::io::Write;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use values::Value;
 
@@ -38,6 +39,7 @@ pub struct Stream {
     out: SharedWriter,
     clock: Clock,
     activity: Mutex<Activity>,
+    failed_actions: AtomicUsize,
 }
 
 /// The operation that a summary describes.
@@ -54,7 +56,12 @@ pub enum Operation {
 impl Stream {
     /// Writes to `out`.
     pub fn new(out: SharedWriter, clock: Clock) -> Stream {
-        Stream { out, clock, activity: Mutex::new(Activity::default()) }
+        Stream {
+            out,
+            clock,
+            activity: Mutex::new(Activity::default()),
+            failed_actions: AtomicUsize::new(0),
+        }
     }
 
     /// Writes the first message, with the versions of the program and of the message format.
@@ -132,9 +139,7 @@ impl Stream {
             }
             let imported = view.import(change).is_some();
             if change.action != Action::NoOp || is_moved(change) || imported {
-                let (action, json) = change_json(view, change);
-                let text = format!("{}: Plan to {action}", change.address);
-                self.write(Message::new(text, "planned_change").with_text("change", json));
+                self.planned_change(view, change);
             }
         }
         for invocation in &view.plan.changes.actions.all {
@@ -170,6 +175,23 @@ impl Stream {
         );
     }
 
+    /// Announces the changes of a saved plan before it is applied. As in Terraform, plain moves and
+    /// imports are left out, because no progress message follows them.
+    #[doc(hidden)]
+    pub fn changes_to_apply(&self, view: &PlanView<'_>) {
+        for change in view.changes() {
+            if change.action != Action::NoOp {
+                self.planned_change(view, change);
+            }
+        }
+    }
+
+    fn planned_change(&self, view: &PlanView<'_>, change: &ResourceInstanceChange) {
+        let (action, json) = change_json(view, change);
+        let text = format!("{}: Plan to {action}", change.address);
+        self.write(Message::new(text, "planned_change").with_text("change", json));
+    }
+
     /// Writes the counts of planned or applied changes.
     pub fn change_summary(&self, summary: Summary, operation: Operation) {
         let (word, text) = match operation {
@@ -188,14 +210,14 @@ impl Stream {
             Operation::Apply => ("apply", completion(summary, false)),
             Operation::Destroy => ("destroy", completion(summary, true)),
         };
+        let failed_actions = self.failed_actions.load(Ordering::Relaxed);
         let changes = object(|fields| {
             fields.raw("add", summary.add);
             fields.raw("change", summary.change);
             fields.raw("import", summary.import);
             fields.raw("remove", summary.destroy);
-            if summary.invoke > 0 {
-                fields.raw("action_invocation", summary.invoke);
-            }
+            fields.raw("action_invocation", summary.invoke);
+            fields.raw("action_fail", failed_actions);
             fields.string("operation", word);
         });
         self.write(Message::new(text, "change_summary").with_text("changes", changes));

@@ -143,7 +143,9 @@ fn messages_of_a_plan_are_those_of_terraform() {
         let sink = Sink::default();
         let stream = Stream::new(sink.shared(), Time::default().clock());
         stream.plan(&view(&plan, &recorded));
-        assert_eq!(messages(&sink.text()), messages(&read(&case, "stream.jsonl")));
+        // The recordings are older than the counts of actions.
+        let written = sink.text().replace(r#""action_invocation":0,"action_fail":0,"#, "");
+        assert_eq!(messages(&written), messages(&read(&case, "stream.jsonl")));
     }
 }
 

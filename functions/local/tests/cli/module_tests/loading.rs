@@ -79,3 +79,31 @@ fn validation_looks_at_modules_and_expected_failures_of_runs() {
     scene.write("a.tftest.hcl", b"run \"a\" { expect_failures = [local.a] }\n");
     scene.run(&["validate"]).assert_refused("Invalid `expect_failures` reference");
 }
+
+#[test]
+fn a_filter_without_a_file_is_a_warning() {
+    let scene = Scene::new(&[("main.tf", ""), ("a.tftest.hcl", "run \"a\" {}\n")]);
+    let output = scene.succeed(&["test", "-filter=a.tftest.hcl", "-filter=b.tftest.hcl"]);
+    let printed = flat(&output.stdout);
+    assert!(printed.contains("1 passed"), "{printed}");
+    assert_eq!(printed.matches("Warning: Unknown test file").count(), 1, "{printed}");
+    assert!(printed.contains("b.tftest.hcl, could not be found"), "{printed}");
+}
+
+#[test]
+fn optional_ephemeral_variables_need_no_value() {
+    let variables = r#"
+variable "unset" {
+  ephemeral = true
+  default   = null
+}
+variable "preset" {
+  ephemeral = true
+  default   = 1
+}
+resource "terraform_data" "a" {}
+"#;
+    let tests = "run \"a\" {}\nrun \"b\" {\n  variables { unset = null }\n}\n";
+    let scene = Scene::new(&[("main.tf", variables), ("a.tftest.hcl", tests)]);
+    assert!(scene.succeed(&["test"]).stdout.contains("2 passed"));
+}

@@ -103,6 +103,8 @@ impl Checklist<'_> {
             "output -json",
             "output -json bucket",
             "state pull",
+            "state show -json terraform_data.a",
+            "workspace list -json",
             "state history -json",
             "contract check -json",
             "modules -json",

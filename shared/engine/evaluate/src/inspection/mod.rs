@@ -71,23 +71,43 @@ impl Inspection {
 
     /// Evaluates console input. There is no result if the diagnostics have an error.
     pub fn console(&self, text: &str) -> (Option<ConsoleResult>, Diagnostics) {
-        let sources = &self.context.configuration.sources;
+        ModuleConsole { inspection: self, module: ModuleInstance::root() }.evaluate(text)
+    }
+
+    /// Stops the providers.
+    pub async fn close(self) {
+        self.context.pool.close().await;
+    }
+}
+
+/// Evaluates console input with the names of one module instance.
+pub struct ModuleConsole<'a> {
+    inspection: &'a Inspection,
+    module: ModuleInstance,
+}
+
+impl<'a> ModuleConsole<'a> {
+    /// Returns `None` unless the configuration is known to have this module instance.
+    pub fn new(inspection: &'a Inspection, module: &ModuleInstance) -> Option<ModuleConsole<'a>> {
+        let instances = inspection.context.working.module_instances(&module.path());
+        let exists = module.is_root() || instances.contains(module);
+        exists.then(|| ModuleConsole { inspection, module: module.clone() })
+    }
+
+    /// Evaluates one input. There is no result if the diagnostics have an error.
+    pub fn evaluate(&self, text: &str) -> (Option<ConsoleResult>, Diagnostics) {
+        let context = &self.inspection.context;
+        let sources = &context.configuration.sources;
         let file = sources.add(INPUT, text.as_bytes());
         let (expression, mut diagnostics) = parse_expression(sources, file, text.as_bytes(), 0);
         if diagnostics.has_errors() {
             return (None, diagnostics);
         }
         let data = RepetitionData::default();
-        let root = ModuleInstance::root();
-        let result =
-            self.context.evaluate(&root, &data, None, |evaluation| evaluation.console(&expression));
-        diagnostics.extend(self.context.take_diagnostics());
+        let result = context
+            .evaluate(&self.module, &data, None, |evaluation| evaluation.console(&expression));
+        diagnostics.extend(context.take_diagnostics());
         (result.flatten(), diagnostics)
-    }
-
-    /// Stops the providers.
-    pub async fn close(self) {
-        self.context.pool.close().await;
     }
 }
 
