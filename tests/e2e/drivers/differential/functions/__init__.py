@@ -1,4 +1,4 @@
-"""Compares the functions that parse or format with Terraform's.
+"""Compares the functions that parse or format with Terraform's or OpenTofu's.
 
 Arguments: none for the gate's seeds, FIRST..LAST for a range of seeds, or a folder of files.
 PLUMB and TERRAFORM name the programs. Values, their types and failures are compared; the wording
@@ -12,6 +12,7 @@ from collections import Counter
 from collections.abc import Iterable
 from pathlib import Path
 
+from .. import settings
 from . import folders, generated
 from .case import Case
 from .comparison import Comparison
@@ -26,7 +27,9 @@ def main(argv: list[str]) -> int:
     if batches is None or not {"PLUMB", "TERRAFORM"} <= os.environ.keys():
         print(__doc__, file=sys.stderr)
         return 2
-    comparison = Comparison(Console(os.environ["TERRAFORM"]), Console(os.environ["PLUMB"]))
+    reference = settings.reference()
+    plumb = Console(settings.program("PLUMB"), reference.environment)
+    comparison = Comparison(Console(reference.program, {}), plumb)
     kinds: Counter[str] = Counter()
     differences = []
     for batch in batches:

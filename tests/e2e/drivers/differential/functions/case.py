@@ -5,6 +5,8 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from random import Random
 
+from .features import Feature
+
 ESCAPES = {"\n": "\\n", "\r": "\\r", "\t": "\\t", '"': '\\"', "\\": "\\\\"}
 
 
@@ -24,6 +26,8 @@ class Case:
     origin: str = field(default="", compare=False)
     exceeds_limit: bool = False
     """Whether the case exceeds a documented limit, so that Plumbline may stop at it."""
+    needs: Feature | None = None
+    """What a reference must have for the case to be compared with it."""
 
     def expression(self, literal: Callable[[str], str] = quoted) -> str:
         return re.sub(r"«(\d)»", lambda found: literal(self.texts[int(found[1])]), self.form)

@@ -2,7 +2,6 @@
 
 import os
 import re
-import shutil
 import subprocess
 import tempfile
 from dataclasses import dataclass
@@ -12,6 +11,7 @@ from .case import Case, quoted
 
 SEPARATOR = "next case of the search"
 LONGEST_LITERAL = 2000
+EXPECTED_WARNINGS = {"Warning: Caught error depends on the dialect"}
 
 
 @dataclass(frozen=True)
@@ -26,8 +26,9 @@ Outcome = str | Stopped
 
 
 class Console:
-    def __init__(self, program: str) -> None:
-        self.program = os.path.abspath(shutil.which(program) or program)
+    def __init__(self, program: Path, environment: dict[str, str]) -> None:
+        self.program = program
+        self.environment = {"PATH": os.environ["PATH"], "CHECKPOINT_DISABLE": "1", **environment}
         probe = self._run([Case("probe", "1")])
         if isinstance(probe, Stopped):
             raise ChildProcessError(f"{program} console does not work: {probe.message}")
@@ -49,16 +50,23 @@ class Console:
                 [self.program, "console", "-no-color"],
                 input=b"local.cases\n",
                 cwd=folder,
-                env={"HOME": folder, "PATH": os.environ["PATH"], "CHECKPOINT_DISABLE": "1"},
+                env={"HOME": folder, **self.environment},
                 capture_output=True,
                 timeout=1800,
                 check=False,
             )
         output = process.stdout.decode(errors="backslashreplace")
         results = re.split(f'\n  "{SEPARATOR}",\n', output)[1:-1]
-        if len(results) != len(cases) or process.stderr.strip():
-            return Stopped(process.returncode, process.stderr.decode(errors="replace").strip())
+        messages = process.stderr.decode(errors="replace").strip()
+        if len(results) != len(cases) or not _is_expected(messages):
+            return Stopped(process.returncode, messages)
         return list(results)
+
+
+def _is_expected(messages: str) -> bool:
+    """Whether standard error has nothing but Plumbline's warnings about caught errors."""
+    headings = re.findall(r"^(?:Error|Warning): .*", messages, re.MULTILINE)
+    return set(headings) <= EXPECTED_WARNINGS if headings else not messages
 
 
 def _write_configuration(folder: Path, cases: list[Case]) -> None:

@@ -5,6 +5,7 @@ from random import Random
 
 from .case import Case, some, with_typos, words
 from .data import NUMBERS, PIECES, WORDS, text, value
+from .features import WIDE_SUBNETS
 
 VARIABLES = '{s = "a b", n = 1.5, t = true, l = ["x", "y"], m = {k = 1}, z = null}'
 DATE_VERBS = "YYYY YY M MM MMM MMMM D DD EEE EEEE h hh H HH AA aa m mm s ss Z ZZZ ZZZZ ZZZZZ 'T' ''"
@@ -79,7 +80,8 @@ def network(random: Random) -> Case:
         f"cidrsubnet(«0», {bits[0]}, {index})",
         f"cidrsubnets(«0», {', '.join(bits)})",
     ])
-    return Case("cidr", form, (prefix,))
+    is_wide = form.startswith("cidrsubnets") and max(map(int, bits)) > 32
+    return Case("cidr", form, (prefix,), needs=WIDE_SUBNETS if is_wide else None)
 
 
 def formatted(random: Random) -> Case:
@@ -98,6 +100,18 @@ def number(random: Random) -> Case:
     digits = with_typos(random, random.choice([*NUMBERS, "Inf", "ff", "Zz"]), "+-._ xp")
     base = random.choice([2, 10, 16, 36, 62])
     return Case("number", random.choice(["tonumber(«0»)", f"parseint(«0», {base})"]), (digits,))
+
+
+def power(random: Random) -> Case:
+    """The last digit of a fractional power may differ, so only its failure is compared."""
+    whole = words("0 -0 1 -1 2 -2 3 10 -8 64 1023 1024 -1075 1e400 -1e400 1/0")
+    base = random.choice([*whole, "0.5", "-2.5", "1e-400", "null", '"2"'])
+    form = random.choice([
+        f"pow({base}, {random.choice(whole)})",
+        f"can(pow({base}, {random.choice(['0.5', '-0.5', '1/3'])}))",
+        f"log({base}, {random.choice([*whole, '0.5'])})",
+    ])
+    return Case("pow and log", form)
 
 
 def string(random: Random) -> Case:

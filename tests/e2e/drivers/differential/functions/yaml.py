@@ -4,6 +4,7 @@ from random import Random
 
 from .case import Case, some, with_typos, words
 from .data import NUMBERS, UNUSUAL, WORDS
+from .features import MERGE_LISTS
 
 PLAIN = [
     *NUMBERS,
@@ -23,6 +24,8 @@ STARTS = [
 ]
 ENDS = ["\n\n", "\n  ", "\n...\n", "\n...\n...", "\n---\n", "\n# comment", "\n\t\n", " ", "\t"]
 SYNTAX = [*" \n\t" * 3, *":-?,[]{}#&*!|>'\"%@\\", ": ", "- ", "? ", "\n  ", "---", "a", "b"]
+MERGE_KEYS = [*["<<"] * 8, '"<<"', "!!merge <<", "!!merge x", "!!str <<", "&k <<", "x", "y", "z"]
+MERGED = [*["*a", "*b"] * 8, "*both", "{x: 3}", "{}", "{<<: [*b, *a]}", "~", "<<", "!!merge <<"]
 
 
 def decode(random: Random) -> Case:
@@ -35,7 +38,23 @@ def decode(random: Random) -> Case:
     text = with_typos(random, text, SYNTAX * 2 + UNUSUAL)
     if random.random() < 0.1:
         text = text.replace("\n", "\r\n")
-    return Case("yamldecode", "yamldecode(«0»)", (text,))
+    needs = MERGE_LISTS if "<<" in text else None
+    return Case("yamldecode", "yamldecode(«0»)", (text,), needs=needs)
+
+
+def merge_keys(random: Random) -> Case:
+    """A mapping whose merge keys have mappings, lists of them, and other values."""
+    text = "a: &a {x: 1, y: a}\nb: &b {y: b, z: [2]}\nboth: &both [*a, *b]\nmerged:"
+    for _ in range(random.randint(1, 3)):
+        items = random.choices(MERGED, k=random.randint(0, 3))
+        value = random.choice([
+            " " + random.choice(MERGED),
+            f" [{', '.join(items)}]",
+            "".join(f"\n  - {item}" for item in items),
+        ])
+        text += f"\n  {random.choice(MERGE_KEYS)}:{value}"
+    text = with_typos(random, text, SYNTAX)
+    return Case("merge keys", "yamldecode(«0»)", (text,), needs=MERGE_LISTS)
 
 
 def _rarely(random: Random, choices: list[str], chance: float) -> str:
