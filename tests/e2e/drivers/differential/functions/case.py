@@ -28,6 +28,8 @@ class Case:
     """Whether the case exceeds a documented limit, so that Plumbline may stop at it."""
     needs: Feature | None = None
     """What a reference must have for the case to be compared with it."""
+    hidden_as: str | None = None
+    """What the reference may print instead of Plumbline's result, as documented."""
 
     def expression(self, literal: Callable[[str], str] = quoted) -> str:
         return re.sub(r"«(\d)»", lambda found: literal(self.texts[int(found[1])]), self.form)

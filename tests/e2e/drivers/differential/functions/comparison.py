@@ -18,9 +18,9 @@ class Difference:
     plumb: Outcome
 
     def is_listed(self) -> bool:
-        """Whether Plumbline reported one of the limits in compatibility.md."""
+        """Whether the difference is a documented one, such as a limit in compatibility.md."""
         if not isinstance(self.plumb, Stopped):
-            return False
+            return self.case.hidden_as is not None and self.terraform == f"  {self.case.hidden_as},"
         message = " ".join(self.plumb.message.split())
         return (
             "(U+FEFF)" in message

@@ -20,6 +20,5 @@ class Feature:
 
 NULL_ARGUMENTS = Feature(terraform=(1, 16), opentofu=(1, 13))
 MERGE_LISTS = Feature(terraform=EVERY_RELEASE, opentofu=(1, 12))
-NULL_COMPARISONS = Feature(terraform=EVERY_RELEASE, opentofu=(1, 12))
 WIDE_SUBNETS = Feature(terraform=EVERY_RELEASE, opentofu=(1, 13))
 ASSUMPTIONS = Feature(terraform=EVERY_RELEASE, opentofu=(1, 13))

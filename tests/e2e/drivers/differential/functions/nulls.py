@@ -2,8 +2,9 @@
 
 from random import Random
 
+from .. import settings
 from .case import Case
-from .features import NULL_ARGUMENTS, NULL_COMPARISONS
+from .features import NULL_ARGUMENTS
 
 NULL_OBJECTS = ["(true ? null : {a = 1})", '(true ? null : {a = "x", b = []})']
 NULLS = ["null", "tostring(null)", "tonumber(null)", "tolist(null)", *NULL_OBJECTS]
@@ -21,7 +22,9 @@ def contains(random: Random) -> Case:
         collection = random.choice([*NULLS, *MAPPINGS, '"a"'])
     wanted = random.choice([*SCALARS, *NULLS, "sensitive(tostring(null))"])
     needs = NULL_ARGUMENTS if "null" in wanted else None
-    return Case("contains", f"contains({collection}, {wanted})", needs=needs)
+    # For a null without a type, the references return an unknown value that no apply resolves.
+    hidden_as = "(known after apply)" if wanted == "null" else None
+    return Case("contains", f"contains({collection}, {wanted})", needs=needs, hidden_as=hidden_as)
 
 
 def merge(random: Random) -> Case:
@@ -34,7 +37,16 @@ def comparison(random: Random) -> Case:
     """The console shows whether the result is sensitive."""
     operands = [_nested(random, 2), random.choice([*NULLS, "sensitive(null)", _nested(random, 1)])]
     random.shuffle(operands)
-    return Case("== null", random.choice([" == ", " != "]).join(operands), needs=NULL_COMPARISONS)
+    form = random.choice([" == ", " != "]).join(operands)
+    if random.random() < 0.3:
+        return Case("== null", f"nonsensitive({form})")
+    # OpenTofu's changelog says that nested marks do not count here, but its 1.12.6 keeps them.
+    ignores_marks = (
+        settings.reference().is_opentofu
+        and any(operand in NULLS for operand in operands)
+        and not any(operand.startswith("sensitive") for operand in operands)
+    )
+    return Case("== null", form, hidden_as="(sensitive value)" if ignores_marks else None)
 
 
 def _nested(random: Random, depth: int) -> str:
