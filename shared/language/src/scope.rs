@@ -78,6 +78,12 @@ pub trait Scope {
         let _ = secret;
     }
 
+    /// Receives a warning about a function call, each time that the call is evaluated.
+    #[doc(hidden)]
+    fn warn(&self, warning: Diagnostic) {
+        let _ = warning;
+    }
+
     /// Receives the objects and attributes that an evaluation used, once it is complete.
     fn observe(&self, reads: &ReadLog) {
         let _ = reads;

@@ -68,7 +68,6 @@ fn the_syntax_of_terraform_1_16_is_refused_by_name() {
         (resource("store { input = 1 }"), "\"store\" block of terraform_data"),
         (resource("input = caller.id"), "\"caller\" in an action"),
         (resource("input = caller"), "\"caller\" in an action"),
-        (resource("input = contains([1], null)"), "searching for null"),
         (trigger("events = [after_create]\non_failure = taint"), "in an action_trigger block"),
         (trigger("events = [after_create, before_destroy]"), "before_destroy"),
     ] {

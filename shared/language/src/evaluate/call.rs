@@ -1,17 +1,18 @@
 //! Function calls.
 
+mod conversion;
+mod files;
 mod provider;
 mod site;
 
 use values::json::type_to_json;
 use values::{Marks, Type, Value};
 
+use super::fallbacks::{Support, other_dialect};
 use super::withheld::{conversion_error, passes_elements_on};
 use super::{Evaluator, Locals, Tracked};
 use crate::Dialect;
 use crate::diagnostics::{Diagnostic, FunctionCallNote, FunctionParameter, FunctionSignature};
-use crate::dialect::HOW_TO_SELECT_OPENTOFU;
-use crate::files::watched::{RefusedAccess, WatchedFiles};
 use crate::functions::failure::{Failure, FailureKind};
 use crate::functions::{self, Function, FunctionContext, Parameter, ParameterType};
 use crate::reads::{OpenRead, ReadStep};
@@ -19,7 +20,6 @@ use crate::scope::{ProviderFunctionName, Scope};
 use crate::source::Span;
 use crate::syntax::ast::{Expression, FunctionCall};
 use crate::syntax::suggest;
-use crate::typeexpr::classified_constraint;
 use provider::provider_function;
 use site::{CallSite, convert_argument};
 
@@ -108,8 +108,7 @@ impl Evaluator<'_> {
         let function = match functions::lookup_in(self.dialect(), &call.name) {
             Some(function) if function.name != "type" || self.console => function,
             _ => {
-                let error = unknown_function(call, self.console).within(expression.span);
-                self.fail(error, expression, locals);
+                self.fail_unknown_function(call, expression, locals);
                 return Value::dynamic();
             }
         };
@@ -135,7 +134,7 @@ impl Evaluator<'_> {
                 if self.has_failed_since(start) {
                     return Value::dynamic();
                 }
-                self.template_string(arguments.first(), &vars.value, locals)
+                self.template_string(call.name_span, arguments.first(), &vars.value, locals)
             }
             _ => {
                 let start = self.diagnostics.len();
@@ -159,7 +158,9 @@ impl Evaluator<'_> {
                     ("templatefile", [path, vars]) => {
                         self.template_file(call.name_span, path, vars)
                     }
-                    ("templatestring", [text, vars]) => self.template_text(text, vars),
+                    ("templatestring", [text, vars]) => {
+                        self.template_text(call.name_span, text, vars)
+                    }
                     ("type", [value]) => Ok(self.type_of(value)),
                     _ => match self.scope {
                         Some(scope) => {
@@ -284,47 +285,6 @@ impl Evaluator<'_> {
         }
     }
 
-    /// Calls `convert`, whose second argument is a type constraint. Returns `None` if an argument
-    /// has errors.
-    fn convert_to(
-        &mut self,
-        arguments: &[Argument<'_>],
-        locals: Locals<'_>,
-    ) -> Option<Result<Value, Failure>> {
-        let [value, ty] = arguments else { return None };
-        let start = self.diagnostics.len();
-        let expression = value.expression();
-        let value = self.argument_value(value, locals);
-        if self.refuse_withheld_part(&value, expression, locals) {
-            return None;
-        }
-        let (constraint, errors, kind) = classified_constraint(ty.expression());
-        if kind == FailureKind::Limit {
-            self.refused.extend(errors);
-            return None;
-        }
-        self.diagnostics.extend(errors);
-        if self.has_failed_since(start) {
-            return None;
-        }
-        let marks = value.deep_marks();
-        if !value.is_known() {
-            return Some(Ok(Value::unknown(constraint.ty.without_optional()).with_marks(marks)));
-        }
-        // Unlike a variable, `convert` fills in defaults after converting.
-        Some(match convert_argument(0, &value.unmark_deep(), &constraint.ty) {
-            Ok(value) => Ok(match &constraint.defaults {
-                Some(defaults) => defaults.apply(&value).with_marks(marks),
-                None => value.with_marks(marks),
-            }),
-            Err(failure) if marks.is_empty() => Err(failure),
-            Err(failure) => {
-                let message = "the value cannot be converted to this type".to_owned();
-                Err(Failure { message, ..failure })
-            }
-        })
-    }
-
     fn try_each(
         &mut self,
         arguments: &[Argument<'_>],
@@ -336,9 +296,7 @@ impl Evaluator<'_> {
         let start = self.diagnostics.len();
         for (at, argument) in arguments.iter().enumerate() {
             let before = self.diagnostics.len();
-            self.attempts += 1;
-            let value = self.argument_value(argument, locals);
-            self.attempts -= 1;
+            let value = self.attempt(|evaluator| evaluator.argument_value(argument, locals));
             if !self.has_failed_since(before) {
                 self.diagnostics.truncate(start);
                 if value.is_wholly_known() {
@@ -367,9 +325,7 @@ impl Evaluator<'_> {
     fn can(&mut self, arguments: &[Argument<'_>], locals: Locals<'_>) -> Value {
         let Some(argument) = arguments.first() else { return Value::dynamic() };
         let start = self.diagnostics.len();
-        self.attempts += 1;
-        let value = self.argument_value(argument, locals);
-        self.attempts -= 1;
+        let value = self.attempt(|evaluator| evaluator.argument_value(argument, locals));
         if self.has_failed_since(start) {
             self.diagnostics.truncate(start);
             return Value::bool(false);
@@ -388,29 +344,38 @@ impl Evaluator<'_> {
         marks: Marks,
     ) -> Result<Value, Failure> {
         let context = scope.context_of_call(function.name);
-        if !function.name.starts_with("file") {
-            return function.invoke(&context, arguments);
+        if function.name.starts_with("file") {
+            let files = scope.files_of_call(site);
+            let context =
+                FunctionContext { files: files.as_deref().unwrap_or(context.files), ..context };
+            return self.file_call(&context, site, function, arguments, marks);
         }
-        let files = scope.files_of_call(site);
-        let watched = WatchedFiles::new(files.as_deref().unwrap_or(context.files));
-        let result = function.invoke(&FunctionContext { files: &watched, ..context }, arguments);
-        let left_out = match watched.into_refusal() {
-            None => return result,
-            Some(RefusedAccess::LeftOut(left_out)) => left_out,
-            Some(RefusedAccess::Other(reason)) => {
-                let failure = result.err().unwrap_or_else(|| Failure::other(reason));
-                return Err(Failure { kind: FailureKind::Limit, ..failure });
-            }
-        };
-        // Inside a template, variables have lost their marks, so assume that the path is sensitive.
-        let is_sensitive = marks.is_secret() || self.template_depth > 0;
-        // The file exists in the commit but is missing from this partial checkout. Report an error
-        // that `try` cannot catch, or it would treat the file as nonexistent.
-        let error = left_out.diagnostic(is_sensitive).at(site);
-        if !self.refused.contains(&error) {
-            self.refused.push(error);
+        let result = function.invoke(&context, arguments);
+        result.map_err(|failure| {
+            let other = functions::lookup_in(other_dialect(scope.dialect()), function.name);
+            let is_accepted = other.is_some_and(|other| {
+                !std::ptr::eq(other, function) && other.invoke(&context, arguments).is_ok()
+            });
+            if is_accepted { failure.accepted_by_other_dialect() } else { failure }
+        })
+    }
+
+    fn fail_unknown_function(
+        &mut self,
+        call: &FunctionCall,
+        expression: &Expression,
+        locals: Locals<'_>,
+    ) {
+        let other = functions::lookup_in(other_dialect(self.dialect()), &call.name);
+        if other.is_some_and(|function| function.name != "type") {
+            let error = no_such_function(call, "").within(expression.span);
+            self.note_unsupported(call, Support::OtherDialect);
+            self.fail_as(FailureKind::OtherDialect, error, expression, locals);
+        } else {
+            let error = unknown_function(call, self.console).within(expression.span);
+            self.note_unsupported(call, Support::Neither);
+            self.fail(error, expression, locals);
         }
-        Err(Failure::other(left_out.to_string()))
     }
 }
 
@@ -437,19 +402,20 @@ pub(super) fn type_json(ty: &Type) -> serde_json::Value {
     serde_json::from_str(&type_to_json(ty)).unwrap_or_default()
 }
 
+fn no_such_function(call: &FunctionCall, hint: &str) -> Diagnostic {
+    let detail = format!("There is no function named {:?}.{hint}", &*call.name);
+    Diagnostic::error("Call to unknown function", detail).at(call.name_span)
+}
+
 fn unknown_function(call: &FunctionCall, console: bool) -> Diagnostic {
     let name = &*call.name;
     let Some((namespace, _)) = name.split_once("::") else {
         let function_names = functions::all()
             .map(|function| function.name)
             .filter(|name| console || *name != "type");
-        let hint = match functions::lookup_in(Dialect::OpenTofu, name) {
-            Some(_) if name != "type" => format!(" {HOW_TO_SELECT_OPENTOFU}"),
-            _ => suggest(name, function_names)
-                .map_or_else(String::new, |near| format!(" Did you mean {near:?}?")),
-        };
-        let detail = format!("There is no function named {name:?}.{hint}");
-        return Diagnostic::error("Call to unknown function", detail).at(call.name_span);
+        let hint = suggest(name, function_names)
+            .map_or_else(String::new, |near| format!(" Did you mean {near:?}?"));
+        return no_such_function(call, &hint);
     };
     let detail = match namespace {
         "provider" => {

@@ -6,6 +6,7 @@
 mod allowance;
 mod call;
 mod conditional;
+mod fallbacks;
 mod for_expression;
 mod index;
 mod locals;
@@ -35,6 +36,7 @@ use crate::functions::failure::FailureKind;
 use crate::reads::{OpenRead, PartReads, ReadLog};
 use crate::reference::{Visit, visit_traversals};
 use crate::scope::Scope;
+use crate::source::Span;
 use crate::syntax::JsonString;
 use crate::syntax::ast::{Expression, ExpressionKind, Literal, with_stack};
 
@@ -156,7 +158,11 @@ pub(crate) struct Evaluator<'a> {
     /// The number of enclosing `try`, `can` and template function calls. Errors inside them are not
     /// given a description of the values, because it would never be shown.
     attempts: u32,
+    /// The calls inside the enclosing `try` or `can` that another tool might not have failed.
+    unsupported_calls: Vec<fallbacks::UnsupportedCall>,
     template_depth: u32,
+    /// The call of the outermost template function, while a template is rendered.
+    template_site: Option<Span>,
     allowance: allowance::Allowance,
     console: bool,
     bound_names: sensitivity::BoundNames,
@@ -186,7 +192,9 @@ impl<'a> Evaluator<'a> {
             diagnostics: Vec::new(),
             refused: refusals::Refusals::default(),
             attempts: 0,
+            unsupported_calls: Vec::new(),
             template_depth: 0,
+            template_site: None,
             allowance: allowance::Allowance::default(),
             console: false,
             bound_names: sensitivity::BoundNames::default(),

@@ -4,6 +4,7 @@ use values::convert::convert;
 use values::{Number, OperationError, Type, Value};
 
 use super::{Evaluator, Locals};
+use crate::Dialect;
 use crate::diagnostics::Diagnostic;
 use crate::functions::failure::Failure;
 use crate::functions::limits::conversion_failure;
@@ -46,9 +47,14 @@ impl Evaluator<'_> {
             Ok(value) if leaves_range(node.operator, [&left, &right], &value) => {
                 self.refuse_number(expression, locals)
             }
-            // A comparison with null does not use a collection's elements.
+            // A comparison with null does not use a collection's elements. In Terraform it has
+            // their marks nonetheless.
             Ok(value) if left.is_null() || right.is_null() => {
-                value.unmark().with_marks(value.marks().without(values::Marks::WITHHELD))
+                let marks = match self.dialect() {
+                    Dialect::Terraform => value.marks(),
+                    Dialect::OpenTofu => left.marks() | right.marks(),
+                };
+                value.unmark().with_marks(marks.without(values::Marks::WITHHELD))
             }
             Ok(value) => value,
             Err(reason) => self.failed_operation(&reason, result, expression, locals),

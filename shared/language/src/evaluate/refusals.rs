@@ -1,6 +1,7 @@
 //! The errors that `try` and `can` do not catch. They are kept apart from ordinary errors, so code
 //! that discards those cannot turn one of these into a value.
 
+use super::fallbacks::how_to_leave;
 use super::{Evaluator, Locals};
 use crate::diagnostics::{Diagnostic, Diagnostics};
 use crate::functions::failure::FailureKind;
@@ -65,6 +66,10 @@ impl Evaluator<'_> {
         let mut error = self.with_details(error, about, locals);
         match kind {
             FailureKind::Invalid => self.diagnostics.push(error),
+            FailureKind::OtherDialect => {
+                error.detail = format!("{} {}", error.detail, how_to_leave(self.dialect()));
+                self.diagnostics.push(error);
+            }
             FailureKind::Limit => {
                 if self.attempts > 0 && self.template_depth == 0 {
                     error.detail.push_str(

@@ -33,7 +33,8 @@ impl Evaluator<'_> {
         if self.template_depth > 0 && self.dialect() == Dialect::Terraform {
             return Err(Failure::other(
                 "cannot recursively call templatefile from inside another template function",
-            ));
+            )
+            .accepted_by_other_dialect());
         }
         for (index, value) in [path, vars].into_iter().enumerate() {
             if value.is_null() {
@@ -48,7 +49,7 @@ impl Evaluator<'_> {
         let text = self.read_text(scope, site, name, marks)?;
         let template = parse(scope, name, text.as_bytes())?;
         // Marks of the variables reach the result even where the template does not use them.
-        let rendered = self.render(&template, &vars.unmark_deep())?;
+        let rendered = self.render(site, &template, &vars.unmark_deep())?;
         Ok(rendered.with_marks(marks | vars.deep_marks()))
     }
 
@@ -70,6 +71,7 @@ impl Evaluator<'_> {
 
     pub(super) fn template_string(
         &mut self,
+        site: Span,
         template: Option<&Argument<'_>>,
         vars: &Value,
         locals: Locals<'_>,
@@ -80,7 +82,8 @@ impl Evaluator<'_> {
         if self.template_depth > 0 {
             return Err(Failure::other(
                 "cannot recursively call templatestring from inside another template function",
-            ));
+            )
+            .accepted_by_other_dialect());
         }
         if vars.is_null() {
             return Err(Failure::argument(1, "argument must not be null"));
@@ -89,7 +92,7 @@ impl Evaluator<'_> {
             return Ok(Value::unknown(Type::String).with_marks(vars.deep_marks()));
         }
         if let Argument::Expression(expression) = template {
-            check_template_argument(expression)?;
+            check_template_argument(expression).map_err(Failure::accepted_by_other_dialect)?;
         }
         let start = self.diagnostics.len();
         let value = self.argument_value(template, locals);
@@ -108,15 +111,22 @@ impl Evaluator<'_> {
             parse(scope, "<templatestring argument>", text.as_bytes()).map_err(|failure| {
                 failure.reworded(|message| format!("invalid template: {message}")).at(0)
             })?;
-        let rendered = self.render(&parsed, &vars.unmark_deep())?;
+        let rendered = self.render(site, &parsed, &vars.unmark_deep())?;
         let result = convert(&rendered, &Type::String).map_err(|error| {
-            Failure::from(error).reworded(|message| format!("invalid template result: {message}"))
+            Failure::from(error)
+                .reworded(|message| format!("invalid template result: {message}"))
+                .accepted_by_other_dialect()
         })?;
         Ok(result.with_marks(value.marks() | vars.deep_marks()))
     }
 
     /// OpenTofu's `templatestring`, which takes any string and returns any type.
-    pub(super) fn template_text(&mut self, template: &Value, vars: &Value) -> Result<Value> {
+    pub(super) fn template_text(
+        &mut self,
+        site: Span,
+        template: &Value,
+        vars: &Value,
+    ) -> Result<Value> {
         let Some(scope) = self.scope else { return Ok(Value::dynamic()) };
         if let Some(index) = [template, vars].iter().position(|value| value.is_null()) {
             return Err(Failure::argument(index, "argument must not be null"));
@@ -127,7 +137,7 @@ impl Evaluator<'_> {
             _ => return Ok(Value::dynamic().with_marks(marks)),
         };
         let rendered = parse(scope, "<templatestring argument>", text.as_bytes())
-            .and_then(|parsed| self.render(&parsed, &vars.unmark_deep()));
+            .and_then(|parsed| self.render(site, &parsed, &vars.unmark_deep()));
         match rendered {
             Ok(value) => Ok(value.with_marks(marks)),
             Err(failure) if !template.marks().is_empty() => {
@@ -139,7 +149,7 @@ impl Evaluator<'_> {
         }
     }
 
-    fn render(&mut self, template: &Expression, vars: &Value) -> Result<Value> {
+    fn render(&mut self, site: Span, template: &Expression, vars: &Value) -> Result<Value> {
         if self.template_depth as usize > MAX_TEMPLATE_NESTING {
             return Err(Failure::other(format!(
                 "templates are nested more than {MAX_TEMPLATE_NESTING} levels deep"
@@ -176,12 +186,18 @@ impl Evaluator<'_> {
         let start = self.diagnostics.len();
         let refused_start = self.refused.len();
         let frame = Frame::new(Binding::Closed(variables), Locals::Outermost);
+        let outer_site = self.template_site;
+        self.template_site = outer_site.or(Some(site));
         self.template_depth += 1;
         self.attempts += 1;
         let value = self.evaluate(template, Locals::Within(&frame));
         self.attempts -= 1;
         self.template_depth -= 1;
-        if value.is_null() && !self.has_failed_since(start) {
+        self.template_site = outer_site;
+        let refuses_null = self.dialect() == Dialect::Terraform
+            && value.is_null()
+            && !self.has_failed_since(start);
+        if refuses_null {
             let detail = "The result of the template is null, which is not a valid result for a templatestring call.";
             self.diagnostics
                 .push(Diagnostic::error("Template result is null", detail).at(template.span));
@@ -196,7 +212,11 @@ impl Evaluator<'_> {
         if !limits.is_empty() {
             return Err(Failure::limit(message(&limits)));
         }
-        if errors.is_empty() { Ok(value) } else { Err(Failure::other(message(&errors))) }
+        if errors.is_empty() {
+            return Ok(value);
+        }
+        let failure = Failure::other(message(&errors));
+        Err(if refuses_null { failure.accepted_by_other_dialect() } else { failure })
     }
 }
 

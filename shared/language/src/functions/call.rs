@@ -165,6 +165,11 @@ impl Function {
         self.variadic = Some(parameter);
         self
     }
+    /// The same signature with another dialect's implementation.
+    pub(super) const fn implemented_by(mut self, implementation: Implementation) -> Function {
+        self.body = Body::Native(implementation);
+        self
+    }
     /// Computes the result's type from the arguments, which may be unknown.
     pub(super) const fn typed_by(mut self, result_type: ResultType) -> Function {
         self.result_type = Some(result_type);
@@ -256,13 +261,7 @@ impl Function {
             // After an argument of unknown type, later arguments are not checked for null.
             if !dynamic {
                 if argument.is_null() && !parameter.allow_null {
-                    let message = match (self.name, index) {
-                        ("contains", 1) => {
-                            "argument must not be null; searching for null requires Terraform 1.16"
-                        }
-                        _ => "argument must not be null",
-                    };
-                    return Err(Failure::argument(index, message));
+                    return Err(Failure::argument(index, "argument must not be null"));
                 }
                 dynamic = !parameter.allow_dynamic && argument.ty() == Type::Dynamic;
             }

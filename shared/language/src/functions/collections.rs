@@ -51,7 +51,7 @@ pub(super) static FUNCTIONS: &[Function] = &[
     Function::new(
         "contains",
         "Whether a list, tuple or set contains a value.",
-        &[Parameter::any("list"), Parameter::any("value")],
+        &[Parameter::any("list"), Parameter::any("value").null().dynamic()],
         ParameterType::Any,
         contains,
     )

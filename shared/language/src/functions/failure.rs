@@ -25,6 +25,8 @@ pub enum CallError {
 pub(crate) enum FailureKind {
     /// Terraform fails too, so a configuration may rely on catching the error.
     Invalid,
+    /// The dialect's tool fails too, but the other tool does not. Catching it gives a warning.
+    OtherDialect,
     /// Terraform may return a value, so catching the error could plan something else than it does.
     Limit,
 }
@@ -56,6 +58,14 @@ impl Failure {
 
     pub(crate) fn limit(message: impl Into<String>) -> Failure {
         Failure { kind: FailureKind::Limit, ..Failure::other(message) }
+    }
+
+    /// Notes that the other dialect accepts the call. A limit stays a limit.
+    pub(crate) fn accepted_by_other_dialect(self) -> Failure {
+        match self.kind {
+            FailureKind::Invalid => Failure { kind: FailureKind::OtherDialect, ..self },
+            FailureKind::OtherDialect | FailureKind::Limit => self,
+        }
     }
 
     /// Attributes an error about the whole call to the argument at `index`.

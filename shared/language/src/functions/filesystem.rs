@@ -4,7 +4,7 @@ use super::arguments::{hidden, quoted_unless_marked, text};
 use super::call::{Function, Parameter, ParameterType};
 use super::failure::Failure;
 use super::{FunctionContext, glob, hashing};
-use crate::files::{FileKind, OutsideRoots};
+use crate::files::{FileKind, FileQuery, FileSystem, OutsideRoots};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use std::io;
@@ -231,7 +231,7 @@ fn fileexists(context: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Va
 fn fileset(context: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, Failure> {
     let marks = a.iter().fold(Marks::NONE, |marks, value| marks | value.marks());
     let base = clean(&context.base_directory.join(text(a, 0)));
-    let paths = glob::files(context.files, &base, text(a, 1)).map_err(|error| {
+    let names = matching_names(context.files, &base, text(a, 1)).map_err(|error| {
         let full_pattern = base.join(text(a, 1));
         let shown =
             hidden(marks).map_or_else(|| quoted(&full_pattern.to_string_lossy()), str::to_owned);
@@ -241,6 +241,60 @@ fn fileset(context: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value
             _ => Failure::limit(message),
         }
     })?;
-    let names = paths.iter().map(|path| path_value(path)).collect();
-    Ok(Value::set(Type::String, names).with_marks(marks))
+    Ok(names.with_marks(marks))
+}
+
+fn matching_names(
+    files: &dyn FileSystem,
+    base: &Path,
+    pattern: &str,
+) -> Result<Value, glob::GlobError> {
+    let paths = glob::files(files, base, pattern)?;
+    Ok(Value::set(Type::String, paths.iter().map(|path| path_value(path)).collect()))
+}
+
+impl FileQuery {
+    /// Returns `None` for another function, or if an argument is unknown.
+    pub(crate) fn from_call(
+        function: &str,
+        context: &FunctionContext<'_>,
+        arguments: &[Value],
+    ) -> Option<FileQuery> {
+        let shown = |path: PathBuf| path.to_string_lossy().into_owned();
+        match (function, arguments) {
+            ("fileexists", [path]) => {
+                Some(FileQuery::Exists { path: shown(expand(context, path.as_str()?).ok()?) })
+            }
+            ("fileset", [base, pattern]) => Some(FileQuery::Matches {
+                base: shown(clean(&context.base_directory.join(base.as_str()?))),
+                pattern: pattern.as_str()?.to_owned(),
+            }),
+            _ => None,
+        }
+    }
+
+    /// The names of the files that the function's result reports.
+    pub(crate) fn names_in(&self, result: &Value) -> Vec<String> {
+        match self {
+            FileQuery::Exists { path } if result.as_bool() == Some(true) => vec![path.clone()],
+            FileQuery::Exists { .. } => Vec::new(),
+            FileQuery::Matches { .. } => {
+                let names = result.as_slice().unwrap_or_default();
+                names.iter().filter_map(Value::as_str).map(str::to_owned).collect()
+            }
+        }
+    }
+
+    /// The names that the call would find in `files`, or `None` if the search fails.
+    pub fn run(&self, files: &dyn FileSystem) -> Option<Vec<String>> {
+        let result = match self {
+            FileQuery::Exists { path } => {
+                Value::bool(files.kind(Path::new(path)).is_ok_and(|kind| kind == FileKind::File))
+            }
+            FileQuery::Matches { base, pattern } => {
+                matching_names(files, Path::new(base), pattern).ok()?
+            }
+        };
+        Some(self.names_in(&result))
+    }
 }

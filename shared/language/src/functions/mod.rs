@@ -1,9 +1,10 @@
-//! The built-in functions of Terraform 1.15.
+//! The built-in functions of Terraform and OpenTofu.
 //!
 //! [`lookup`] finds one, and [`Function::call`] calls it. Each topic has its own module. The rules
 //! that all functions share (argument conversion, nulls, unknowns and marks) are in `call`.
 
 mod arguments;
+mod assumptions;
 mod call;
 mod collections;
 mod context;
@@ -28,6 +29,8 @@ mod sets;
 mod special;
 mod strings;
 
+#[doc(hidden)]
+pub use assumptions::has_assumption;
 pub(crate) use call::check_arity;
 pub use call::{ArityError, Function, Parameter, ParameterType};
 pub use context::{FunctionContext, Random};
@@ -76,9 +79,12 @@ pub fn all() -> impl ExactSizeIterator<Item = &'static Function> {
     ALL.iter().copied()
 }
 
-/// Like [`lookup`], with the extra functions of a dialect.
+/// Like [`lookup`], with the functions that a dialect adds or replaces.
 pub(crate) fn lookup_in(dialect: Dialect, name: &str) -> Option<&'static Function> {
-    let extra = if dialect == Dialect::OpenTofu { opentofu::FUNCTIONS } else { &[] };
+    if dialect == Dialect::Terraform {
+        return lookup(name);
+    }
     let plain = name.strip_prefix("core::").unwrap_or(name);
-    lookup(name).or_else(|| extra.iter().find(|function| function.name == plain))
+    let mut own = opentofu::FUNCTIONS.iter().chain(assumptions::FUNCTIONS);
+    own.find(|function| function.name == plain).or_else(|| lookup(name))
 }

@@ -4,6 +4,7 @@ use super::FunctionContext;
 use super::arguments::{integer, number, text};
 use super::call::{Function, Parameter, ParameterType};
 use super::failure::Failure;
+use crate::Dialect;
 use dashu_int::IBig;
 use std::fmt;
 use std::net::{Ipv4Addr, Ipv6Addr};
@@ -42,18 +43,20 @@ pub(super) static FUNCTIONS: &[Function] = &[
         ParameterType::String,
         cidrsubnet,
     ),
-    Function::new(
-        "cidrsubnets",
-        "Consecutive subnets of an address range.",
-        &[PREFIX],
-        ParameterType::ListOfString,
-        cidrsubnets,
-    )
-    .variadic(
-        &Parameter::number("newbits")
-            .described("The number of bits to add to the prefix for each subnet."),
-    ),
+    CIDRSUBNETS,
 ];
+
+pub(super) const CIDRSUBNETS: Function = Function::new(
+    "cidrsubnets",
+    "Consecutive subnets of an address range.",
+    &[PREFIX],
+    ParameterType::ListOfString,
+    |_, a, _| cidrsubnets(a, Dialect::Terraform),
+)
+.variadic(
+    &Parameter::number("newbits")
+        .described("The number of bits to add to the prefix for each subnet."),
+);
 
 /// An address range. An IPv4 address is stored in the low 32 bits.
 #[derive(Clone, Copy)]
@@ -242,7 +245,7 @@ fn cidrsubnet(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, F
     Ok(Value::string(Network { address, bits, ..network }.to_string()))
 }
 
-fn cidrsubnets(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, Failure> {
+pub(super) fn cidrsubnets(a: &[Value], dialect: Dialect) -> Result<Value, Failure> {
     let network = parse(a).map_err(|e| e.at(0))?;
     let end = network.address | network.host_mask();
     // The first free address, or `None` if the range is full.
@@ -255,10 +258,10 @@ fn cidrsubnets(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, 
         if added < 1 {
             return Err(refuse("must extend prefix by at least one bit".into()));
         }
-        if added > 32 {
+        if added > 32 && dialect == Dialect::Terraform {
             return Err(refuse("may not extend prefix by more than 32 bits".into()));
         }
-        let bits = network.bits + added as u32;
+        let bits = network.bits.saturating_add(u32::try_from(added).unwrap_or(u32::MAX));
         if bits > network.width {
             let protocol = if network.width == 32 { "IPv4" } else { "IPv6" };
             return Err(refuse(format!(

@@ -36,7 +36,7 @@ pub(super) static FUNCTIONS: &[Function] = &[
         "The logarithm of a number to a base.",
         &[Parameter::number("num"), Parameter::number("base")],
         ParameterType::Number,
-        |_, a, _| float(logarithm(number(a, 0)?.to_f64()) / logarithm(number(a, 1)?.to_f64())),
+        |_, a, _| float(logarithm(float_argument(a, 0)?) / logarithm(float_argument(a, 1)?)),
     ),
     Function::new(
         "max",
@@ -76,7 +76,7 @@ pub(super) static FUNCTIONS: &[Function] = &[
         "A number raised to a power.",
         &[Parameter::number("num"), Parameter::number("power")],
         ParameterType::Number,
-        |_, a, _| float(power(number(a, 0)?.to_f64(), number(a, 1)?.to_f64())),
+        |_, a, _| float(power(float_argument(a, 0)?, float_argument(a, 1)?)),
     ),
     Function::new(
         "signum",
@@ -86,6 +86,17 @@ pub(super) static FUNCTIONS: &[Function] = &[
         |_, a, _| Ok(Value::number(integer(a, 0)?.signum())),
     ),
 ];
+
+/// Infinity is accepted, but a finite number must fit in a float.
+fn float_argument(a: &[Value], index: usize) -> Result<f64, Failure> {
+    let exact = number(a, index)?;
+    let rounded = exact.to_f64();
+    if rounded.is_infinite() && !exact.is_infinite() {
+        let message = format!("value must be between {:e} and {:e}", f64::MIN, f64::MAX);
+        return Err(Failure::other(message));
+    }
+    Ok(rounded)
+}
 
 fn float(result: f64) -> Result<Value, Failure> {
     let result = Number::from_f64(result);

@@ -1,12 +1,13 @@
-//! The functions that OpenTofu has and Terraform does not.
+//! The functions that OpenTofu has and Terraform does not, or that accept more in OpenTofu.
 
 use super::FunctionContext;
 use super::arguments::text;
 use super::call::{Function, Parameter, ParameterType};
-use super::encoding::decode_base64;
+use super::encoding::{YAMLDECODE, decode_base64, yaml};
 use super::failure::Failure;
 use super::limits::{MAX_STRING_BYTES, check_length};
-use super::network::cidrcontains;
+use super::network::{CIDRSUBNETS, cidrcontains, cidrsubnets};
+use crate::Dialect;
 use flate2::read::MultiGzDecoder;
 use percent_encoding::percent_decode_str;
 use std::io::Read as _;
@@ -30,6 +31,7 @@ pub(super) static FUNCTIONS: &[Function] = &[
         ParameterType::Bool,
         cidrcontains,
     ),
+    CIDRSUBNETS.implemented_by(|_, a, _| cidrsubnets(a, Dialect::OpenTofu)),
     Function::new(
         "urldecode",
         "Removes the escaping from the query of a URL.",
@@ -37,6 +39,7 @@ pub(super) static FUNCTIONS: &[Function] = &[
         ParameterType::String,
         urldecode,
     ),
+    YAMLDECODE.implemented_by(|_, a, _| yaml::decode(text(a, 0), Dialect::OpenTofu)),
 ];
 
 fn base64gunzip(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, Failure> {

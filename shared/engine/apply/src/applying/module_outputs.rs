@@ -15,6 +15,7 @@ use engine_evaluate::graph::{Graph, VertexId, Walked, walk};
 use engine_model::plan::{Plan, PlanMode};
 use engine_model::value_paths::changed_paths;
 use engine_plan::planner::PlannedValues;
+use language::functions::has_assumption;
 use std::sync::Arc;
 use values::Value;
 use values::address::ResourceMode;
@@ -30,7 +31,8 @@ pub(super) async fn planned(
         return KeptOutputs::default();
     }
     let graph = value_graph(&context.configuration);
-    let output_ids = affected_outputs(&graph, apply);
+    let mut output_ids = affected_outputs(&graph, apply);
+    output_ids.retain(|id| !checks_assumption(context, graph.vertex(*id)));
     if output_ids.is_empty() {
         return KeptOutputs::default();
     }
@@ -55,6 +57,13 @@ fn affected_outputs(values: &Graph<Vertex>, apply: &Graph<Vertex>) -> Vec<Vertex
         .filter_map(|vertex| values.id(vertex))
         .filter(|id| affected[id.index()])
         .collect()
+}
+
+/// Whether an output calls a function such as `assumeequal`, which only the apply can check.
+fn checks_assumption(context: &EvalContext, vertex: &Vertex) -> bool {
+    let Vertex::Output(module, name) = vertex else { return false };
+    let output = context.node(module).and_then(|node| node.module.outputs.get(name));
+    output.is_some_and(|output| has_assumption(&output.expression))
 }
 
 /// Whether a kept output may disagree with the records, because a result contradicts its plan.

@@ -241,7 +241,14 @@ impl EvalContext {
             Operation::Apply => {
                 let planned = &self.inputs.planned.as_ref()?.files;
                 let exempt = &self.inputs.changed_files;
-                Some(Box::new(GuardedFiles { files, planned, exempt, site: site() }))
+                let follows_changes = self.inputs.follows_changes;
+                Some(Box::new(GuardedFiles {
+                    files,
+                    planned,
+                    exempt,
+                    site: site(),
+                    follows_changes,
+                }))
             }
             Operation::Validate | Operation::Inspect => None,
         }

@@ -447,6 +447,10 @@ impl Scope for ModuleScope<'_> {
         }
     }
 
+    fn warn(&self, warning: Diagnostic) {
+        self.context.diagnostics.add_once(warning);
+    }
+
     fn observe(&self, reads: &ReadLog) {
         deprecations::check_reads(self.context, self.node, reads);
     }

@@ -5,9 +5,10 @@ use values::{Type, Value};
 
 use super::Argument;
 use crate::diagnostics::{Diagnostic, FunctionCallNote};
+use crate::evaluate::fallbacks::Support;
 use crate::evaluate::{Evaluator, Locals};
 use crate::functions::ArityError;
-use crate::functions::failure::Failure;
+use crate::functions::failure::{Failure, FailureKind};
 use crate::functions::limits::conversion_failure;
 use crate::syntax::ast::{Expression, FunctionCall};
 
@@ -47,6 +48,9 @@ impl Evaluator<'_> {
     pub(super) fn fail_call(&mut self, site: &CallSite<'_>, failure: Failure) -> Value {
         let CallSite { call, expression, .. } = *site;
         let Failure { kind, argument, message } = failure;
+        if kind == FailureKind::OtherDialect {
+            self.note_unsupported(call, Support::OtherDialect);
+        }
         let note = (site.note)();
         let parameter = argument.zip(note.signature.as_ref()).and_then(|(index, signature)| {
             signature.params.get(index).or(signature.variadic_param.as_ref())

@@ -13,6 +13,7 @@ use super::FunctionContext;
 use super::arguments::{quoted_unless_marked, text as text_of};
 use super::call::{Function, Parameter, ParameterType};
 use super::failure::Failure;
+use crate::Dialect;
 use ::base64::Engine as _;
 use ::base64::engine::general_purpose::STANDARD;
 use values::quote::{query_encoded, quoted};
@@ -91,15 +92,7 @@ pub(super) static FUNCTIONS: &[Function] = &[
         ParameterType::String,
         |_, a, _| Ok(Value::string(query_encoded(text_of(a, 0)))),
     ),
-    Function::new(
-        "yamldecode",
-        "Reads a YAML document.",
-        &[Parameter::string("src")],
-        ParameterType::Any,
-        |_, a, _| yaml::decode(text_of(a, 0)),
-    )
-    .maybe_null()
-    .typed_by(|_| Ok(Type::Dynamic)),
+    YAMLDECODE,
     Function::new(
         "yamlencode",
         "Writes a value as a YAML document in block style.",
@@ -111,6 +104,16 @@ pub(super) static FUNCTIONS: &[Function] = &[
         },
     ),
 ];
+
+pub(super) const YAMLDECODE: Function = Function::new(
+    "yamldecode",
+    "Reads a YAML document.",
+    &[Parameter::string("src")],
+    ParameterType::Any,
+    |_, a, _| yaml::decode(text_of(a, 0), Dialect::Terraform),
+)
+.maybe_null()
+.typed_by(|_| Ok(Type::Dynamic));
 
 fn base64decode(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, Failure> {
     let marks = a.first().map(Value::marks).unwrap_or_default();

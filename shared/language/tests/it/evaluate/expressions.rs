@@ -339,6 +339,7 @@ fn template_functions() {
     ]);
     let vars = "Invalid function argument: Invalid value for \"vars\" parameter:";
     let template = "Invalid function argument: Invalid value for \"template\" parameter: invalid template expression:";
+    let hint = "If this configuration is for OpenTofu, set dialect = \"opentofu\" under [language] in plumb.toml.";
     assert_errors(&[
         (
             "templatefile(\"hello.tmpl\", {})",
@@ -359,13 +360,13 @@ fn template_functions() {
         (
             "templatestring((local.template), {})",
             &format!(
-                "1,17-31: {template} must be a direct reference to a single string from elsewhere, containing valid Terraform template syntax."
+                "1,17-31: {template} must be a direct reference to a single string from elsewhere, containing valid Terraform template syntax. {hint}"
             ),
         ),
         (
             "templatestring(\"${local.template}\", {})",
             &format!(
-                "1,16-35: {template} templatestring is only for rendering templates retrieved dynamically from elsewhere; to treat the inner expression as template syntax, write the reference expression directly without any template interpolation syntax."
+                "1,16-35: {template} templatestring is only for rendering templates retrieved dynamically from elsewhere; to treat the inner expression as template syntax, write the reference expression directly without any template interpolation syntax. {hint}"
             ),
         ),
     ]);

@@ -1,6 +1,7 @@
 //! Evaluation: expressions, what they read, references, bodies and type constraints.
 
 mod bodies;
+mod dialects;
 mod expressions;
 mod filesets;
 mod json_bodies;

@@ -21,7 +21,7 @@ const RECURSIVE: [(&str, Import); 10] = [
     ("shared/language", ("syntax::ast::expressions", "syntax::ast::traversals")),
     ("shared/language", ("syntax::ast::expressions", "syntax::json::text")),
     // `convert()` takes a type, and a type's defaults are expressions.
-    ("shared/language", ("evaluate::call", "typeexpr")),
+    ("shared/language", ("evaluate::call::conversion", "typeexpr")),
     // A scope keeps the results of the evaluations in it.
     ("shared/language", ("scope", "evaluate::memo")),
     // A module declares variables, whose values select the modules that it calls.

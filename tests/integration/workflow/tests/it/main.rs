@@ -26,6 +26,7 @@ mod leftovers;
 mod long_calls;
 mod main_job;
 mod mocked_ephemerals;
+mod newer_functions;
 mod older_plans;
 mod opentofu;
 mod overtaken;

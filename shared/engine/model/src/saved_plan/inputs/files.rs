@@ -2,10 +2,10 @@
 
 use crate::locking::write;
 use crate::saved_plan::input_digest::{InputDigest, Parts};
-use language::files::{DirectoryEntry, FileKind, FileSystem};
+use language::files::{DirectoryEntry, FileKind, FileQuery, FileSystem, PlannedNames};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::Path;
 use std::sync::RwLock;
@@ -17,16 +17,25 @@ pub struct FileDigests {
     contents: Parts,
     listings: Parts,
     kinds: Parts,
-    /// The function calls that read a content, each with its path.
+    /// The function calls that read a content or make a query, each with its path or query.
     calls: BTreeSet<String>,
     /// The paths whose content is read by an expression that every invocation of an apply
     /// evaluates.
     #[serde(default)]
     repeated: BTreeSet<String>,
+    /// The results of `fileset` and `fileexists`, by [`query_key`].
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    queries: BTreeMap<String, QueryResult>,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+struct QueryResult {
+    query: FileQuery,
+    names: Vec<String>,
 }
 
 impl FileDigests {
-    /// The paths at which the same request has another result now.
+    /// The paths at which the same request has another result now, and the keys of such queries.
     pub fn changed(&self, files: &dyn FileSystem) -> Vec<String> {
         let changed = |planned: &Parts, now: &dyn Fn(&Path) -> InputDigest| {
             planned
@@ -35,12 +44,21 @@ impl FileDigests {
                 .map(|(path, _)| path.clone())
                 .collect::<Vec<_>>()
         };
-        [
+        let mut paths = [
             changed(&self.contents, &|path| digest_content(&files.read(path))),
             changed(&self.listings, &|path| digest_listing(&files.read_directory(path))),
             changed(&self.kinds, &|path| digest_kind(&files.kind(path))),
         ]
-        .concat()
+        .concat();
+        // A query is made of those requests, so it cannot change alone.
+        if !paths.is_empty() {
+            for (key, planned) in &self.queries {
+                if planned.query.run(files).as_ref() != Some(&planned.names) {
+                    paths.push(key.clone());
+                }
+            }
+        }
+        paths
     }
 
     /// Whether a function read the content of this file.
@@ -62,6 +80,12 @@ impl FileDigests {
 fn key(path: &Path) -> String {
     let plain = path.strip_prefix(".").ok().filter(|rest| !rest.as_os_str().is_empty());
     plain.unwrap_or(path).to_string_lossy().into_owned()
+}
+
+/// Identifies a query. It has a form that no path of an ordinary file has.
+fn query_key(query: &FileQuery) -> String {
+    // An enum of strings always has a JSON form.
+    serde_json::to_string(query).unwrap_or_default()
 }
 
 /// The digest that is stored for a request that failed.
@@ -151,6 +175,15 @@ impl FileSystem for RecordedFiles<'_> {
     fn kind(&self, path: &Path) -> io::Result<FileKind> {
         self.keep(|digests| &mut digests.kinds, path, self.files.kind(path), digest_kind)
     }
+
+    fn compare_with_plan(&self, query: &FileQuery, found: &[String]) -> Option<PlannedNames<'_>> {
+        let key = query_key(query);
+        let mut digests = write(self.digests);
+        digests.calls.insert(call_key(&self.site, &key));
+        let result = || QueryResult { query: query.clone(), names: found.to_vec() };
+        digests.queries.entry(key).or_insert_with(result);
+        None
+    }
 }
 
 /// The file system as one function call sees it during an apply. A file that the same call read
@@ -158,9 +191,11 @@ impl FileSystem for RecordedFiles<'_> {
 pub struct GuardedFiles<'a> {
     pub files: &'a dyn FileSystem,
     pub planned: &'a FileDigests,
-    /// The paths at which validation has found a change that does not matter.
+    /// The paths and queries in which validation has found a change that does not matter.
     pub exempt: &'a BTreeSet<String>,
     pub site: String,
+    /// Whether an earlier walk of the apply may have made this call.
+    pub follows_changes: bool,
 }
 
 impl FileSystem for GuardedFiles<'_> {
@@ -187,5 +222,14 @@ impl FileSystem for GuardedFiles<'_> {
 
     fn kind(&self, path: &Path) -> io::Result<FileKind> {
         self.files.kind(path)
+    }
+
+    fn compare_with_plan(&self, query: &FileQuery, found: &[String]) -> Option<PlannedNames<'_>> {
+        let key = query_key(query);
+        let names = &self.planned.queries.get(&key)?.names;
+        let is_guarded =
+            self.planned.calls.contains(&call_key(&self.site, &key)) && !self.exempt.contains(&key);
+        let planned = PlannedNames { names, may_be_repeated: self.follows_changes };
+        (is_guarded && names != found).then_some(planned)
     }
 }

@@ -2,6 +2,7 @@
 
 use super::resolve::to_string;
 use super::tags::STANDARD;
+use crate::Dialect;
 use crate::functions::failure::Failure;
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
@@ -30,6 +31,8 @@ impl Properties<'_> {
 pub(super) enum Node<'t> {
     /// Its anchor is not defined yet, because Terraform ignores the anchor of a key.
     Scalar(Value, Properties<'t>),
+    /// A scalar with the tag `!!merge`, which can only be a key.
+    MergeKey,
     /// A collection or an alias. Terraform accepts neither as a key.
     Other(Value),
 }
@@ -42,6 +45,7 @@ pub(super) enum Collection {
 
 #[derive(Default)]
 pub(super) struct Builder<'t> {
+    dialect: Dialect,
     anchors: HashMap<&'t str, Value>,
     /// How many of the collections that are still being read have each anchor.
     unfinished: HashMap<&'t str, usize>,
@@ -50,14 +54,25 @@ pub(super) struct Builder<'t> {
 }
 
 impl<'t> Builder<'t> {
+    pub(super) fn new(dialect: Dialect) -> Builder<'t> {
+        Builder { dialect, ..Builder::default() }
+    }
+
+    /// Whether a scalar has the tag `!!merge`, and the dialect supports it.
+    pub(super) fn is_merge_tag(&self, properties: &Properties<'_>) -> bool {
+        let name = properties.tag.as_deref().and_then(|tag| tag.strip_prefix(STANDARD));
+        self.dialect == Dialect::OpenTofu && name == Some("merge")
+    }
+
     /// Finishes a node that is not a key.
-    pub(super) fn value(&mut self, node: Node<'t>) -> Value {
+    pub(super) fn value(&mut self, node: Node<'t>) -> Result<Value, Failure> {
         match node {
             Node::Scalar(value, properties) => {
                 self.anchors.extend(properties.anchor.map(|name| (name, value.clone())));
-                value
+                Ok(value)
             }
-            Node::Other(value) => value,
+            Node::MergeKey => Err(Failure::other("only a key can have the tag !!merge")),
+            Node::Other(value) => Ok(value),
         }
     }
 
@@ -110,8 +125,12 @@ impl<'t> Builder<'t> {
         key: &Node,
         value: Value,
     ) -> Result<(), Failure> {
-        let Node::Scalar(key, properties) = key else {
-            return Err(Failure::other("a key cannot be a collection or an alias"));
+        let (key, properties) = match key {
+            Node::Scalar(key, properties) => (key, properties),
+            Node::MergeKey => return self.merge(&value, entries),
+            Node::Other(_) => {
+                return Err(Failure::other("a key cannot be a collection or an alias"));
+            }
         };
         let key = to_string(key)?;
         let name = key.as_str().ok_or_else(|| Failure::other("a key cannot be null or missing"))?;
@@ -122,11 +141,25 @@ impl<'t> Builder<'t> {
         Ok(())
     }
 
+    /// In OpenTofu the value may be a list of mappings. Unlike in YAML's specification, the last
+    /// one takes precedence.
     fn merge(&mut self, value: &Value, entries: &mut Entries) -> Result<(), Failure> {
+        let mappings = match value.as_slice() {
+            Some(items) if self.dialect == Dialect::OpenTofu => items,
+            _ => std::slice::from_ref(value),
+        };
+        for mapping in mappings {
+            self.merge_mapping(mapping, entries)?;
+        }
+        Ok(())
+    }
+
+    fn merge_mapping(&mut self, value: &Value, entries: &mut Entries) -> Result<(), Failure> {
         let merged = value.as_map().ok_or_else(|| {
             Failure::other(format!("cannot merge {} into mapping", value.ty().friendly_name()))
         })?;
-        self.merged += merged.len();
+        // An empty mapping counts too, so that the limit also bounds the time for lists of them.
+        self.merged += merged.len().max(1);
         if self.merged > MAX_MERGED_ENTRIES {
             let problem =
                 format!("merge keys exceed the limit of {MAX_MERGED_ENTRIES} copied entries");

@@ -12,6 +12,7 @@ use super::cursor::{Context, Cursor, is_break, is_name, is_separator, is_white};
 use super::resolve::resolve;
 use super::scalars::{self, Scalar};
 use super::tags::Directives;
+use crate::Dialect;
 use crate::functions::failure::Failure;
 use values::Value;
 
@@ -22,7 +23,7 @@ const BYTE_ORDER_MARK: char = '\u{feff}';
 const BLOCK: usize = 512;
 
 /// Parses a text that contains exactly one YAML document.
-pub(in super::super) fn decode(text: &str) -> Result<Value, Failure> {
+pub(in crate::functions) fn decode(text: &str, dialect: Dialect) -> Result<Value, Failure> {
     let mut cursor = Cursor::new(text.strip_prefix(BYTE_ORDER_MARK).unwrap_or(text));
     check_characters(cursor)?;
     check_stray_marks(text)?;
@@ -30,7 +31,7 @@ pub(in super::super) fn decode(text: &str) -> Result<Value, Failure> {
     cursor.eat(BYTE_ORDER_MARK);
     cursor.in_margin = true;
     let directives = Directives::read(&mut cursor)?;
-    Parser { cursor, directives, builder: Builder::default() }.document()
+    Parser { cursor, directives, builder: Builder::new(dialect) }.document()
 }
 
 fn check_characters(mut cursor: Cursor) -> Result<(), Failure> {
@@ -96,7 +97,7 @@ impl<'t> Parser<'t> {
 
     fn block_value(&mut self, indent: usize, parent: Option<Collection>) -> Result<Value, Failure> {
         let node = self.block_node(indent, parent)?;
-        Ok(self.builder.value(node))
+        self.builder.value(node).map_err(|failure| self.cursor.locate(failure))
     }
 
     fn block_node(
@@ -232,7 +233,7 @@ impl<'t> Parser<'t> {
         let mut items = Vec::new();
         self.flow_entries(indent, ']', |builder, node, value| {
             let Some(value) = value else {
-                items.push(builder.value(node));
+                items.push(builder.value(node)?);
                 return Ok(());
             };
             let mut pair = Entries::new();
@@ -274,7 +275,7 @@ impl<'t> Parser<'t> {
             let may_be_key = is_explicit || fits_implicit_key(start, self.cursor);
             let value = if may_be_key && self.cursor.eat(':') {
                 let value = self.flow_node(indent, Context::Flow)?;
-                Some(self.builder.value(value))
+                Some(self.builder.value(value).map_err(|failure| start.locate(failure))?)
             } else {
                 is_explicit.then(Value::dynamic_null)
             };
@@ -292,6 +293,9 @@ impl<'t> Parser<'t> {
     ) -> Result<Node<'t>, Failure> {
         let start = self.cursor;
         let scalar = read(&mut self.cursor)?;
+        if self.builder.is_merge_tag(&properties) {
+            return Ok(Node::MergeKey);
+        }
         let value =
             resolve(&scalar, properties.tag.as_deref()).map_err(|failure| start.locate(failure))?;
         Ok(Node::Scalar(value, properties))

@@ -9,5 +9,5 @@ mod resolve;
 mod scalars;
 mod tags;
 
-pub(super) use decode::decode;
+pub(in crate::functions) use decode::decode;
 pub(super) use encode::encode;

@@ -19,6 +19,8 @@ fn difference(group: &str, common: &Case, case: &Case, variables: &str) -> Optio
             Part::Deleted { name } => scene.delete(name),
             Part::Step { command, expected } => {
                 let mut actual_lines = scene.step(&format!("{variables}{command}"));
+                // Only `plumb` knows both dialects.
+                actual_lines.retain(|line| line != "warning: Caught error depends on the dialect");
                 if group.starts_with("opentofu") {
                     // OpenTofu's plans do not have these fields.
                     actual_lines
@@ -98,6 +100,7 @@ groups!(
     nested,
     opentofu_enabled,
     opentofu_exclude,
+    opentofu_expressions,
     opentofu_language,
     opentofu_providers,
     opentofu_settings,

@@ -4,6 +4,7 @@ mod accounts;
 mod credentials;
 mod digest;
 mod effects;
+mod file_lists;
 mod inputs;
 mod programs;
 mod property;
