@@ -11,7 +11,6 @@ use crate::diagnostics::Diagnostic;
 use crate::source::Span;
 use crate::syntax::ast::{IndexKey, Traversal, TraversalStep};
 use crate::syntax::suggest;
-use crate::version::needs_newer_terraform;
 
 pub(crate) use walk::{Bound, Visit, visit_traversals};
 pub use walk::{references_in, traversals_in};
@@ -50,7 +49,7 @@ pub enum Subject {
     EachKey,
     /// `each.value`
     EachValue,
-    /// `self`
+    /// `self`, or `caller`, which is its name in an action.
     SelfObject,
     /// `output.name`, in a test: an output of the module under test.
     Output(Arc<str>),
@@ -158,7 +157,7 @@ impl Reference {
                 parser.single(|_, _| Ok(Subject::Terraform(TerraformAttribute::Applying)))
             }
             "module" => parser.module(),
-            "self" => Ok(parser.done(Subject::SelfObject, traversal.root_span, 0)),
+            "self" | "caller" => Ok(parser.done(Subject::SelfObject, traversal.root_span, 0)),
             "data" => parser.prefixed(
                 ResourceMode::Data,
                 "The \"data\" object must be followed by two attribute names: the data source type and the resource name.",
@@ -228,6 +227,20 @@ impl Reference {
     /// instance key, if there is one.
     pub fn remaining(&self) -> &[TraversalStep] {
         self.traversal.steps.get(self.consumed..).unwrap_or_default()
+    }
+
+    /// The error for `self` or `caller` in a context that has no such object.
+    #[doc(hidden)]
+    pub fn unavailable_object(&self) -> Diagnostic {
+        let name = &self.traversal.root;
+        let places = match &**name {
+            "caller" => "action blocks that an action_trigger names",
+            _ => "resource provisioner, connection, and postcondition blocks",
+        };
+        let detail = format!(
+            "The {name:?} object is not available in this context. This object can be used only in {places}."
+        );
+        Diagnostic::error(format!("Invalid {name:?} reference"), detail).at(self.span)
     }
 
     /// The whole traversal.
@@ -323,15 +336,10 @@ impl Parser<'_> {
             ResourceMode::Ephemeral => "an ephemeral resource type",
             ResourceMode::List => "a list resource type",
         };
-        let hint = if mode == ResourceMode::Managed && &*ty == "caller" {
-            format!("\n\n{}", needs_newer_terraform("Using \"caller\" in an action"))
-        } else {
-            String::new()
-        };
         let refused = |span| {
             invalid(
                 format!(
-                    "A reference to {description} must be followed by at least one attribute access, specifying the resource name.{hint}"
+                    "A reference to {description} must be followed by at least one attribute access, specifying the resource name."
                 ),
                 span,
             )
@@ -415,7 +423,10 @@ impl fmt::Display for Subject {
 /// Formats the reference as it is written in configuration.
 impl fmt::Display for Reference {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}", self.subject)?;
+        match self.subject {
+            Subject::SelfObject => f.write_str(&self.traversal.root)?,
+            _ => write!(f, "{}", self.subject)?,
+        }
         self.remaining().iter().try_for_each(|step| write!(f, "{step}"))
     }
 }

@@ -8,7 +8,7 @@ use crate::plan_view::PlanView;
 use crate::value_json::{Shape, index_json, known, sensitive, unknown};
 use engine_model::object::concealment::as_sensitive;
 use engine_model::plan::Plan;
-use engine_model::plan::actions::{ActionInvocation, InvocationTrigger};
+use engine_model::plan::actions::{ActionInvocation, ActionOnFailure, Cause, Triggered};
 use values::address::{ActionInstance, ResourceInstance};
 use values::schema::Block;
 
@@ -51,11 +51,10 @@ pub(crate) fn argument_rows(view: &PlanView<'_>, invocation: &ActionInvocation) 
 /// One block of rows for each action that the change of an instance invokes, in order.
 pub(crate) fn triggered_rows(view: &PlanView<'_>, address: &ResourceInstance) -> Vec<DiffRow> {
     let mut rows = Vec::new();
-    for (before, when) in
-        [(true, "invoked before this change"), (false, "invoked after this change")]
-    {
+    for before in [true, false] {
         for invocation in view.plan.changes.actions.at(address, before) {
-            let note = DiffRow::note(when);
+            let Some(triggered) = invocation.triggered() else { continue };
+            let note = DiffRow::note(&circumstances(&triggered));
             let name = invocation.address.to_string();
             let value = RowValue::Open("{".to_owned());
             rows.push(DiffRow { name, block: true, value, ..note.clone() });
@@ -66,6 +65,20 @@ pub(crate) fn triggered_rows(view: &PlanView<'_>, address: &ResourceInstance) ->
         }
     }
     rows
+}
+
+/// When an action is invoked, and what its failure does unless it only stops the apply.
+fn circumstances(triggered: &Triggered) -> String {
+    let side = if triggered.event.is_before() { "before" } else { "after" };
+    let call = if triggered.event.is_destroy() { "the object is destroyed" } else { "this change" };
+    let mut text = format!("invoked {side} {call}");
+    if triggered.is_conditional {
+        text.push_str(", if its condition holds then");
+    }
+    if triggered.on_failure != ActionOnFailure::Halt {
+        text = format!("{text} (on_failure = {})", triggered.on_failure.as_str());
+    }
+    text
 }
 
 /// Whether a row opens one of the blocks of [`triggered_rows`]. The name of a resource's own block
@@ -129,16 +142,21 @@ pub(crate) fn push(plan: &Plan, invocation: &ActionInvocation, out: &mut String)
     fields.json("config_sensitive", &sensitive(config, Shape::Block(&block)));
     fields.json("config_unknown", &unknown(config));
     fields.string("provider_name", &invocation.provider.provider.to_string());
-    match &invocation.trigger {
-        InvocationTrigger::Command => {
-            fields.json("invoke_action_trigger", &Json::object::<&str>([]));
+    match invocation.cause() {
+        Cause::Command { caller } => {
+            let mut inner = Fields::begin(fields.key("invoke_action_trigger"), Escape::Html);
+            if let Some(caller) = caller {
+                inner.string("calling_resource_address", &caller.to_string());
+            }
+            inner.end();
         }
-        InvocationTrigger::Lifecycle(trigger) => {
+        Cause::Change(trigger) => {
             let mut inner = Fields::begin(fields.key("lifecycle_action_trigger"), Escape::Html);
             inner.string("triggering_resource_address", &trigger.resource.to_string());
             inner.string("action_trigger_event", trigger.event.as_json());
             inner.raw("action_trigger_block_index", trigger.block);
             inner.raw("actions_list_index", trigger.position);
+            inner.string("on_failure", trigger.on_failure.as_json());
             inner.end();
         }
     }
@@ -161,8 +179,10 @@ pub(crate) fn push_address(address: &ActionInstance, out: &mut String) {
 
 /// An action's address with its trigger, for progress messages.
 pub(crate) fn invoked_by(invocation: &ActionInvocation) -> String {
-    match invocation.lifecycle() {
-        Some(trigger) => format!("{} (triggered by {})", invocation.address, trigger.resource),
-        None => format!("{} (triggered by CLI)", invocation.address),
-    }
+    let source = match invocation.cause() {
+        Cause::Change(trigger) => trigger.resource.to_string(),
+        Cause::Command { caller: None } => "CLI".to_owned(),
+        Cause::Command { caller: Some(caller) } => format!("CLI, called from {caller}"),
+    };
+    format!("{} (triggered by {source})", invocation.address)
 }

@@ -40,6 +40,7 @@ OVERRIDES = """provider_installation {
 ASIDE = "Provider development overrides are in effect"
 
 
+CHANGES_BEFORE = {"AfterCreate": "create", "AfterUpdate": "update", "AfterDestroy": "delete"}
 QUIET = [["workspace", "new"], ["workspace", "select"], ["workspace", "delete"]]
 
 
@@ -148,6 +149,9 @@ class Names:
 def said(stream):
     """Summaries of the errors and warnings in a stream of messages, and what was done to objects; each once."""
     summaries, done = [], []
+    # Terraform reports the end of a change after the actions that follow it, and as failed if one of them fails.
+    # `plumb` reports it when the object is recorded, so it is moved there.
+    followed = set()
     for line in stream.splitlines():
         try:
             message = json.loads(line)
@@ -161,7 +165,18 @@ def said(stream):
         elif kind in ("apply_complete", "apply_errored", "provision_complete", "provision_errored"):
             hook = message["hook"]
             what = hook.get("action") or hook.get("provisioner")
+            if (what, hook["resource"]["addr"]) in followed:
+                continue
             done.append(f"{kind.replace('_', ' ').removeprefix('apply ')}: {what} {hook['resource']['addr']}")
+        elif kind in ("action_complete", "action_errored", "action_progress"):
+            hook = message["hook"]
+            trigger = hook.get("lifecycle")
+            words = [trigger["trigger_event"], trigger["resource"]["addr"]] if trigger else []
+            if words and words[0] in CHANGES_BEFORE:
+                followed.add((CHANGES_BEFORE[words[0]], words[1]))
+                done.append(f"complete: {CHANGES_BEFORE[words[0]]} {words[1]}")
+            words += [hook["message"]] if "message" in hook else []
+            done.append(" ".join([f"{kind.replace('_', ' ')}:", hook["action"]["addr"], *words]))
     return sorted(set(summaries)), list(dict.fromkeys(done))
 
 
@@ -197,6 +212,11 @@ def changed(kind, change):
     told = {name: value for name, value in told.items() if name not in ("before", "after") or value is not None}
     name = change["address"] + (" deposed" if "deposed" in change else "")
     return f"{kind}{','.join(detail['actions'])} {name} {compact(told)}"
+
+
+def invoked(action):
+    trigger = action.get("lifecycle_action_trigger") or action["invoke_action_trigger"]
+    return f"invoke {action['address']} {compact(trigger)} {compact(without_nulls(action.get('config_values')))}"
 
 
 def without_nulls(values):
@@ -241,7 +261,7 @@ def planned(plan):
         else:
             told.update(before=change.get("before"), after=change.get("after"))
         lines.append(f"output {','.join(change['actions'])} {name} {compact(told)}")
-    return lines + checks(plan.get("checks"))
+    return lines + sorted(map(invoked, plan.get("action_invocations", []))) + checks(plan.get("checks"))
 
 
 def recorded(state):

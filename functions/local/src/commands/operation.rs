@@ -172,10 +172,6 @@ fn invoked(flags: &Flags) -> Result<Option<ActionInstance>, UsageError> {
             "Only one action can be invoked at a time.",
         ));
     }
-    if flags.all(&["target", "target-file"]).next().is_some() {
-        let detail = "The -invoke and -target arguments must not both be specified.";
-        return Err(UsageError::other("Invalid arguments", detail));
-    }
     text.parse().map(Some).map_err(|e: AddressError| {
         UsageError::other(&format!("Invalid action {text:?}"), format!("{}.", e.reason))
     })

@@ -59,25 +59,13 @@ fn a_setting_skips_required_version() {
 #[test]
 fn the_syntax_of_terraform_1_16_is_refused_by_name() {
     let resource = |body: &str| format!("resource \"terraform_data\" \"a\" {{\n{body}\n}}\n");
-    let trigger = |lines: &str| {
-        let trigger = format!("action_trigger {{\nactions = [action.x_y.z]\n{lines}\n}}");
-        resource(&format!("lifecycle {{\n{trigger}\n}}")) + "action \"x_y\" \"z\" {}\n"
-    };
     for (main, feature) in [
         (resource("lifecycle { destroy = false }"), "\"destroy\" in a resource's lifecycle block"),
         (resource("store { input = 1 }"), "\"store\" block of terraform_data"),
-        (resource("input = caller.id"), "\"caller\" in an action"),
-        (resource("input = caller"), "\"caller\" in an action"),
-        (trigger("events = [after_create]\non_failure = taint"), "in an action_trigger block"),
-        (trigger("events = [after_create, before_destroy]"), "before_destroy"),
     ] {
         let output = Scene::new(&[("main.tf", &main)]).run(&["validate"]);
         output.assert_refused(&format!("{feature} requires Terraform 1.16"));
     }
-    let module = resource("") + "import {\nto = terraform_data.a\nid = \"a\"\n}\n";
-    let scene =
-        Scene::new(&[("main.tf", "module \"m\" { source = \"./m\" }"), ("m/main.tf", &module)]);
-    scene.run(&["init"]).assert_refused("a feature of Terraform 1.16");
 }
 
 #[test]

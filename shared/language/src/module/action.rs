@@ -9,13 +9,13 @@ use super::decoder::{
     BlockSchema, Decoder, block, merge_override, optional, required, static_traversal, take_body,
 };
 use super::provider::{LocalProviderConfig, ProviderReference};
+use super::trigger_settings::{ActionOnFailure, TriggerEvent, TriggerSettings};
 use crate::diagnostics::Diagnostic;
 use crate::reference::{Subject, references_in};
-use crate::source::Span;
+use crate::source::{Sources, Span};
 use crate::syntax::ast::{
     Attribute, Block, Body, Expression, ExpressionKind, IndexKey, Syntax, TraversalStep,
 };
-use crate::version::needs_newer_terraform;
 
 /// An `action` block.
 #[derive(Clone, Debug)]
@@ -58,7 +58,7 @@ impl ActionBlock {
     }
 }
 
-/// A point in a resource instance's lifecycle that can invoke actions.
+/// An event of a create or an update that can invoke actions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum ActionEvent {
     /// The instance is about to be created.
@@ -72,55 +72,73 @@ pub enum ActionEvent {
 }
 
 impl ActionEvent {
-    const ALL: [ActionEvent; 4] = [
-        ActionEvent::BeforeCreate,
-        ActionEvent::AfterCreate,
-        ActionEvent::BeforeUpdate,
-        ActionEvent::AfterUpdate,
-    ];
-
     /// The name in configuration, such as `before_create`.
     pub fn as_str(self) -> &'static str {
-        match self {
-            ActionEvent::BeforeCreate => "before_create",
-            ActionEvent::AfterCreate => "after_create",
-            ActionEvent::BeforeUpdate => "before_update",
-            ActionEvent::AfterUpdate => "after_update",
-        }
+        TriggerEvent::from(self).as_str()
     }
 
     /// The name in Terraform's JSON output, such as `BeforeCreate`.
     pub fn as_json(self) -> &'static str {
-        match self {
-            ActionEvent::BeforeCreate => "BeforeCreate",
-            ActionEvent::AfterCreate => "AfterCreate",
-            ActionEvent::BeforeUpdate => "BeforeUpdate",
-            ActionEvent::AfterUpdate => "AfterUpdate",
-        }
+        TriggerEvent::from(self).as_json()
     }
 
     /// Whether the event comes before the change to the instance.
     pub fn is_before(self) -> bool {
-        matches!(self, ActionEvent::BeforeCreate | ActionEvent::BeforeUpdate)
+        TriggerEvent::from(self).is_before()
     }
 
     /// Parses a name such as `before_create`.
     pub fn from_name(name: &str) -> Option<ActionEvent> {
-        ActionEvent::ALL.into_iter().find(|event| event.as_str() == name)
+        TriggerEvent::from_name(name)?.released()
+    }
+}
+
+impl From<ActionEvent> for TriggerEvent {
+    fn from(event: ActionEvent) -> TriggerEvent {
+        match event {
+            ActionEvent::BeforeCreate => TriggerEvent::BeforeCreate,
+            ActionEvent::AfterCreate => TriggerEvent::AfterCreate,
+            ActionEvent::BeforeUpdate => TriggerEvent::BeforeUpdate,
+            ActionEvent::AfterUpdate => TriggerEvent::AfterUpdate,
+        }
+    }
+}
+
+impl TriggerEvent {
+    /// The event in the released type, which lacks those of a deletion.
+    pub fn released(self) -> Option<ActionEvent> {
+        match self {
+            TriggerEvent::BeforeCreate => Some(ActionEvent::BeforeCreate),
+            TriggerEvent::AfterCreate => Some(ActionEvent::AfterCreate),
+            TriggerEvent::BeforeUpdate => Some(ActionEvent::BeforeUpdate),
+            TriggerEvent::AfterUpdate => Some(ActionEvent::AfterUpdate),
+            TriggerEvent::BeforeDestroy | TriggerEvent::AfterDestroy => None,
+        }
     }
 }
 
 /// An `action_trigger` block.
 #[derive(Clone, Debug)]
 pub struct ActionTrigger {
-    /// The events that invoke the actions.
+    /// The events of creates and updates that invoke the actions.
     pub events: Vec<ActionEvent>,
-    /// The actions are invoked only if this is true. It must be known while planning.
+    /// The actions are invoked only if this is true.
     pub condition: Option<Expression>,
     /// The actions, in the order in which they are invoked.
     pub actions: Vec<TriggeredAction>,
     /// The block's header.
     pub span: Span,
+}
+
+impl ActionTrigger {
+    /// All its events, and its `on_failure`. `sources` are those of its configuration.
+    #[doc(hidden)]
+    pub fn settings(&self, sources: &Sources) -> TriggerSettings {
+        sources.annotation(self.span).unwrap_or_else(|| TriggerSettings {
+            events: self.events.iter().map(|event| TriggerEvent::from(*event)).collect(),
+            on_failure: ActionOnFailure::Halt,
+        })
+    }
 }
 
 /// An action that a trigger names.
@@ -149,7 +167,12 @@ const ACTION: BlockSchema = BlockSchema {
 };
 
 const TRIGGER: BlockSchema = BlockSchema {
-    attributes: &[required("events"), optional("condition"), required("actions")],
+    attributes: &[
+        required("events"),
+        optional("condition"),
+        required("actions"),
+        optional("on_failure"),
+    ],
     blocks: &[],
 };
 
@@ -186,9 +209,8 @@ impl Decoder<'_> {
         Some(ActionBlock { address, config, repetition, provider, span, type_span: ty.span })
     }
 
-    pub(super) fn action_trigger(&mut self, mut block: Block) -> ActionTrigger {
+    pub(super) fn action_trigger(&mut self, block: Block) -> ActionTrigger {
         let span = block.header_span();
-        self.refuse_trigger_on_failure(&mut block.body);
         let mut content = self.content(block.body, &TRIGGER);
         let condition = content.take("condition").map(|attribute| attribute.expression);
         let events =
@@ -209,47 +231,65 @@ impl Decoder<'_> {
                 span,
             );
         }
-        let names_itself = condition.as_ref().and_then(|condition| {
-            references_in(condition)
-                .into_iter()
-                .flatten()
-                .find(|reference| reference.subject == Subject::SelfObject)
-        });
-        if let Some(reference) = names_itself {
-            self.error(
-                "Self reference not allowed",
-                "The condition of an action_trigger cannot use \"self\": it is evaluated before the change.",
-                reference.span,
-            );
+        if let Some(condition) = &condition {
+            self.check_trigger_condition(condition, &events);
         }
-        ActionTrigger { events, condition, actions, span }
+        let on_failure = content.take("on_failure").map(|attribute| self.on_failure(&attribute));
+        let on_failure = on_failure.unwrap_or_default();
+        let released = events.iter().filter_map(|event| event.released()).collect();
+        self.sources.annotate(span, TriggerSettings { events, on_failure });
+        ActionTrigger { events: released, condition, actions, span }
     }
 
-    fn events(&mut self, attribute: &Attribute) -> Vec<ActionEvent> {
+    fn check_trigger_condition(&mut self, condition: &Expression, events: &[TriggerEvent]) {
+        if events.iter().any(|event| event.is_destroy()) {
+            self.error(
+                "Condition on destroy action",
+                "An action_trigger block with before_destroy or after_destroy cannot have a \
+                 condition. Remove the condition, or move these events to a block of their own.",
+                condition.span,
+            );
+        }
+        let mut references = references_in(condition).into_iter().flatten();
+        if events.contains(&TriggerEvent::BeforeCreate)
+            && references.any(|reference| reference.subject == Subject::SelfObject)
+        {
+            self.error(
+                "Reference to self in before_create condition",
+                "The object does not exist before it is created, so this condition cannot use \
+                 \"self\". Use the values that its arguments are set to.",
+                condition.span,
+            );
+        }
+    }
+
+    fn on_failure(&mut self, attribute: &Attribute) -> ActionOnFailure {
+        let word = keyword(&attribute.expression, attribute.syntax);
+        ActionOnFailure::from_name(&word).unwrap_or_else(|| {
+            self.error(
+                "Invalid \"on_failure\" keyword",
+                "The value of \"on_failure\" must be halt, taint or continue, without quotes.",
+                attribute.expression.span,
+            );
+            ActionOnFailure::Halt
+        })
+    }
+
+    fn events(&mut self, attribute: &Attribute) -> Vec<TriggerEvent> {
         let mut events = Vec::new();
         for element in self.list(&attribute.expression).to_vec() {
-            let word = match attribute.syntax {
-                Syntax::Native => element.as_keyword().map(Arc::from),
-                Syntax::Json => element.as_text().cloned(),
-            };
-            let word = word.unwrap_or_default();
-            match ActionEvent::from_name(&word) {
+            let word = keyword(&element, attribute.syntax);
+            match TriggerEvent::from_name(&word) {
                 Some(event) if events.contains(&event) => self.error(
                     format!("Duplicate \"{word}\" event"),
                     "This action_trigger block lists the event twice.",
                     element.span,
                 ),
                 Some(event) => events.push(event),
-                None if matches!(&*word, "before_destroy" | "after_destroy") => self.error(
-                    format!("Invalid \"event\" value {word}"),
-                    needs_newer_terraform(&format!("The event {word}"))
-                        + " Use a provisioner with when = destroy instead.",
-                    element.span,
-                ),
                 None => self.error(
                     format!("Invalid \"event\" value {word}"),
-                    "An event must be one of before_create, after_create, before_update and \
-                     after_update, without quotes.",
+                    "An event must be one of before_create, after_create, before_update, \
+                     after_update, before_destroy and after_destroy, without quotes.",
                     element.span,
                 ),
             }
@@ -275,6 +315,15 @@ impl Decoder<'_> {
         }
         actions
     }
+}
+
+/// The keyword that an expression consists of, or an empty string.
+fn keyword(expression: &Expression, syntax: Syntax) -> Arc<str> {
+    let word = match syntax {
+        Syntax::Native => expression.as_keyword().map(Arc::from),
+        Syntax::Json => expression.as_text().cloned(),
+    };
+    word.unwrap_or_default()
 }
 
 fn triggered_action(expression: &Expression, span: Span) -> Option<TriggeredAction> {

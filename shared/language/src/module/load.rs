@@ -358,7 +358,7 @@ impl Loader<'_> {
         let (module, diagnostics) = self.module(&directory);
         self.diagnostics.extend(diagnostics);
         let (module, children) = self.children(&caller.child(&call.name, module), ancestors);
-        self.check_child(&module, &path);
+        self.check_child(&module);
         Some(ModuleNode {
             path,
             module,
@@ -390,11 +390,11 @@ impl Loader<'_> {
         }
     }
 
-    fn check_child(&mut self, module: &Module, path: &ModulePath) {
+    fn check_child(&mut self, module: &Module) {
         if let Some(backend) = module.settings.backend() {
             self.diagnostics.push(Diagnostic::warning(
                 "Backend configuration ignored",
-                "Any selected backend applies to the entire configuration, so Terraform expects provider configurations only in the root module.\n\nThis is a warning rather than an error because it's sometimes convenient to temporarily call a root module as a child module for testing purposes, but this backend configuration block will have no effect.",
+                "Any selected backend applies to the entire configuration, so Terraform expects backend configurations only in the root module.\n\nThis is a warning rather than an error because it's sometimes convenient to temporarily call a root module as a child module for testing purposes, but this backend configuration block will have no effect.",
             ).at(backend.span));
         }
         if let Some(Storage::Cloud(cloud)) = &module.settings.storage {
@@ -402,12 +402,6 @@ impl Loader<'_> {
                 "Cloud configuration ignored",
                 "A cloud block applies to the entire configuration, so it has no effect in a child module. Move it to the root module or remove it.",
             ).at(cloud.span));
-        }
-        if let Some(import) = module.imports.first() {
-            self.diagnostics.push(Diagnostic::error(
-                "Invalid import configuration",
-                format!("An import block was detected in \"{path}\". Import blocks are only allowed in the root module. Import blocks in child modules are a feature of Terraform 1.16, which Plumbline does not support: move the block to the root module, and start its \"to\" address with {path}."),
-            ).at(import.span));
         }
     }
 }

@@ -40,6 +40,7 @@ mod source_address;
 pub mod test_file;
 mod tofu_files;
 mod tree;
+mod trigger_settings;
 mod variable;
 mod version_requirement;
 
@@ -80,6 +81,8 @@ pub use source_address::{
     DEFAULT_REGISTRY, ModuleSource, RegistryModule, RemoteModule, SourceError,
 };
 pub use tree::{Configuration, ModuleNode, ProviderRequirements};
+#[doc(hidden)]
+pub use trigger_settings::{ActionOnFailure, TriggerEvent, TriggerSettings};
 pub use variable::{TextForm, Variable};
 pub use version_requirement::VersionRequirement;
 

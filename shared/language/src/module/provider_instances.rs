@@ -115,7 +115,8 @@ pub(super) fn validate(configuration: &Configuration) -> Diagnostics {
         for action in module.actions.values() {
             check.refuse(&action.provider_config(), "Actions", action.span);
         }
-        for import in module.imports.iter().filter(|i| configuration.resource(&i.target).is_none())
+        for import in
+            module.imports.iter().filter(|i| !module.resources.contains_key(&i.target.resource))
         {
             if let Some(reference) = &import.provider {
                 check.refuse(&reference.config, "Imports that generate configuration", import.span);

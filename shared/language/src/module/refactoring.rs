@@ -79,7 +79,7 @@ pub enum RemovedSubject {
 pub struct Import {
     /// The address to import to. Its instance keys may be computed.
     pub to: Expression,
-    /// The resource that the address belongs to.
+    /// The resource that the address belongs to, relative to the block's module.
     pub target: ConfigResource,
     /// The `id` or `identity` of the remote object.
     pub by: ImportBy,
@@ -465,6 +465,13 @@ impl Decoder<'_> {
 }
 
 impl Import {
+    /// The resource that the address belongs to, if the block is in this module.
+    #[doc(hidden)]
+    pub fn absolute_target(&self, module: &ModulePath) -> ConfigResource {
+        let names = module.0.iter().chain(self.target.module.0.iter());
+        self.target.resource.in_module(&ModulePath(names.cloned().collect()))
+    }
+
     /// The `to` address as text, or `None` if one of its keys is computed.
     pub(super) fn static_address(&self) -> Option<String> {
         let traversal = static_traversal(&self.to)?;

@@ -15,7 +15,6 @@ use crate::source::Span;
 use crate::syntax::ast::{Expression, Syntax, Traversal, TraversalStep};
 use crate::syntax::json::extraneous_property;
 use crate::syntax::suggest;
-use crate::version::needs_newer_terraform;
 
 /// The special objects that an expression may use, in addition to the declarations of its module.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -154,10 +153,7 @@ impl ModuleNode {
                 "each.value cannot be used in this context",
                 "A reference to \"each.value\" has been used in a context in which it is unavailable, such as when the configuration no longer contains the value in its \"for_each\" expression. Remove this reference to each.value in your configuration to work around this error.".to_owned(),
             ),
-            Subject::SelfObject => (
-                "Invalid \"self\" reference",
-                "The \"self\" object is not available in this context. This object can be used only in resource provisioner, connection, and postcondition blocks.".to_owned(),
-            ),
+            Subject::SelfObject => return Some(reference.unavailable_object()),
         };
         Some(Diagnostic::error(summary, detail).at(reference.span))
     }
@@ -243,9 +239,6 @@ impl ModuleNode {
             let hint = match resource.mode {
                 ResourceMode::Managed if self.module.resources.contains_key(&data) => {
                     format!("\n\nDid you mean the data resource {data}?")
-                }
-                ResourceMode::Managed if &*resource.ty == "caller" => {
-                    format!("\n\n{}", needs_newer_terraform("Using \"caller\" in an action"))
                 }
                 _ => String::new(),
             };
@@ -374,7 +367,6 @@ impl<'c> Validation<'c, '_> {
             self.expression(trigger, available);
         }
         for trigger in &resource.lifecycle.action_triggers {
-            // Decoding has already reported a use of `self`.
             if let Some(condition) = &trigger.condition {
                 self.expression(condition, available.and_self());
             }

@@ -125,7 +125,7 @@ impl Sections<'_, '_> {
             .actions
             .all
             .iter()
-            .filter(|invocation| invocation.lifecycle().is_none())
+            .filter(|invocation| invocation.triggered().is_none())
             .collect()
     }
 
@@ -145,9 +145,11 @@ impl Sections<'_, '_> {
         }
         writeln!(out, "\n{NAME} will invoke the following action(s):")?;
         for invocation in direct_invocations {
-            let head = "\n[bold]  # {}[reset] will be invoked\n";
+            let head = "\n[bold]  # {}[reset] will be invoked{}\n";
             let address = invocation.address.to_string();
-            write!(out, "{}", self.options.colour.paint(head, &[&address]))?;
+            let caller = invocation.caller().map(|caller| format!(" (called from {caller})"));
+            let caller = caller.unwrap_or_default();
+            write!(out, "{}", self.options.colour.paint(head, &[&address, &caller]))?;
             write!(out, "{}", text(self.view, invocation, self.options.colour))?;
         }
         Ok(())

@@ -40,7 +40,7 @@ impl PlanReport {
         let invocations = &view.plan.changes.actions.all;
         let requested = invocations
             .iter()
-            .filter(|invocation| invocation.lifecycle().is_none())
+            .filter(|invocation| invocation.triggered().is_none())
             .map(|invocation| invocation_report(view, invocation));
         let mut plan = PlanReport {
             id: None,
@@ -115,7 +115,7 @@ fn report(
 /// An action that `-invoke` names. It is listed like a change that leaves all objects as they are.
 fn invocation_report(view: &PlanView<'_>, invocation: &ActionInvocation) -> ChangeReport {
     ChangeReport {
-        address: invocation.address.to_string(),
+        address: invocation.to_string(),
         module: invocation.address.module.to_string(),
         ty: invocation.address.action.ty.to_string(),
         data: false,

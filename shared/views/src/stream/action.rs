@@ -11,7 +11,7 @@ impl Stream {
         let action = &invocation.address;
         let json = object(|fields| {
             push_address(action, fields.key("action_addr"));
-            match invocation.lifecycle() {
+            match invocation.triggered() {
                 None => fields.json("action_trigger", &Json::object::<&str>([])),
                 Some(trigger) => {
                     let key = fields.key("lifecycle_trigger");
@@ -20,6 +20,7 @@ impl Stream {
                     inner.string("triggering_event", trigger.event.as_json());
                     inner.raw("action_trigger_block_index", trigger.block);
                     inner.raw("actions_list_index", trigger.position);
+                    inner.string("on_failure", trigger.on_failure.as_json());
                     inner.end();
                 }
             }
@@ -38,7 +39,7 @@ impl Stream {
         let json = object(|fields| {
             push_address(&invocation.address, fields.key("action"));
             write(fields);
-            match invocation.lifecycle() {
+            match invocation.triggered() {
                 None => fields.json("invoke", &Json::object::<&str>([])),
                 Some(trigger) => {
                     let mut inner = Fields::begin(fields.key("lifecycle"), Escape::Minimal);
@@ -50,7 +51,7 @@ impl Stream {
                 }
             }
         });
-        let before = match invocation.lifecycle() {
+        let before = match invocation.triggered() {
             None => String::new(),
             Some(trigger) if kind == "action_start" => {
                 format!("{}.trigger[{}]: ", trigger.resource, trigger.block)

@@ -86,6 +86,16 @@ pub(super) enum Work {
     Nothing(FinalPlan),
 }
 
+impl Work {
+    /// The object after the change, as far as it is known before.
+    fn result(&self) -> &Value {
+        match self {
+            Work::Call { plan, .. } | Work::Nothing(plan) => &plan.planned,
+            Work::Accept(object) => &object.value,
+        }
+    }
+}
+
 impl ApplyWalk {
     /// The stored details of an update or delete, if a claim will hold them.
     pub(super) async fn details_of_change(
@@ -228,10 +238,9 @@ impl Target {
                 if again && !self.is_as_planned(change, &config, permit).await {
                     return false;
                 }
-                if !(self.walk.invoke_before(&self.address).await && self.admit(&call)) {
-                    return false;
-                }
-                self.as_planned(change, &config, None).await
+                let Some(work) = self.as_planned(change, &config, None).await else { return false };
+                let may_start = self.walk.invoke_before(&self.address, work.result()).await;
+                (may_start && self.admit(&call)).then_some(work)
             }
             StepProgress::InFlight(claim) => {
                 permit.mark_used();

@@ -1,5 +1,6 @@
 //! Deleting the current or a deposed object of an instance.
 
+use super::actions::Outcome;
 use super::answer::{Answer, STOPPED};
 use super::drift::Intent;
 use super::instance_records::{put, stored};
@@ -51,7 +52,11 @@ pub(crate) async fn visit(
     let deleted = delete(&walk, &address, deposed.as_ref(), &permit).await;
     walk.release_turns(&address).await;
     walk.members.end_part(&address);
-    if deleted { Walked::Done } else { Walked::Failed }
+    let is_done = match change {
+        Some(change) if deleted => walk.invoke_at_deletion(change, false).await == Outcome::Passed,
+        _ => deleted,
+    };
+    if is_done { Walked::Done } else { Walked::Failed }
 }
 
 async fn delete(
@@ -118,11 +123,17 @@ async fn delete(
     };
     let may_start = if is_new {
         // A replacement does not start if an action that precedes it fails.
-        change.action != Action::DeleteThenCreate || walk.invoke_before(address).await && admit()
+        walk.invoke_before_replacement(change).await && admit()
     } else {
         walk.pass != Pass::Recovery && admit()
     };
     if !may_start {
+        return false;
+    }
+    // If the object has provisioners, its actions follow those.
+    if deletion.provisioners(recorded).is_none()
+        && !(walk.invoke_at_deletion(change, true).await == Outcome::Passed && admit())
+    {
         return false;
     }
     permit.mark_used();
@@ -371,8 +382,8 @@ impl Deletion<'_> {
         self.walk.removed.before_destroy(&self.walk.context.configuration, self.address)
     }
 
-    /// Runs the destroy-time provisioners. Then checks the lease again, since they may have taken
-    /// long.
+    /// Runs the destroy-time provisioners and the actions that follow them. Then checks the lease
+    /// again, since they may have taken long.
     async fn provision(
         &self,
         recorded: &StoredObject,
@@ -386,6 +397,11 @@ impl Deletion<'_> {
             object: object.value.clone(),
         };
         self.walk.provision(on, provisioners).await?;
+        match self.walk.invoke_at_deletion(self.change, true).await {
+            Outcome::Passed => {}
+            Outcome::Failed => return Err(Unprovisioned::Failed("an action failed".into())),
+            Outcome::Left => return Err(Unprovisioned::NothingMore),
+        }
         match self.walk.recorder.may_begin() {
             Ok(()) | Err(NothingMore::TimeIsUp) => Ok(()),
             Err(_) => Err(Unprovisioned::NothingMore),

@@ -1,7 +1,7 @@
 //! Builds the graph of an apply. Changes follow their references, deletions go in the opposite
 //! order, and replacements combine both.
 
-use super::actions::add_invocations;
+use super::actions::{add_invocations, order_with_changes};
 use super::check_results::unchecked;
 use super::deletion_order::{self, Part, Work};
 use super::members::put_aside;
@@ -105,6 +105,7 @@ fn assemble(
     if !changed.is_empty() {
         order_through_unchanged(configuration, &mut graph, &changed);
     }
+    order_with_changes(&mut graph);
     let skipped = selection.skipped_calls(&deposed);
     if !skipped.is_empty() {
         let vertices = graph.ids().map(|id| graph.vertex(id));
@@ -185,7 +186,7 @@ fn work_graph<'a>(
         let key = if change.deposed.is_none() { deposed.get(&change.address) } else { None };
         add_change(&mut edges, plan, change, key.cloned(), &mut parts);
     }
-    add_invocations(&mut edges, plan);
+    add_invocations(&mut edges, plan, deposed);
     follow_leading_instances(configuration, &mut graph);
     // The data sources of checks are read after all deletions, so no deletion can wait for them.
     parts.retain(|part| !is_in_check(configuration, &part.change.address));

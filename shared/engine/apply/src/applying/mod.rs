@@ -395,7 +395,8 @@ async fn make_changes(walk: &Arc<ApplyWalk>, mut graph: Graph<Vertex>) {
 /// Warns if targets or deferrals have left changes out. `skipped` names the planned changes that no
 /// target waits for.
 fn warn_if_incomplete(plan: &Plan, skipped: &BTreeSet<String>, diagnostics: &mut Diagnostics) {
-    if plan.targeted {
+    // With `-invoke`, targets only select the action's callers.
+    if plan.targeted && plan.changes.actions.requested().is_empty() {
         diagnostics.push(targeting::incomplete(skipped));
     }
     if !plan.changes.deferred.is_empty() {

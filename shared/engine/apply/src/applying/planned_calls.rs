@@ -5,15 +5,24 @@ use engine_evaluate::removed::RemovedProvisioners;
 use engine_model::durations::{CallKind, PlanFacts, PlannedCall};
 use engine_model::hashing::HashMap;
 use engine_model::object::DeposedKey;
-use engine_model::plan::Plan;
-use engine_model::plan::actions::{ActionInvocation, InvocationTrigger};
+use engine_model::plan::actions::{ActionInvocation, ActionOnFailure};
 use engine_model::plan::changes::{Action, ResourceInstanceChange};
+use engine_model::plan::{Plan, PlanMode};
 use language::module::Configuration;
-use values::address::{ActionInstance, ResourceInstance};
+use values::address::ResourceInstance;
 
 /// Whether a change makes a call or a read, which counts against the user's limits.
 pub(super) fn is_limited(change: &ResourceInstanceChange) -> bool {
     !matches!(change.action, Action::NoOp | Action::Forget)
+}
+
+/// What follows if an invocation fails. As in Terraform, no failure stops a destroy plan.
+pub(super) fn on_failure(plan: &Plan, invocation: &ActionInvocation) -> ActionOnFailure {
+    match invocation.triggered() {
+        Some(_) if plan.mode == PlanMode::Destroy => ActionOnFailure::Continue,
+        Some(triggered) => triggered.on_failure,
+        None => ActionOnFailure::Halt,
+    }
 }
 
 /// An index of a plan's calls.
@@ -23,18 +32,11 @@ pub(super) struct PlannedCalls<'a> {
     removed: RemovedProvisioners,
     facts: PlanFacts,
     changes: HashMap<(&'a ResourceInstance, Option<&'a DeposedKey>), &'a ResourceInstanceChange>,
-    commands: HashMap<&'a ActionInstance, &'a ActionInvocation>,
 }
 
 impl<'a> PlannedCalls<'a> {
     pub(super) fn new(configuration: &'a Configuration, plan: &'a Plan) -> PlannedCalls<'a> {
         let changes = plan.changes.resources.iter();
-        let commands = plan
-            .changes
-            .actions
-            .all
-            .iter()
-            .filter(|invocation| invocation.trigger == InvocationTrigger::Command);
         PlannedCalls {
             configuration,
             plan,
@@ -43,7 +45,6 @@ impl<'a> PlannedCalls<'a> {
             changes: changes
                 .map(|change| ((&change.address, change.deposed.as_ref()), change))
                 .collect(),
-            commands: commands.map(|invocation| (&invocation.address, invocation)).collect(),
         }
     }
 
@@ -83,16 +84,22 @@ impl<'a> PlannedCalls<'a> {
     pub(super) fn invocations(&self, vertex: &Vertex) -> Vec<ActionInvocation> {
         let actions = &self.plan.changes.actions;
         match vertex {
-            Vertex::Change(address) => actions.at(address, true).cloned().collect(),
-            Vertex::InvokedAfter(address) => actions.at(address, false).cloned().collect(),
-            Vertex::Invoked(address) => self
-                .commands
-                .get(address)
-                .map(|invocation| (*invocation).clone())
-                .into_iter()
-                .collect(),
+            Vertex::Change(address) => actions.at_change(address, true).cloned().collect(),
+            Vertex::InvokedAfter(address) => actions.at_change(address, false).cloned().collect(),
+            Vertex::Destroy(address, _)
+                if self.change(vertex).is_some_and(|change| change.deposed.is_none()) =>
+            {
+                let before = actions.at_deletion(address, true);
+                before.chain(actions.at_deletion(address, false)).cloned().collect()
+            }
+            Vertex::Invoked(address) => actions.requested_of(address).to_vec(),
             _ => Vec::new(),
         }
+    }
+
+    /// Whether the work after an invocation goes on if it fails.
+    pub(super) fn continues_after(&self, invocation: &ActionInvocation) -> bool {
+        on_failure(self.plan, invocation) == ActionOnFailure::Continue
     }
 
     /// All calls of a vertex.

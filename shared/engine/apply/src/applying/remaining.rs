@@ -41,6 +41,7 @@ pub(super) async fn remaining<'a>(
             match standing {
                 None => vertex_work.calls.push(PlannedCall::for_action(&invocation)),
                 Some(InvocationStanding::Done) => {}
+                Some(InvocationStanding::Failed) if planned.continues_after(&invocation) => {}
                 Some(_) => failed.push(id),
             }
         }

@@ -1,19 +1,31 @@
 //! A declared action with its provider and schema.
 
+pub use super::expressions::Caller;
+
 use crate::change_rules::without_write_only;
 use crate::evaluation::declared::provider_is_configured;
 use crate::evaluation::{EvalContext, Expansion, Reader, RepetitionData, evaluating};
 use crate::graph::Walked;
+use crate::graph::references::references_in_body;
 use crate::graph::vertex::Vertex;
 use crate::provider::diagnostics::{failed_call, in_body, locate};
 use language::diagnostics::Diagnostic;
 use language::module::{ActionBlock, ModuleNode};
+use language::reference::{Reference, Subject};
+use language::syntax::ast::Expression;
 use language::syntax::suggest;
 use providers::{Provider, ProviderDiagnostic, ProviderError, TypedSchema};
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use values::address::{ActionInstance, ConfigAction, ModuleInstance, ProviderConfigAddress};
-use values::{PathStep, Value};
+use values::address::{
+    ActionInstance, ConfigAction, ModuleInstance, ProviderConfigAddress, Resource, ResourceInstance,
+};
+use values::convert::convert;
+use values::{PathStep, Type, Value};
+
+/// Errors that are not reported yet, because they may count as warnings. Empty if the cause of the
+/// failure has been reported.
+pub type Errors = Vec<Diagnostic>;
 
 /// The data shared by all instances of a declared action.
 pub struct DeclaredAction {
@@ -74,22 +86,23 @@ impl DeclaredAction {
         .await
     }
 
-    /// Evaluates an instance's configuration to a marked object of the schema's type. `None` after
-    /// an error.
+    /// Evaluates an instance's configuration to a marked object of the schema's type.
     pub fn configuration(
         &self,
         context: &EvalContext,
         address: &ActionInstance,
         data: &RepetitionData,
-    ) -> Option<Value> {
-        let block = self.block()?;
+        caller: Option<Caller>,
+    ) -> Result<Value, Errors> {
+        let block = self.block().ok_or_else(Errors::new)?;
         let reader = Reader::Action(address.clone());
-        let config = context.evaluate_for(&reader, &address.module, data, None, |evaluation| {
-            evaluation.body(&block.config, &self.schema.block)
-        })?;
+        let config =
+            context.try_evaluate(&reader, &address.module, data, caller, |evaluation| {
+                evaluation.body(&block.config, &self.schema.block)
+            })?;
         let storable = context.can_be_stored(&config, block.span)
             && self.keeps_nothing_ephemeral(context, address, &config);
-        storable.then(|| self.schema.block.mark_sensitive(&config))
+        if storable { Ok(self.schema.block.mark_sensitive(&config)) } else { Err(Errors::new()) }
     }
 
     /// Reports ephemeral values outside write-only attributes, because the plan stores all other
@@ -128,29 +141,59 @@ impl DeclaredAction {
         without_write_only(&self.schema.block, config)
     }
 
-    /// Reports the provider's diagnostics at their source locations. Returns whether any is an
-    /// error.
-    pub fn report(
+    /// The provider's diagnostics at their source locations.
+    pub fn placed(
         &self,
-        context: &EvalContext,
         address: &ActionInstance,
         provider_diagnostics: Vec<ProviderDiagnostic>,
-    ) -> bool {
+    ) -> Vec<Diagnostic> {
         let block = self.block();
         let body = block.map(|block| &*block.config);
         let span = block.map(|block| block.span);
-        context.report(in_body(provider_diagnostics, body, span, &address.to_string()))
+        in_body(provider_diagnostics, body, span, &address.to_string())
     }
 
-    pub fn report_failure(
-        &self,
-        context: &EvalContext,
-        address: &ActionInstance,
-        error: &ProviderError,
-    ) {
-        let span = self.block().map(|block| block.span);
-        context.report([failed_call(error, span, &address.to_string())]);
+    /// The error for a call that got no response from the provider.
+    pub fn failed_call(&self, address: &ActionInstance, error: &ProviderError) -> Diagnostic {
+        failed_call(error, self.block().map(|block| block.span), &address.to_string())
     }
+}
+
+/// Whether an action's configuration refers to `caller`.
+pub fn uses_caller(block: &ActionBlock) -> bool {
+    let references = references_in_body(&block.config);
+    references.iter().any(|reference| reference.subject == Subject::SelfObject)
+}
+
+/// The references in an action's configuration that name a resource.
+pub fn references_to(block: &ActionBlock, resource: &Resource) -> Vec<Reference> {
+    let subject = Subject::Resource(resource.clone());
+    let mut references = references_in_body(&block.config);
+    references.retain(|reference| reference.subject == subject);
+    references
+}
+
+/// Evaluates the condition of an instance's `action_trigger` block. `None` if it is unknown.
+pub fn condition(
+    context: &EvalContext,
+    address: &ResourceInstance,
+    data: &RepetitionData,
+    caller: Caller,
+    expression: &Expression,
+) -> Result<Option<bool>, Errors> {
+    let reader = Reader::Instance(address.clone());
+    let value =
+        context.try_evaluate(&reader, &address.module, data, Some(caller), |evaluation| {
+            evaluation.expression(expression)
+        })?;
+    let problem = match convert(&value.unmark(), &Type::Bool) {
+        Ok(value) if value.is_null() => "a condition must be true or false, not null".to_owned(),
+        Ok(value) => return Ok(value.as_bool()),
+        Err(error) => error.message.to_string(),
+    };
+    let detail = format!("Invalid expression value: {problem}.");
+    let error = Diagnostic::error("Incorrect value type", detail).at(expression.span);
+    Err(vec![error.for_address(address.to_string())])
 }
 
 /// Expands an action in every instance of its module. `None` after an error.

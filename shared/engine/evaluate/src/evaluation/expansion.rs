@@ -163,7 +163,7 @@ impl Expansion {
     }
 
     /// Combines the instances' values into the block's value: a single value, a tuple or an object.
-    pub(crate) fn collect(&self, mut instance: impl FnMut(&InstanceKey) -> Value) -> Value {
+    pub fn collect(&self, mut instance: impl FnMut(&InstanceKey) -> Value) -> Value {
         match self {
             Expansion::Single => instance(&InstanceKey::None),
             Expansion::Disabled => Value::dynamic_null(),

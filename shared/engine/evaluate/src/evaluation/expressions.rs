@@ -9,14 +9,29 @@ use crate::evaluation::{Expansion, RepetitionData, Site, evaluate_expansion_in_p
 use crate::graph::vertex::Vertex;
 use engine_model::checks::{CheckStatus, Rule};
 use engine_model::plan::deferral::DeferralReason;
-use language::diagnostics::Checkable;
+use language::diagnostics::{Checkable, Diagnostic};
 use language::evaluate::Evaluation;
 use language::module::{Repetition, Variable};
 use language::source::Span;
 use language::variables::check_variable;
 use std::sync::Arc;
 use values::Value;
-use values::address::ModuleInstance;
+use values::address::{ModuleInstance, Resource};
+
+/// The resource instance that an action is invoked for.
+#[derive(Clone)]
+pub struct Caller {
+    /// The value of `caller` and `self`.
+    pub object: Value,
+    /// Its whole resource as planned, if an action refers to that by name before it is applied.
+    pub planned_resource: Option<(Resource, Value)>,
+}
+
+impl Caller {
+    pub fn new(object: Value) -> Caller {
+        Caller { object, planned_resource: None }
+    }
+}
 
 impl EvalContext {
     /// Runs the validations of a variable whose value is set. Returns whether they pass.
@@ -133,6 +148,31 @@ impl EvalContext {
         evaluate: impl FnOnce(&mut Evaluation<'_>) -> T,
     ) -> Option<T> {
         self.evaluate_reading(Some(reader), None, module, data, this, evaluate)
+    }
+
+    /// Like `evaluate_for`, but returns errors instead of reporting them, because those of an
+    /// action may count as warnings.
+    pub fn try_evaluate<T>(
+        &self,
+        reader: &Reader,
+        module: &ModuleInstance,
+        data: &RepetitionData,
+        caller: Option<Caller>,
+        evaluate: impl FnOnce(&mut Evaluation<'_>) -> T,
+    ) -> Result<T, Vec<Diagnostic>> {
+        let node = self.node(&module.path()).ok_or_else(Vec::new)?;
+        let (this, planned) = caller.map(|caller| (caller.object, caller.planned_resource)).unzip();
+        let scope =
+            ModuleScope::new(self, node, module, data, this).with_planned(planned.flatten());
+        let mut evaluation = Evaluation::new(&scope);
+        let result = evaluate(&mut evaluation);
+        if self.keeps_reads() {
+            self.logs.add(reader, evaluation.reads);
+        }
+        let (errors, warnings): (Vec<_>, Vec<_>) =
+            evaluation.diagnostics.into_iter().partition(Diagnostic::is_error);
+        self.report(warnings);
+        if errors.is_empty() { Ok(result) } else { Err(errors) }
     }
 
     /// Evaluates only to log the reads, and only in a planning walk. Errors are dropped, because

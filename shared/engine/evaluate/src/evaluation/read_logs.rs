@@ -30,8 +30,8 @@ pub enum Reader {
     Action(ActionInstance),
     /// `count` or `for_each` of an action.
     ActionExpansion(AbsoluteAction),
-    /// The ID or identity of an instance's import block, evaluated in the root module.
-    Import(ResourceInstance),
+    /// The ID or identity of an instance's import block, and the module that has the block.
+    Import(ResourceInstance, ModuleInstance),
 }
 
 /// The values that each evaluation of one walk has read. A log lists only direct references;

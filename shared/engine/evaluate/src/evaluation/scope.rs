@@ -34,6 +34,8 @@ pub struct ModuleScope<'a> {
     this: Option<Value>,
     /// The instance that `self` refers to. References to its resource's name also resolve to it.
     own: Option<&'a ResourceInstance>,
+    /// A resource that is not applied yet, and the planned value that references to it get.
+    planned: Option<(Resource, Value)>,
     /// The `check` block that contains the expression.
     check: Option<Arc<str>>,
     /// Set if impure functions must return the same values in every invocation.
@@ -58,6 +60,7 @@ impl<'a> ModuleScope<'a> {
             data,
             this,
             own: None,
+            planned: None,
             check: None,
             site: None,
             is_provider_block: false,
@@ -82,6 +85,11 @@ impl<'a> ModuleScope<'a> {
     /// The scope for an instance's provisioners, which may reference it by name.
     pub fn provisioning(self, address: &'a ResourceInstance) -> ModuleScope<'a> {
         ModuleScope { own: Some(address), ..self }
+    }
+
+    /// The scope for an action that precedes the change of a resource, and refers to it by name.
+    pub(super) fn with_planned(self, planned: Option<(Resource, Value)>) -> ModuleScope<'a> {
+        ModuleScope { planned, ..self }
     }
 
     fn missing(reference: &Reference, summary: &str, detail: String) -> Diagnostics {
@@ -115,6 +123,11 @@ impl<'a> ModuleScope<'a> {
     /// The value of a resource. During an apply, a reference to one instance does not wait for the
     /// others.
     fn resource(&self, reference: &Reference, resource: &Resource) -> Value {
+        if let Some((planned, value)) = &self.planned
+            && planned == resource
+        {
+            return value.clone();
+        }
         let key = || reference.remaining().first().and_then(written_key);
         if let (Some(own), Some(this)) = (self.own, &self.this)
             && own.resource == *resource
@@ -431,13 +444,10 @@ impl Scope for ModuleScope<'_> {
                 };
                 each_attribute.clone().ok_or_else(|| Self::missing(reference, summary, detail.into()))?
             }
-            Subject::SelfObject => self.this.clone().map(withheld::mark).ok_or_else(|| {
-                Self::missing(
-                    reference,
-                    "Invalid \"self\" reference",
-                    "The \"self\" object is not available in this context. This object can be used only in resource provisioner, connection, and postcondition blocks.".into(),
-                )
-            })?,
+            Subject::SelfObject => match &self.this {
+                Some(this) => withheld::mark(this.clone()),
+                None => return Err(reference.unavailable_object().into()),
+            },
         })
     }
 

@@ -52,7 +52,7 @@ pub enum Vertex {
     Triggers(ConfigResource),
     /// Applying: the actions that follow the change of an instance.
     InvokedAfter(ResourceInstance),
-    /// Applying: an action that `-invoke` names.
+    /// An action that `-invoke` names.
     Invoked(ActionInstance),
     /// Applying: the expansion of a resource.
     Expansion(ConfigResource),
@@ -69,7 +69,7 @@ pub enum Vertex {
 
 impl Vertex {
     /// Whether this vertex stands for the value of `resource`, or of some of its instances.
-    fn is_value_of(&self, resource: &ConfigResource) -> bool {
+    pub fn is_value_of(&self, resource: &ConfigResource) -> bool {
         matches!(self, Vertex::Resource(address) | Vertex::Keyed(address, _) if address == resource)
     }
 
@@ -404,13 +404,15 @@ impl ConfigurationEdges<'_> {
 
     /// Makes import targets wait for everything that their import blocks reference.
     pub fn add_import_edges(&mut self) {
-        let root = self.configuration.root.clone();
-        for import in &root.module.imports {
-            let vertex = Vertex::Resource(import.target.clone());
-            let Some(id) = self.graph.id(&vertex) else { continue };
-            self.refer(id, &root, import.by.expression());
-            for expression in import.for_each.iter().chain(computed_keys(&import.to)) {
-                self.refer(id, &root, expression);
+        let configuration = self.configuration;
+        for node in configuration.modules() {
+            for import in &node.module.imports {
+                let vertex = Vertex::Resource(import.absolute_target(&node.path));
+                let Some(id) = self.graph.id(&vertex) else { continue };
+                self.refer(id, node, import.by.expression());
+                for expression in import.for_each.iter().chain(computed_keys(&import.to)) {
+                    self.refer(id, node, expression);
+                }
             }
         }
     }

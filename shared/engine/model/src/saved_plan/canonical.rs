@@ -4,7 +4,7 @@
 use super::SavedPlan;
 use crate::object::DeposedKey;
 use crate::plan::ImportKey;
-use crate::plan::actions::ActionInvocation;
+use crate::plan::actions::{ActionInvocation, ActionOnFailure};
 use crate::plan::changes::{Action, ResourceInstanceChange};
 use crate::saved_plan::input_digest::Parts;
 use crate::shape::Shape;
@@ -99,7 +99,7 @@ impl SavedPlan {
         let invocations = invocations.iter().map(|invocation| {
             let canonical = CanonicalChange {
                 action: None,
-                header: Value::string(invocation.provider.to_string()),
+                header: invocation_header(invocation),
                 before: Value::dynamic_null(),
                 after: whole(&invocation.config),
                 inputs: Parts::new(),
@@ -133,6 +133,20 @@ impl SavedPlan {
             inputs: Parts::new(),
         }
     }
+}
+
+/// The provider configuration, and the trigger's settings unless they are the defaults.
+fn invocation_header(invocation: &ActionInvocation) -> Value {
+    let mut header = invocation.provider.to_string();
+    if let Some(triggered) = invocation.triggered() {
+        if triggered.on_failure != ActionOnFailure::Halt {
+            header = format!("{header}, on_failure = {}", triggered.on_failure.as_str());
+        }
+        if triggered.is_conditional {
+            header.push_str(", conditional");
+        }
+    }
+    Value::string(header)
 }
 
 fn header(change: &ResourceInstanceChange, import: Option<&ImportKey>) -> Value {

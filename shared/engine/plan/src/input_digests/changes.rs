@@ -4,7 +4,7 @@ use super::tracer::{ExpressionSite, Tracer};
 use engine_evaluate::evaluation::{EvalContext, Expansion, Named, RepetitionData};
 use engine_evaluate::removed::RemovedProvisioners;
 use engine_model::plan::Plan;
-use engine_model::plan::actions::ActionInvocation;
+use engine_model::plan::actions::{ActionInvocation, Triggered};
 use engine_model::plan::changes::{Action, ResourceInstanceChange};
 use engine_model::saved_plan::ChangeKey;
 use engine_model::saved_plan::input_digest::{InputDigest, Parts};
@@ -135,12 +135,41 @@ fn digest_invocation(
     invocation: &ActionInvocation,
 ) -> Option<Parts> {
     let context = tracer.context;
+    let triggered = invocation.triggered();
+    // The plan has all arguments of an action around a deletion.
+    if triggered.as_ref().is_some_and(|triggered| triggered.event.is_destroy()) {
+        return None;
+    }
     let address = &invocation.address;
     let block = context.configuration.action(&address.config())?;
     let schema = plan.changes.actions.schema(invocation)?;
+    let caller = invocation.caller().and_then(|caller| context.working.instance(caller));
     let data = &data(context.working.action_expansion(&address.containing()), &address.key);
     let site = ExpressionSite::new(&address.module, data, block.repetition.for_each());
-    arguments(tracer, site, &block.config, &schema.block, &invocation.config)
+    let site = ExpressionSite { this: caller.as_ref(), ..site };
+    let mut parts = arguments(tracer, site, &block.config, &schema.block, &invocation.config)?;
+    if let Some(triggered) = triggered.filter(|triggered| triggered.is_conditional) {
+        let digest = digest_condition(tracer, &triggered, caller.as_ref())?;
+        parts.insert("action_trigger.condition".to_owned(), digest);
+    }
+    Some(parts)
+}
+
+/// The condition of a trigger that the plan leaves to the apply.
+fn digest_condition(
+    tracer: &Tracer<'_>,
+    triggered: &Triggered,
+    this: Option<&Value>,
+) -> Option<InputDigest> {
+    let context = tracer.context;
+    let address = &triggered.resource;
+    let block = context.configuration.resource(&address.config())?;
+    let condition = block.lifecycle.action_triggers.get(triggered.block)?.condition.as_ref()?;
+    let data = &data(context.working.expansion(&address.containing()), &address.key);
+    let site = ExpressionSite::new(&address.module, data, block.repetition.for_each());
+    let site = ExpressionSite { this, ..site };
+    let residual = tracer.reduce(site, |reducer| reducer.expression(condition))?;
+    Some(tracer.digester.digest(&residual).into())
 }
 
 fn data(expansion: Option<Arc<Expansion>>, key: &InstanceKey) -> RepetitionData {

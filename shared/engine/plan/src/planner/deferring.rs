@@ -157,10 +157,7 @@ impl DeferredWork {
                 && deferred.contains_key(&Deferred::Deposed(change.address.clone()));
             stays(&change.address) && !is_held_back
         });
-        changes
-            .actions
-            .all
-            .retain(|action| action.lifecycle().is_none_or(|trigger| stays(&trigger.resource)));
+        changes.actions.all.retain(|invocation| !invocation.is_deferred(&deferred));
         changes
             .outputs
             .retain(|name, change| change.action != Action::Delete && !outputs.contains(name));

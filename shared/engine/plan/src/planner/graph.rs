@@ -1,5 +1,6 @@
 //! The graph of a planning walk.
 
+use super::import_targets::ImportBlock;
 use super::targeting::Targeting;
 use super::{PlanOptions, Rehearsed, actions, generated};
 use engine_evaluate::evaluation::{EvalContext, Operation};
@@ -12,11 +13,13 @@ use engine_model::hashing::{HashMap, HashSet};
 use engine_model::plan::PlanMode;
 use engine_model::plan::dependents::SelfReferringModules;
 use engine_model::state::State;
-use language::module::{Configuration, Import};
+use language::module::Configuration;
 use language::reference::{Reference, Subject};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, RwLock};
-use values::address::{ConfigResource, ProviderConfigAddress, ResourceInstance, ResourceMode};
+use values::address::{
+    ConfigAction, ConfigResource, ProviderConfigAddress, ResourceInstance, ResourceMode,
+};
 
 /// Facts that planning derives from the dependency graph.
 pub struct PlanGraph {
@@ -39,22 +42,16 @@ pub struct PlanGraph {
     pub(super) self_referring_modules: SelfReferringModules,
     /// The effect of `-target` and `-exclude`.
     pub(crate) targeting: Targeting,
-    /// For each resource, the indices of its import blocks in the root module.
-    imports: HashMap<ConfigResource, Vec<usize>>,
+    /// The actions that triggers name.
+    pub(super) called_actions: HashSet<ConfigAction>,
+    /// The import blocks of each resource, with those of outer modules first.
+    imports: HashMap<ConfigResource, Vec<ImportBlock>>,
 }
 
 impl PlanGraph {
-    /// The import blocks of a resource.
-    pub(crate) fn imports<'a>(
-        &'a self,
-        configuration: &'a Configuration,
-        resource: &ConfigResource,
-    ) -> impl Iterator<Item = &'a Import> + use<'a> {
-        self.imports
-            .get(resource)
-            .into_iter()
-            .flatten()
-            .filter_map(|at| configuration.root.module.imports.get(*at))
+    /// The import blocks of a resource, with those of outer modules first.
+    pub(super) fn imports(&self, resource: &ConfigResource) -> &[ImportBlock] {
+        self.imports.get(resource).map_or(&[], Vec::as_slice)
     }
 }
 
@@ -154,8 +151,8 @@ pub fn build(
     }
     let data_depends_on = data_depends_on(context, &mut graph, &declared);
     let mut imports = HashMap::<_, Vec<_>>::default();
-    for (at, import) in configuration.root.module.imports.iter().enumerate() {
-        imports.entry(import.target.clone()).or_default().push(at);
+    for block in ImportBlock::all(configuration) {
+        imports.entry(block.target.clone()).or_default().push(block);
     }
     let self_referring_modules = self_referring_modules(configuration, &graph);
     let create_before_destroy_to_record = create_before_destroy(context, &graph, &declared);
@@ -179,6 +176,7 @@ pub fn build(
         Vec::from_iter(declared.into_iter().filter(|resource| targeting.evaluates(resource)));
     let plan_graph = PlanGraph {
         imports,
+        called_actions: actions::called_actions(configuration),
         recorded,
         dependencies,
         dependencies_to_record: RwLock::default(),
@@ -208,12 +206,17 @@ fn for_deletions(graph: Graph<Vertex>, resources: Vec<VertexId>) -> Graph<Vertex
         Vertex::Resource(r) => r.resource.mode == ResourceMode::Managed,
         _ => false,
     });
+    let deleting: Vec<VertexId> = deleting.collect();
+    let triggers = deleting.iter().filter_map(|id| match graph.vertex(*id) {
+        Vertex::Resource(resource) => graph.id(&Vertex::Triggers(resource.clone())),
+        _ => None,
+    });
     // Root variables are validated in a destroy plan too, as users expect.
     let variables = graph.ids().filter(|id| match graph.vertex(*id) {
         Vertex::Variable(path, _) | Vertex::Validation(path, _) => path.is_root(),
         _ => false,
     });
-    let keep = graph.reachable(deleting.chain(variables));
+    let keep = graph.reachable(deleting.iter().copied().chain(triggers).chain(variables));
     graph.retain(&keep)
 }
 

@@ -1,5 +1,6 @@
 //! Evaluates `import` blocks and reads the objects that they name.
 
+use super::import_targets::ImportBlock;
 use super::refresh::{self, Refreshed, answered};
 use super::{PlanWalk, import_key, import_targets};
 use engine_evaluate::evaluation::declared::Declared;
@@ -48,67 +49,94 @@ pub(super) async fn targets(
     if walk.options.mode != PlanMode::Normal {
         return Some(requested);
     }
-    if walk.plan_graph.imports(&walk.context.configuration, resource).next().is_none() {
+    if walk.plan_graph.imports(resource).is_empty() {
         return Some(requested);
     }
     let walk = walk.clone();
     let resource = resource.clone();
     evaluating(move || {
-        let mut imports = requested.clone();
-        let is_taken = |address: &ResourceInstance| {
-            walk.prior.instances.contains_key(address) || requested.contains_key(address)
-        };
-        for import in walk.plan_graph.imports(&walk.context.configuration, &resource) {
-            let (repetitions, all) = repetitions(&walk, import)?;
-            for data in repetitions {
-                check_element(&walk, import, &data)?;
-                let (address, key, reads) =
-                    walk.context.evaluate(&ModuleInstance::root(), &data, None, |evaluation| {
-                        let address = address(evaluation, &import.to)?;
-                        let key = import_key::evaluate(evaluation, &import.by)?;
-                        Some((address, key, std::mem::take(&mut evaluation.reads)))
-                    })??;
-                let reader = Reader::Import(address.clone());
-                walk.context.keep_reads(reader.clone(), all.clone());
-                walk.context.logs.add(&reader, reads);
-                if is_taken(&address) {
-                    continue;
-                }
-                if imports.insert(address.clone(), key).is_some() {
-                    let detail = format!(
-                        "An import block for the resource {address:?} was already declared. A resource can have only one import block."
-                    );
-                    let summary = format!("Duplicate import configuration for {address:?}");
-                    walk.context.report([Diagnostic::error(summary, detail).at(import.span)]);
-                    return None;
-                }
+        let mut found = Imports { objects: requested, modules: BTreeMap::new() };
+        for block in walk.plan_graph.imports(&resource) {
+            for module in walk.modules(&block.module).iter() {
+                found.add(&walk, block, module)?;
             }
         }
-        Some(imports)
+        Some(found.objects)
     })
     .await
+}
+
+/// The imports into one resource that have been evaluated so far.
+struct Imports {
+    objects: ImportedObjects,
+    /// For each address, the module instance whose block names it.
+    modules: BTreeMap<ResourceInstance, ModuleInstance>,
+}
+
+impl Imports {
+    /// Evaluates a block in one instance of its module. An address that a block of an outer module
+    /// names is left to that block. `None` after an error.
+    fn add(&mut self, walk: &PlanWalk, block: &ImportBlock, module: &ModuleInstance) -> Option<()> {
+        let context = &walk.context;
+        let import = &block.import;
+        let (repetitions, all) = repetitions(walk, import, module)?;
+        for data in repetitions {
+            check_element(walk, block, module, &data)?;
+            let relative = context
+                .evaluate(module, &data, None, |evaluation| address(evaluation, &import.to))??;
+            let steps = module.0.iter().chain(relative.module.0.iter()).cloned().collect();
+            let address = ResourceInstance { module: ModuleInstance(steps), ..relative };
+            if self.modules.entry(address.clone()).or_insert_with(|| module.clone()) != module {
+                continue;
+            }
+            let (key, reads) = context.evaluate(module, &data, None, |evaluation| {
+                let key = import_key::evaluate(evaluation, &import.by)?;
+                Some((key, std::mem::take(&mut evaluation.reads)))
+            })??;
+            let reader = Reader::Import(address.clone(), module.clone());
+            context.keep_reads(reader.clone(), all.clone());
+            context.logs.add(&reader, reads);
+            if walk.prior.instances.contains_key(&address)
+                || walk.options.imports.contains_key(&address)
+            {
+                continue;
+            }
+            if self.objects.insert(address.clone(), key).is_some() {
+                let detail = format!(
+                    "An import block for the resource {address:?} was already declared. A resource can have only one import block."
+                );
+                let summary = format!("Duplicate import configuration for {address:?}");
+                context.report([Diagnostic::error(summary, detail).at(import.span)]);
+                return None;
+            }
+        }
+        Some(())
+    }
 }
 
 /// Validates a resource's import blocks as far as possible without planning. Returns `false` after
 /// reporting an error.
 pub(super) async fn validate(walk: &Arc<PlanWalk>, resource: &ConfigResource) -> bool {
-    if walk.plan_graph.imports(&walk.context.configuration, resource).next().is_none() {
+    if walk.plan_graph.imports(resource).is_empty() {
         return true;
     }
     let walk = walk.clone();
     let resource = resource.clone();
     evaluating(move || {
-        let mut imports = walk.plan_graph.imports(&walk.context.configuration, &resource);
-        imports.all(|import| validate_block(&walk, import).is_some())
+        // Only a plan knows whether a child module has instances, and which of its blocks count.
+        let blocks = walk.plan_graph.imports(&resource).iter();
+        let mut in_root = blocks.filter(|block| block.module.is_root());
+        in_root.all(|block| validate_block(&walk, block).is_some())
     })
     .await
 }
 
-fn validate_block(walk: &PlanWalk, import: &Import) -> Option<()> {
+fn validate_block(walk: &PlanWalk, block: &ImportBlock) -> Option<()> {
     let context = &walk.context;
+    let import = &block.import;
     let root = ModuleInstance::root();
     // This error was already reported before the walk.
-    if import_targets::objection(&context.configuration, import).is_some() {
+    if import_targets::objection(&context.configuration, block).is_some() {
         return None;
     }
     let data = RepetitionData::default();
@@ -119,8 +147,8 @@ fn validate_block(walk: &PlanWalk, import: &Import) -> Option<()> {
     {
         return Some(());
     }
-    repetitions(walk, import)?.0.iter().try_for_each(|data| {
-        check_element(walk, import, data)?;
+    repetitions(walk, import, &root)?.0.iter().try_for_each(|data| {
+        check_element(walk, block, &root, data)?;
         context
             .evaluate(&root, data, None, |evaluation| import_key::validate(evaluation, &import.by))
     })
@@ -128,10 +156,15 @@ fn validate_block(walk: &PlanWalk, import: &Import) -> Option<()> {
 
 /// Checks the address's keys and the ID's references for one `for_each` element. Planning does this
 /// too, because validation skips a `for_each` that is unknown.
-fn check_element(walk: &PlanWalk, import: &Import, data: &RepetitionData) -> Option<()> {
-    walk.context.evaluate(&ModuleInstance::root(), data, None, |evaluation| {
-        import_targets::validate_keys(evaluation, &walk.context.configuration, import);
-        for reference in references_in(import.by.expression()).into_iter().flatten() {
+fn check_element(
+    walk: &PlanWalk,
+    block: &ImportBlock,
+    module: &ModuleInstance,
+    data: &RepetitionData,
+) -> Option<()> {
+    walk.context.evaluate(module, data, None, |evaluation| {
+        import_targets::validate_keys(evaluation, &walk.context.configuration, block);
+        for reference in references_in(block.import.by.expression()).into_iter().flatten() {
             let refused = evaluation.scope().check_generated(&reference);
             evaluation.diagnostics.extend(refused);
         }
@@ -139,13 +172,16 @@ fn check_element(walk: &PlanWalk, import: &Import, data: &RepetitionData) -> Opt
 }
 
 /// Expands an import block's `for_each`. Also returns the values that the expression read.
-fn repetitions(walk: &PlanWalk, import: &Import) -> Option<(Vec<RepetitionData>, PartReads)> {
+fn repetitions(
+    walk: &PlanWalk,
+    import: &Import,
+    module: &ModuleInstance,
+) -> Option<(Vec<RepetitionData>, PartReads)> {
     let Some(for_each) = &import.for_each else {
         return Some((vec![RepetitionData::default()], PartReads::default()));
     };
-    let root = ModuleInstance::root();
     let data = RepetitionData::default();
-    let (repetitions, reads) = walk.context.evaluate(&root, &data, None, |evaluation| {
+    let (repetitions, reads) = walk.context.evaluate(module, &data, None, |evaluation| {
         evaluate_import_for_each(evaluation, for_each)
     })?;
     Some((repetitions?, reads.merged()))
@@ -328,9 +364,10 @@ pub(super) async fn read(
     key: &ImportKey,
 ) -> Option<Refreshed> {
     let fail = |summary: &str, detail: String| {
-        let imports = walk.plan_graph.imports(&walk.context.configuration, &declared.resource);
+        let imports = walk.plan_graph.imports(&declared.resource).iter();
         let error = Diagnostic::error(summary, detail);
-        let places: Vec<_> = imports.map(|import| import.by.expression().span).take(2).collect();
+        let places: Vec<_> =
+            imports.map(|block| block.import.by.expression().span).take(2).collect();
         walk.fail(
             address,
             match *places {

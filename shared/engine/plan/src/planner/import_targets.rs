@@ -8,6 +8,7 @@ use language::module::{Configuration, Import, ImportBy, Repetition};
 use language::reference::{Subject, references_in, traversals_in};
 use language::syntax::ast::{Expression, ExpressionKind, IndexKey, TraversalStep};
 use values::Kind;
+use values::address::{ConfigResource, ModulePath};
 
 const MISSING: &str = "Configuration for import target does not exist";
 
@@ -21,19 +22,36 @@ enum LastKey {
     Computed,
 }
 
+/// An `import` block, with its place in the configuration.
+pub(super) struct ImportBlock {
+    /// The module that has the block. Its expressions and its address are relative to it.
+    pub(super) module: ModulePath,
+    pub(super) import: Import,
+    /// The resource to import into.
+    pub(super) target: ConfigResource,
+}
+
+impl ImportBlock {
+    /// The blocks of all modules, with those of a parent before those of its children.
+    pub(super) fn all(configuration: &Configuration) -> impl Iterator<Item = ImportBlock> {
+        configuration.modules().flat_map(|node| {
+            node.module.imports.iter().map(|import| ImportBlock {
+                module: node.path.clone(),
+                import: import.clone(),
+                target: import.absolute_target(&node.path),
+            })
+        })
+    }
+}
+
 /// Errors for import addresses that are invalid whatever their keys evaluate to.
 pub fn impossible(configuration: &Configuration) -> Diagnostics {
-    configuration
-        .root
-        .module
-        .imports
-        .iter()
-        .filter_map(|import| objection(configuration, import))
-        .collect()
+    ImportBlock::all(configuration).filter_map(|block| objection(configuration, &block)).collect()
 }
 
 /// Like `impossible`, for one block.
-pub(super) fn objection(configuration: &Configuration, import: &Import) -> Option<Diagnostic> {
+pub(super) fn objection(configuration: &Configuration, block: &ImportBlock) -> Option<Diagnostic> {
+    let ImportBlock { import, target, .. } = block;
     let is_computed = !computed_keys(&import.to).is_empty();
     let key = last_key(&import.to);
     let is_repeated = import.for_each.is_some();
@@ -42,7 +60,6 @@ pub(super) fn objection(configuration: &Configuration, import: &Import) -> Optio
             literal key, or add for_each and use \"each\".";
         return Some(Diagnostic::error("Invalid expression", detail).at(import.to.span));
     }
-    let target = &import.target;
     let would_be_generated = target.module.is_root() && configuration.resource(target).is_none();
     if would_be_generated && !is_computed && (is_repeated || key != LastKey::None) {
         let detail = format!(
@@ -55,15 +72,16 @@ pub(super) fn objection(configuration: &Configuration, import: &Import) -> Optio
         // none.
         return self_reference(import);
     }
-    unsuitable_target(configuration, import, key).or_else(|| self_reference(import))
+    unsuitable_target(configuration, block, key).or_else(|| self_reference(import))
 }
 
 /// Checks the keys of an address for one element of `for_each`.
 pub(super) fn validate_keys(
     evaluation: &mut Evaluation<'_>,
     configuration: &Configuration,
-    import: &Import,
+    block: &ImportBlock,
 ) {
+    let import = &block.import;
     let mut last = LastKey::Computed;
     for key in computed_keys(&import.to) {
         if let Some(name) = traversals_in(key).iter().find(|name| &*name.root != "each") {
@@ -93,7 +111,7 @@ pub(super) fn validate_keys(
     if !matches!(import.to.kind, ExpressionKind::Index(_)) {
         last = last_key(&import.to);
     }
-    evaluation.diagnostics.extend(unsuitable_target(configuration, import, last));
+    evaluation.diagnostics.extend(unsuitable_target(configuration, block, last));
 }
 
 fn self_reference(import: &Import) -> Option<Diagnostic> {
@@ -119,10 +137,9 @@ fn self_reference(import: &Import) -> Option<Diagnostic> {
 
 fn unsuitable_target(
     configuration: &Configuration,
-    import: &Import,
+    ImportBlock { import, target, .. }: &ImportBlock,
     key: LastKey,
 ) -> Option<Diagnostic> {
-    let target = &import.target;
     let block = configuration.resource(target);
     // A resource that is missing from the root module may still be generated.
     if block.is_none() && !target.module.is_root() {

@@ -149,7 +149,8 @@ impl PlanOptions {
     /// against routine use, so a program that chooses the targets by itself may remove it.
     pub fn targeting_warning(&self) -> Option<Diagnostic> {
         let option = if self.targets.is_empty() { "-exclude" } else { "-target" };
-        (self.has_named_targets() && self.is_targeted()).then(|| targeting::warning(option))
+        let is_partial = self.has_named_targets() && self.is_targeted() && self.invoke.is_none();
+        is_partial.then(|| targeting::warning(option))
     }
 
     /// An error if the options conflict.
@@ -435,6 +436,7 @@ async fn visit(walk: Arc<PlanWalk>, vertex: Vertex) -> Walked {
         }
         Vertex::Action(action) => Box::pin(actions::visit(walk, action)).await,
         Vertex::Triggers(resource) => Box::pin(actions::triggered(walk, resource)).await,
+        Vertex::Invoked(action) => Box::pin(actions::requested(walk, action)).await,
         vertex => evaluate(walk, vertex).await,
     }
 }

@@ -134,6 +134,14 @@ async fn keep_recorded(
     addresses: &[ResourceInstance],
 ) -> bool {
     for address in addresses {
+        // A destroy has refreshed the dependencies of its targets, and adds them to the plan later.
+        if !walk.options.targets.is_empty()
+            && let Some(refreshed) = walk.rehearsed.refreshed.get(address)
+            && let Some(object) = &refreshed.current
+        {
+            walk.context.working.keep_instance(address, object.value.clone());
+            continue;
+        }
         let Some(recorded) = walk.prior.instances.get(address) else { continue };
         let configuration = &walk.context.configuration;
         let has_instances = configuration.has_provider_instances(&declared.provider_address);

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 const PROTOCOL_5: (&str, &str) = ("TEST_PROVIDER_PROTOCOL", "5");
 
 /// A configuration with an action, and a `test_thing` whose changes trigger it.
-fn triggered(thing: &str, trigger: &str, action: &str) -> String {
+pub(crate) fn triggered(thing: &str, trigger: &str, action: &str) -> String {
     format!(
         r#"
 resource "test_thing" "made" {{
@@ -43,7 +43,7 @@ fn applied(estate: &Estate) -> RunOutput {
 }
 
 /// The provider calls that changed something, in order, as `call object phase`.
-fn done(estate: &Estate) -> Vec<String> {
+pub(crate) fn done(estate: &Estate) -> Vec<String> {
     estate
         .calls()
         .into_iter()
@@ -55,7 +55,7 @@ fn done(estate: &Estate) -> Vec<String> {
         .collect()
 }
 
-fn invocations(estate: &Estate) -> usize {
+pub(crate) fn invocations(estate: &Estate) -> usize {
     estate.calls().iter().filter(|c| c.call == "invoke" && c.phase == "started").count()
 }
 
@@ -152,16 +152,30 @@ fn what_is_not_known_while_planning() {
     estate.succeed(&["apply", "plan.bin"]);
     let id = estate.thing("made")["id"].as_str().unwrap().to_owned();
     assert!(done(&estate).contains(&format!("invoke after {id} finished")), "{:?}", done(&estate));
-    // Its condition must be known at plan time.
+    // An unknown condition must refer to its own resource as `self`.
     let trigger = "events = [after_update]\n condition = test_thing.made.revision == 2\n actions = [action.test_act.act]";
     estate.configure(&triggered("size = 2", trigger, "name = \"act\""));
     apply(&estate).assert_failed(&["Condition must be known"]);
     assert_eq!(estate.thing("made")["size"], Value::Null);
     // An action that runs before a change cannot use that change's result.
     let trigger = "events = [before_update]\n actions = [action.test_act.act]";
-    estate.configure(&triggered("size = 2", trigger, "name = test_thing.made.zone"));
-    apply(&estate).assert_failed(&["Cycle: "]);
+    estate.configure(&triggered("size = 2", trigger, "name = test_thing.made.revision"));
+    apply(&estate).assert_failed(&["Action configuration unknown during apply"]);
     assert_eq!(estate.thing("made")["size"], Value::Null);
+    // It gets the planned values of its resource.
+    estate.configure(&triggered("size = 2", trigger, "name = \"to ${test_thing.made.size}\""));
+    applied(&estate);
+    assert!(done(&estate).contains(&"invoke to 2 finished".to_owned()), "{:?}", done(&estate));
+}
+
+#[test]
+fn an_action_may_refer_to_a_dependent() {
+    let trigger = "events = [after_create]\n actions = [action.test_act.act]";
+    let estate =
+        Estate::new(&(triggered("", trigger, "name = test_thing.dependent.zone") + DEPENDENT));
+    applied(&estate);
+    let calls = ["create made", "create dependent of made", "invoke zone-a"];
+    assert_eq!(done(&estate), calls.map(|call| format!("{call} finished")));
 }
 
 const DEPENDENT: &str = r#"
@@ -176,7 +190,7 @@ fn a_failure_before_keeps_the_resource_from_changing() {
     let trigger = "events = [before_create]\n actions = [action.test_act.act]";
     let action = "name = \"act\"\n fail_on = \"invoke\"";
     let estate = Estate::new(&(triggered("", trigger, action) + DEPENDENT));
-    let says = ["Error when invoking action", "The world refuses to invoke it"];
+    let says = ["Error: The world refuses to invoke it"];
     apply(&estate).assert_failed(&says);
     assert!(estate.names().is_empty());
     assert!(estate.recorded().is_empty());
@@ -195,11 +209,13 @@ fn a_failure_afterwards_ends_what_follows_in_its_order() {
     let next = "action \"test_act\" \"next\" {\n config {\n name = \"next\"\n }\n}\n";
     let action = "name = \"act\"\n fail_on = \"invoke\"";
     let estate = Estate::new(&(triggered("", trigger, action) + next + DEPENDENT));
-    apply(&estate).assert_failed(&["Error when invoking action", "action.test_act.act"]);
+    apply(&estate).assert_failed(&["The world refuses to invoke it", "action.test_act.act"]);
+    assert_eq!(estate.names(), ["made"]);
+    assert_eq!(invocations(&estate), 1);
+    // The change was made: as in Terraform, the next apply does not invoke the action again.
+    applied(&estate);
     assert_eq!(estate.names(), ["dependent of made", "made"]);
     assert_eq!(invocations(&estate), 1);
-    // The change was made: as in Terraform, the next plan has nothing to do.
-    estate.assert_settled();
     // An action whose configuration the provider rejects is not planned.
     estate.configure(&triggered("size = 3", ALL_EVENTS, "name = \"act\"\n fail_on = \"plan\""));
     estate.run(&["plan"]).assert_failed(&["The world refuses to plan it"]);
@@ -257,8 +273,6 @@ action "test_act" "made" {
     invoke("action.test_act.nothing").assert_failed(&["action.test_act.nothing"]);
     invoke("action.test_act.act[\"c\"]").assert_failed(&["action.test_act.act[\"c\"]"]);
     invoke("nothing").assert_failed(&["Invalid action"]);
-    let arguments = ["apply", "-invoke=action.test_act.made", "-target=test_thing.made"];
-    estate.run(&arguments).assert_failed(&["must not both be specified"]);
 }
 
 #[test]
@@ -427,6 +441,7 @@ variable "password" {
             "action_trigger_event": "BeforeCreate",
             "action_trigger_block_index": 0,
             "actions_list_index": 0,
+            "on_failure": "ActionOnFailureHalt",
         })
     );
     assert_eq!(
@@ -464,8 +479,8 @@ fn config_of(output: &RunOutput) -> usize {
 fn what_is_wrong_with_actions_is_said_by_validate() {
     let wrong = [
         (
-            "events = [before_destroy]\n actions = [action.test_act.act]",
-            "Invalid \"event\" value before_destroy",
+            "events = [before_delete]\n actions = [action.test_act.act]",
+            "Invalid \"event\" value before_delete",
         ),
         ("events = []\n actions = [action.test_act.act]", "No events specified"),
         ("events = [after_create]\n actions = []", "No actions specified"),
@@ -482,8 +497,8 @@ fn what_is_wrong_with_actions_is_said_by_validate() {
             "Invalid action argument inside action_triggers",
         ),
         (
-            "events = [after_create]\n condition = self.id == \"\"\n actions = [action.test_act.act]",
-            "Self reference not allowed",
+            "events = [before_create]\n condition = self.id == \"\"\n actions = [action.test_act.act]",
+            "Reference to self in before_create condition",
         ),
         ("actions = [action.test_act.act]", "Missing required argument"),
     ];

@@ -4,6 +4,7 @@
 
 mod accepting_drift;
 mod action_arguments;
+mod action_callers;
 mod actions;
 mod adoption;
 mod aliases;

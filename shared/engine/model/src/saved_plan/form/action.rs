@@ -2,11 +2,10 @@ use super::schema::SchemaForm;
 use super::value::ValueForm;
 use super::{damaged, instance, provider};
 use crate::plan::actions::{
-    ActionInvocation, ActionInvocations, InvocationTrigger, LifecycleTrigger,
+    ActionInvocation, ActionInvocations, ActionOnFailure, Cause, TriggerEvent, Triggered,
 };
 use crate::record_format::body::SharedAddresses;
 use crate::saved_plan::SavedPlanError;
-use language::module::ActionEvent;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
@@ -22,6 +21,9 @@ struct InvocationForm {
     provider: String,
     trigger: Option<TriggerForm>,
     config: ValueForm,
+    /// The caller of an action that `-invoke` names.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    caller: Option<String>,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -30,6 +32,42 @@ struct TriggerForm {
     event: String,
     block: usize,
     position: usize,
+    /// `None` for `halt` with a condition that is known to hold.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    settings: Option<SettingsForm>,
+}
+
+#[derive(Serialize, Deserialize)]
+struct SettingsForm {
+    on_failure: String,
+    is_conditional: bool,
+}
+
+impl TriggerForm {
+    fn from_triggered(triggered: Triggered) -> TriggerForm {
+        let Triggered { resource, event, block, position, on_failure, is_conditional } = triggered;
+        let has_settings = on_failure != ActionOnFailure::Halt || is_conditional;
+        let settings = has_settings
+            .then(|| SettingsForm { on_failure: on_failure.as_str().into(), is_conditional });
+        let resource = resource.to_string();
+        TriggerForm { resource, event: event.as_str().into(), block, position, settings }
+    }
+
+    fn into_triggered(self) -> Result<Triggered, SavedPlanError> {
+        let unreadable = || damaged("the trigger of an action");
+        let on_failure = match &self.settings {
+            Some(settings) => ActionOnFailure::from_name(&settings.on_failure),
+            None => Some(ActionOnFailure::Halt),
+        };
+        Ok(Triggered {
+            resource: instance(&self.resource)?,
+            event: TriggerEvent::from_name(&self.event).ok_or_else(unreadable)?,
+            block: self.block,
+            position: self.position,
+            on_failure: on_failure.ok_or_else(unreadable)?,
+            is_conditional: self.settings.is_some_and(|settings| settings.is_conditional),
+        })
+    }
 }
 
 impl ActionsForm {
@@ -66,15 +104,15 @@ impl ActionsForm {
 
 impl InvocationForm {
     fn from_invocation(invocation: &ActionInvocation) -> Result<InvocationForm, SavedPlanError> {
+        let (trigger, caller) = match invocation.cause() {
+            Cause::Change(triggered) => (Some(TriggerForm::from_triggered(triggered)), None),
+            Cause::Command { caller } => (None, caller.map(|caller| caller.to_string())),
+        };
         Ok(InvocationForm {
             address: invocation.address.to_string(),
             provider: invocation.provider.to_string(),
-            trigger: invocation.lifecycle().map(|trigger| TriggerForm {
-                resource: trigger.resource.to_string(),
-                event: trigger.event.as_str().into(),
-                block: trigger.block,
-                position: trigger.position,
-            }),
+            trigger,
+            caller,
             config: ValueForm::from_value(&invocation.config, || invocation.address.to_string())?,
         })
     }
@@ -83,22 +121,16 @@ impl InvocationForm {
         self,
         shared: &mut SharedAddresses,
     ) -> Result<ActionInvocation, SavedPlanError> {
-        let trigger = match self.trigger {
-            None => InvocationTrigger::Command,
-            Some(trigger) => InvocationTrigger::Lifecycle(LifecycleTrigger {
-                resource: instance(&trigger.resource)?,
-                event: ActionEvent::from_name(&trigger.event)
-                    .ok_or_else(|| damaged("the trigger of an action"))?,
-                block: trigger.block,
-                position: trigger.position,
-            }),
+        let cause = match self.trigger {
+            None => Cause::Command { caller: self.caller.as_deref().map(instance).transpose()? },
+            Some(trigger) => Cause::Change(trigger.into_triggered()?),
         };
         Ok(ActionInvocation {
             address: self.address.parse().map_err(|_| damaged("the address of an action"))?,
             provider: shared
                 .provider(&self.provider)
                 .ok_or_else(|| damaged("the address of a provider's configuration"))?,
-            trigger,
+            trigger: cause.into(),
             config: self.config.into_value()?,
         })
     }

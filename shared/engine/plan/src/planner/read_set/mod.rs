@@ -22,7 +22,7 @@ use engine_evaluate::evaluation::{Expansion, Named, Reader};
 use engine_model::address_prefix::AddressPrefix;
 use engine_model::hashing::{HashMap, HashSet};
 use engine_model::plan::Plan;
-use engine_model::plan::actions::ActionInvocation;
+use engine_model::plan::actions::{ActionInvocation, Cause};
 use engine_model::plan::changes::{Action, ResourceInstanceChange};
 use engine_model::plan::reads::{LookedAt, ReadPath, Reads};
 use engine_model::saved_plan::inputs::Assumptions;
@@ -199,7 +199,17 @@ impl<'a> Search<'a> {
         let address = &change.address;
         if change.deposed.is_none() && !matches!(change.action, Action::Delete | Action::Forget) {
             self.visit(Reader::Instance(address.clone()), Steps::new(), Extent::Value);
-            self.visit(Reader::Import(address.clone()), Steps::new(), Extent::Value);
+            self.import(address);
+        }
+    }
+
+    /// The import block of an instance may be in its module, or in any module above it.
+    fn import(&mut self, address: &ResourceInstance) {
+        if self.walk.plan_graph.imports(&address.config()).is_empty() {
+            return;
+        }
+        for module in std::iter::successors(Some(address.module.clone()), ModuleInstance::parent) {
+            self.visit(Reader::Import(address.clone(), module), Steps::new(), Extent::Value);
         }
     }
 
@@ -209,6 +219,10 @@ impl<'a> Search<'a> {
         self.existence_of(&address.module);
         self.visit(Reader::ActionExpansion(address.containing()), Steps::new(), Extent::Keys);
         self.visit(Reader::Action(address.clone()), Steps::new(), Extent::Value);
+        // Any other caller is changed by the plan, which then depends on it anyway.
+        if let Cause::Command { caller: Some(caller) } = invocation.cause() {
+            self.found.entry(caller).or_default().planned.insert(Steps::new());
+        }
     }
 
     /// The expansion of every call on the way to a module instance.
@@ -577,7 +591,7 @@ fn module_of(reader: &Reader) -> ModuleInstance {
         Reader::Action(address) => address.module.clone(),
         Reader::ActionExpansion(action) => action.module.clone(),
         Reader::Provider(address) => module_of_provider(address),
-        Reader::Import(_) => ModuleInstance::root(),
+        Reader::Import(_, module) => module.clone(),
     }
 }
 

@@ -39,7 +39,7 @@ impl Sources {
     /// The sources of the ID or identity that an instance is imported by.
     pub(crate) fn for_import(walk: &PlanWalk, address: &ResourceInstance) -> Sources {
         Sources::search(walk, |search| {
-            search.visit(Reader::Import(address.clone()), Steps::new(), Extent::Value);
+            search.import(address);
         })
     }
 

@@ -5,7 +5,8 @@ use crate::planner::fresh_inputs::takes_inputs;
 use crate::planner::targeting::Targeting;
 use engine_evaluate::graph::vertex::{ConfigurationEdges, Vertex};
 use engine_evaluate::graph::{Graph, VertexId};
-use engine_model::hashing::HashMap;
+use engine_model::hashing::{HashMap, HashSet};
+use engine_model::plan::actions::ActionInvocation;
 use engine_model::plan::changes::Action;
 use engine_model::plan::{Plan, PlanMode};
 use language::module::Configuration;
@@ -22,6 +23,37 @@ impl Work {
     }
 }
 
+/// The resources that the actions of a destroy plan refer to, directly or indirectly. Such a plan
+/// needs the values of no others. Empty for any other plan.
+pub(super) fn used_by_destroy_actions(
+    graph: &Graph<Vertex>,
+    plan: &Plan,
+) -> HashSet<ConfigResource> {
+    if plan.mode != PlanMode::Destroy {
+        return HashSet::default();
+    }
+    let actions = graph.ids().filter(|id| matches!(graph.vertex(*id), Vertex::Action(_)));
+    let resources = graph.reached(actions).filter_map(|vertex| match vertex {
+        Vertex::Resource(resource) => Some(resource.clone()),
+        _ => None,
+    });
+    resources.collect()
+}
+
+/// Whether a resource's `count` or `for_each` is evaluated again.
+pub(super) fn is_expanded(
+    plan: &Plan,
+    targeting: &Targeting,
+    used_by_actions: &HashSet<ConfigResource>,
+    resource: &ConfigResource,
+) -> bool {
+    if plan.mode == PlanMode::Destroy {
+        resource.resource.mode == ResourceMode::Data && used_by_actions.contains(resource)
+    } else {
+        targeting.evaluates(resource)
+    }
+}
+
 /// Keeps what the work needs. A resource whose arguments are not evaluated waits only for its
 /// `count` or `for_each`, and for a provider if it is read. Providers and ephemeral resources
 /// evaluate their references in scopes of their own.
@@ -33,6 +65,7 @@ pub(super) fn restrict(
     work: &HashMap<ConfigResource, Work>,
     goal: Goal,
 ) -> Graph<Vertex> {
+    let used_by_actions = used_by_destroy_actions(&graph, plan);
     let mut roots: Vec<VertexId> = Vec::new();
     if goal != Goal::Outputs {
         for (resource, work) in work {
@@ -43,13 +76,7 @@ pub(super) fn restrict(
         }
     }
     let others: Vec<Vertex> = match goal {
-        Goal::Changes => plan
-            .changes
-            .actions
-            .all
-            .iter()
-            .map(|invocation| Vertex::Action(invocation.address.config()))
-            .collect(),
+        Goal::Changes => invoking_vertices(&graph, plan),
         Goal::Files => Vec::new(),
         Goal::Outputs => {
             let output = |name: &Arc<str>| Vertex::Output(ModulePath::root(), name.clone());
@@ -67,7 +94,7 @@ pub(super) fn restrict(
                 let work = work.get(resource);
                 if !work.is_some_and(Work::evaluates_arguments) {
                     disconnect_all(edges.graph, id);
-                    if plan.mode != PlanMode::Destroy && targeting.evaluates(resource) {
+                    if is_expanded(plan, targeting, &used_by_actions, resource) {
                         add_expansion_edges(&mut edges, id, resource);
                     }
                 }
@@ -85,6 +112,16 @@ pub(super) fn restrict(
     }
     let keep = graph.reachable(roots);
     graph.retain(&keep)
+}
+
+/// The vertices that plan the invocations of a plan.
+fn invoking_vertices(graph: &Graph<Vertex>, plan: &Plan) -> Vec<Vertex> {
+    let vertices = graph.ids().map(|id| graph.vertex(id));
+    let requested = vertices.filter(|vertex| matches!(vertex, Vertex::Invoked(_))).cloned();
+    let triggered = plan.changes.actions.all.iter().filter_map(ActionInvocation::triggered);
+    requested
+        .chain(triggered.map(|triggered| Vertex::Triggers(triggered.resource.config())))
+        .collect()
 }
 
 fn disconnect_all(graph: &mut Graph<Vertex>, id: VertexId) {

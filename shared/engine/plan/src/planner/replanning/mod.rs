@@ -19,9 +19,9 @@ use engine_evaluate::evaluation::{EvalContext, Reader, evaluating};
 use engine_evaluate::graph::lifetimes::end_after_use;
 use engine_evaluate::graph::vertex::Vertex;
 use engine_evaluate::graph::{Visit, Walked, walk};
-use engine_model::hashing::HashMap;
+use engine_model::hashing::{HashMap, HashSet};
 use engine_model::locking::write;
-use engine_model::plan::actions::{ActionInvocation, InvocationTrigger};
+use engine_model::plan::actions::ActionInvocation;
 use engine_model::plan::changes::{Action, ResourceInstanceChange};
 use engine_model::plan::deferral::Deferral;
 use engine_model::plan::{ImportKey, RefreshedInstance};
@@ -135,6 +135,8 @@ struct Walk {
     pass: Pass,
     plan: Arc<PlanWalk>,
     work: HashMap<ConfigResource, Work>,
+    /// See [`graph::used_by_destroy_actions`].
+    used_by_actions: HashSet<ConfigResource>,
     results: RwLock<PassResults>,
 }
 
@@ -155,6 +157,7 @@ impl Pass {
         let work = self.work();
         let (plan_graph, graph) =
             super::graph::build(&context, &options, &saved.plan.prior, &Rehearsed::default());
+        let used_by_actions = graph::used_by_destroy_actions(&graph, &saved.plan);
         let mut graph = graph::restrict(
             graph,
             &context.configuration,
@@ -196,7 +199,8 @@ impl Pass {
             .filter(|address| self.reads(address))
             .filter_map(|address| rereading::refresh_of(&saved.plan, address));
         plan.early.expect(&graph, refreshes.collect());
-        let state = Arc::new(Walk { pass: self, plan, work, results: RwLock::default() });
+        let state =
+            Arc::new(Walk { pass: self, plan, work, used_by_actions, results: RwLock::default() });
         walk(graph, &state, state.plan.context.width(), Walk::visit_and_read_ahead, Vertex::role)
             .await;
         state.plan.early.abandon();
@@ -234,7 +238,7 @@ fn options(saved: &SavedPlan) -> PlanOptions {
         targets: recorded.targets.iter().filter_map(|target| target.parse().ok()).collect(),
         excludes: recorded.excludes.iter().filter_map(|target| target.parse().ok()).collect(),
         replace: recorded.replace.iter().filter_map(|address| address.parse().ok()).collect(),
-        invoke: invoked(&saved.plan.changes.actions.all),
+        invoke: invoked(saved.plan.changes.actions.requested()),
         deferral: if saved.plan.changes.deferred.is_empty() {
             Deferral::Refused
         } else {
@@ -245,14 +249,13 @@ fn options(saved: &SavedPlan) -> PlanOptions {
 }
 
 /// What `-invoke` named: one instance, or all instances of an action.
-fn invoked(invocations: &[ActionInvocation]) -> Option<ActionInstance> {
-    let mut invoked =
-        invocations.iter().filter(|invocation| invocation.trigger == InvocationTrigger::Command);
-    let first = &invoked.next()?.address;
-    Some(match invoked.next() {
-        None => first.clone(),
-        Some(_) => first.containing().instance(InstanceKey::None),
-    })
+fn invoked(requested: &[ActionInvocation]) -> Option<ActionInstance> {
+    let first = &requested.first()?.address;
+    if requested.iter().all(|invocation| invocation.address == *first) {
+        Some(first.clone())
+    } else {
+        Some(first.containing().instance(InstanceKey::None))
+    }
 }
 
 impl Walk {
@@ -282,7 +285,8 @@ impl Walk {
         let saved = &self.pass.saved;
         let context = &self.plan.context;
         let results = std::mem::take(&mut *write(&self.results));
-        let invocations = self.plan.outcome.take().actions.all;
+        let mut invocations = self.plan.outcome.take().actions.all;
+        invocations.retain(|invocation| !invocation.is_deferred(&saved.plan.changes.deferred));
         let changes = results.changes.iter().chain(&results.additional);
         let has_provider = |address: &ResourceInstance| {
             let planned = saved.plan.refreshed.get(address);

@@ -1,6 +1,7 @@
 //! Plans one resource of a saved plan again: expands it, reads the selected instances, and plans
 //! their changes.
 
+use super::graph::is_expanded;
 use super::unset::{with_saved_service_values, with_saved_unset_values};
 use super::{Basis, Goal, Walk, Work};
 use crate::planner::refresh::{Refreshed, answered};
@@ -23,9 +24,10 @@ use values::address::{AbsoluteResource, ConfigResource, ResourceInstance, Resour
 impl Walk {
     pub(super) async fn resource(&self, resource: &ConfigResource) -> Walked {
         let context = &self.plan.context;
-        let is_expanded = self.plan.options.mode != PlanMode::Destroy
-            && self.plan.plan_graph.targeting.evaluates(resource)
-            && context.configuration.resource(resource).is_some();
+        let targeting = &self.plan.plan_graph.targeting;
+        let is_expanded =
+            is_expanded(&self.pass.saved.plan, targeting, &self.used_by_actions, resource)
+                && context.configuration.resource(resource).is_some();
         let mut expansions = Vec::new();
         if is_expanded {
             for module in self.plan.modules(&resource.module).iter() {
@@ -36,6 +38,8 @@ impl Walk {
                 expansions.push(absolute);
             }
         }
+        let is_restored = !is_expanded && self.used_by_actions.contains(resource);
+        let restored = if is_restored { self.restore_recorded(resource) } else { Vec::new() };
         if let Some(work) = self.work.get(resource) {
             if is_expanded && !work.changes.is_empty() {
                 self.find_additional_changes(resource, &expansions);
@@ -47,7 +51,20 @@ impl Walk {
         for absolute in &expansions {
             context.working.finish_resource(absolute);
         }
+        context.working.finish_instances(restored);
         Walked::Done
+    }
+
+    /// Gives the recorded instances of a resource the values that a destroy plan saw.
+    fn restore_recorded(&self, resource: &ConfigResource) -> Vec<&ResourceInstance> {
+        let recorded =
+            Vec::from_iter(self.plan.plan_graph.recorded.get(resource).into_iter().flatten());
+        for address in &recorded {
+            if let Some(value) = self.pass.inputs.planned.get(address) {
+                self.plan.context.working.set_instance(address, value.clone());
+            }
+        }
+        recorded
     }
 
     async fn expand(&self, resource: &AbsoluteResource) -> Option<Expansion> {

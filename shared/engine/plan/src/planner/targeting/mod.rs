@@ -258,7 +258,7 @@ fn resources(graph: &Graph<Vertex>) -> impl Iterator<Item = (VertexId, &ConfigRe
 /// The vertices to keep in order to plan the `wanted` resources.
 fn needed_for(graph: &Graph<Vertex>, mut roots: Vec<VertexId>) -> Vec<bool> {
     let mut keep = graph.reachable(roots.iter().copied());
-    // Also keep the actions that planned changes trigger, and their dependencies.
+    // Also keep the actions that changes trigger or `-invoke` names, and their dependencies.
     loop {
         let before = roots.len();
         roots.extend(graph.ids().filter(|id| match graph.vertex(*id) {
@@ -266,6 +266,7 @@ fn needed_for(graph: &Graph<Vertex>, mut roots: Vec<VertexId>) -> Vec<bool> {
                 let of = graph.id(&Vertex::Resource(resource.clone()));
                 !keep[id.index()] && of.is_some_and(|of| keep[of.index()])
             }
+            Vertex::Invoked(_) => !keep[id.index()],
             _ => false,
         }));
         if roots.len() == before {

@@ -102,12 +102,15 @@ impl Needs {
     }
 
     fn add_imports(&mut self, walk: &PlanWalk, resource: &ConfigResource) {
-        for import in walk.plan_graph.imports(&walk.context.configuration, resource) {
+        for block in walk.plan_graph.imports(resource) {
+            let import = &block.import;
             let data = any_instance(import.for_each.as_ref());
-            for expression in import.for_each.iter().chain([import.by.expression()]) {
-                self.add(walk, &ModuleInstance::root(), &data, |evaluation| {
-                    evaluation.expression(expression).is_wholly_known()
-                });
+            for module in walk.modules(&block.module).iter() {
+                for expression in import.for_each.iter().chain([import.by.expression()]) {
+                    self.add(walk, module, &data, |evaluation| {
+                        evaluation.expression(expression).is_wholly_known()
+                    });
+                }
             }
         }
     }

@@ -110,6 +110,21 @@ pub(super) fn parse_messages(stream: &str) -> (BTreeSet<String>, Vec<String>) {
                     done.push(line);
                 }
             }
+            "action_complete" | "action_errored" | "action_progress" => {
+                let hook = &message["hook"];
+                let trigger = &hook["lifecycle"];
+                let words = [
+                    &hook["action"]["addr"],
+                    &trigger["trigger_event"],
+                    &trigger["resource"]["addr"],
+                    &hook["message"],
+                ];
+                let words: Vec<&str> = words.into_iter().filter_map(Value::as_str).collect();
+                let line = format!("{}: {}", kind.replace('_', " "), words.join(" "));
+                if !done.contains(&line) {
+                    done.push(line);
+                }
+            }
             _ => {}
         }
     }
@@ -216,8 +231,19 @@ pub(super) fn planned(plan: &Value) -> Vec<String> {
     }
     let outputs = sorted_fields(&plan["output_changes"]);
     lines.extend(outputs.into_iter().map(|(name, change)| output(name, change)));
+    let mut invocations: Vec<String> =
+        all(&plan["action_invocations"]).iter().map(invoked).collect();
+    invocations.sort();
+    lines.extend(invocations);
     lines.extend(checks(&plan["checks"]));
     lines
+}
+
+fn invoked(action: &Value) -> String {
+    let trigger =
+        action.get("lifecycle_action_trigger").unwrap_or(&action["invoke_action_trigger"]);
+    let arguments = without_nulls(&action["config_values"]);
+    format!("invoke {} {} {}", text(&action["address"]), compact(trigger), compact(&arguments))
 }
 
 /// The contents of a state, as lines.

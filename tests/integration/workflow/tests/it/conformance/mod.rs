@@ -84,11 +84,13 @@ macro_rules! groups {
 }
 
 groups!(
+    actions,
     conditions,
     crossings,
     cycles,
     failures,
     files,
+    imports,
     indirect,
     interfaces,
     keys,
@@ -101,6 +103,7 @@ groups!(
     opentofu_enabled,
     opentofu_exclude,
     opentofu_expressions,
+    opentofu_imports,
     opentofu_language,
     opentofu_providers,
     opentofu_settings,
