@@ -10,6 +10,7 @@ import urllib.parse
 
 READS = ("Describe", "List", "Get", "GET", "HEAD")
 HOP_BY_HOP = {"connection", "content-length", "transfer-encoding", "expect"}
+CALL_ID = "Amz-Sdk-Invocation-Id"
 
 
 class Gateway:
@@ -18,6 +19,7 @@ class Gateway:
         self.changed = threading.Condition()
         self.changes = collections.Counter()  # successful requests that are not reads, by action
         self.loses_response = None  # called after each change, one at a time
+        self.lost_calls = set()
         self.forwarding = 0  # requests that moto has not answered
         self.released = threading.Event()
         self.released.set()
@@ -60,6 +62,10 @@ class Gateway:
                 self.changed.notify_all()
 
     def forward(self, method, path, headers, body):
+        # With the call's ID, moto would repeat the lost response. AWS carries out the retry.
+        call = headers[CALL_ID]
+        if call in self.lost_calls:
+            del headers[CALL_ID]
         response, content = self.ask_moto(method, path, headers, body)
         name = action(method, path, headers, body)
         if not name.startswith(READS) and response.status < 300:
@@ -68,6 +74,7 @@ class Gateway:
                 self.changes[name] += 1
                 self.changed.notify_all()
                 if self.loses_response and self.loses_response():
+                    self.lost_calls.add(call)
                     raise ConnectionAbortedError
             released.wait()
         return response, content
