@@ -111,6 +111,10 @@ def list_ec2(ec2: Any) -> Iterator[RemoteObject]:
         yield remote("subnet", subnet["SubnetId"], subnet, omit=["AvailableIpAddressCount"])
     for gateway in ec2.describe_internet_gateways()["InternetGateways"]:
         yield remote("gateway", gateway["InternetGatewayId"], gateway)
+    for gateway in ec2.describe_vpn_gateways()["VpnGateways"]:
+        for attachment in gateway.get("VpcAttachments", []):
+            if attachment["State"] == "attached":
+                yield remote("vpn attachment", f"{gateway['VpnGatewayId']}/{attachment['VpcId']}", attachment)
     for address in ec2.describe_addresses()["Addresses"]:
         yield remote("address", address["AllocationId"], address)
     for acl in ec2.describe_network_acls()["NetworkAcls"]:

@@ -23,8 +23,8 @@ class Unit:
     type: str
     kind: str  # of its RemoteObject
     make: Callable[[Order], str | None]
-    # Separated by "; ". $NAME refers to the unit of that name, $tags stands for tags or nothing, and $tcp for a spelling of that protocol.
-    # With None, only others own one.
+    # Separated by "; ". $NAME refers to the unit of that name, $tags and $description stand for that argument or nothing,
+    # and $tcp for a spelling of that protocol. With None, only others own one.
     arguments: str | None
     is_identified: bool = True  # Its arguments identify its object, so a kill must not need a person.
     marker: str = ""  # A part of the object's facts that distinguishes it from the other units of its kind.
@@ -40,7 +40,7 @@ class Unit:
 
 
 def rule_arguments(port: int) -> str:
-    return f'security_group_id = $group; ip_protocol = $tcp; from_port = {port}; to_port = {port}; cidr_ipv4 = "10.0.0.0/16"; $tags'
+    return f'security_group_id = $group; ip_protocol = $tcp; from_port = {port}; to_port = {port}; cidr_ipv4 = "10.0.0.0/16"; $description; $tags'
 
 
 UNITS = {
@@ -79,6 +79,7 @@ UNITS = {
     "api": Unit("aws_apigatewayv2_api", "api", makers.api, None),
     "bus": Unit("aws_cloudwatch_event_bus", "bus", makers.bus, None),
     "queue": Unit("aws_sqs_queue", "queue", makers.queue, None),
+    "vpn_gateway": Unit("aws_vpn_gateway", "vpn gateway", makers.vpn_gateway, None),
     # Types that their other arguments identify
     "api_route": Unit("aws_apigatewayv2_route", "api route", makers.api_route, 'api_id = $api; route_key = "GET /v0"'),
     "default_rule": Unit("aws_cloudwatch_event_rule", "default rule", makers.event_rule, f"{EVENT_RULE}; $tags"),
@@ -86,6 +87,7 @@ UNITS = {
     "bus_permission": Unit("aws_cloudwatch_event_permission", "bus permission", makers.bus_permission,
                            'principal = "111111111111"; statement_id = "app"'),
     "cidr_block": Unit("aws_vpc_ipv4_cidr_block_association", "cidr block", makers.cidr_block, 'vpc_id = $vpc; cidr_block = "10.10.0.0/16"'),
+    "vpn_attachment": Unit("aws_vpn_gateway_attachment", "vpn attachment", makers.vpn_attachment, "vpc_id = $vpc; vpn_gateway_id = $vpn_gateway"),
     "mapping": Unit("aws_lambda_event_source_mapping", "mapping", makers.mapping, "event_source_arn = $queue; function_name = $function"),
     "any_ingress": Unit("aws_vpc_security_group_ingress_rule", "group rule", partial(makers.group_rule, port=80),
                         'security_group_id = $group; ip_protocol = "all"; from_port = -1; to_port = -1; cidr_ipv4 = "10.9.0.0/16"',
@@ -164,6 +166,7 @@ class Configuration:
         values = {parent: self.refer_to(parent) for parent in unit.parents()}
         tags = TAGS if self.chance.random() < 0.7 else ""
         values["tcp"] = json.dumps(self.chance.choice(["tcp", "TCP", "6"]))
+        values["description"] = self.chance.choice(['description = "app"', ""])
         body = string.Template(unit.arguments).substitute(values, tags=tags, trust=json.dumps(makers.TRUST), document=json.dumps(makers.POLICY))
         if name != "subscription" and self.chance.random() < 0.15:
             body += "; lifecycle { ignore_changes = all }"

@@ -223,6 +223,15 @@ def cidr_block(order: Order) -> None:
     order.account.client("ec2").associate_vpc_cidr_block(VpcId=order.parents["vpc"], CidrBlock=f"10.{10 + order.variant}.0.0/16")
 
 
+def vpn_gateway(order: Order) -> str:
+    return order.account.client("ec2").create_vpn_gateway(Type="ipsec.1")["VpnGateway"]["VpnGatewayId"]
+
+
+def vpn_attachment(order: Order) -> None:
+    if order.variant == 0:  # A VPC has only one.
+        order.account.client("ec2").attach_vpn_gateway(VpnGatewayId=order.parents["vpn_gateway"], VpcId=order.parents["vpc"])
+
+
 def login_profile(order: Order) -> None:
     if order.variant == 0:  # A user has only one.
         order.account.client("iam").create_login_profile(UserName=order.parents["user"], Password=order.generated_name())

@@ -93,6 +93,8 @@ class Trial:
 
     def compare_ids(self, recovered: dict[str, str]) -> None:
         """Creates these resources again without a kill. Other resources may use the `id`, so it must have the same form."""
+        # If a zone has a later name, moto refuses to repeat the create of a deleted DNS record with the same values.
+        self.workspace.configure(self.configuration.text().replace("ttl = 60", "ttl = 61"))
         self.workspace.must("apply", "-auto-approve", *(f"-target={address}" for address in recovered))
         records = self.records()
         for address, recovered_id in recovered.items():

@@ -16,7 +16,7 @@ from http.client import HTTPResponse
 
 from account import ACCOUNT_HEADER
 from estate import Estate
-from gateway import READS, Gateway, action
+from gateway import CALL_ID, READS, Gateway, action
 
 PROVIDER = """
 terraform {
@@ -74,6 +74,15 @@ class KillingGateway(Gateway):
         self.account_id = account_id
         self.lock = threading.Lock()
         self.kill: Kill | None = None
+        self.requests: list[str] = []  # The changes and retries that moto has got since the last command.
+
+    def ask_moto(self, method: str, path: str, headers: dict[str, str], body: bytes) -> tuple[HTTPResponse, bytes]:
+        response, content = super().ask_moto(method, path, headers, body)
+        name = action(method, path, headers, body)
+        attempt = headers.get("Amz-Sdk-Request", "")
+        if not name.startswith(READS) or not attempt.startswith("attempt=1;"):
+            self.requests.append(f"# {name}: {response.status} (call {headers.get(CALL_ID)}, {attempt})\n")
+        return response, content
 
     def forward(self, method: str, path: str, headers: Message, body: bytes) -> tuple[HTTPResponse, bytes]:
         name = action(method, path, headers, body)
@@ -127,7 +136,8 @@ class Workspace(Estate):
         except subprocess.TimeoutExpired:
             kill_tree(process.pid)
             raise
-        self.transcript.append(f"$ plumb {shlex.join(arguments)}\n{output}[exit {process.returncode}, {time.monotonic() - began:.0f} s]\n")
+        requests, self.gateway.requests = "".join(self.gateway.requests), []
+        self.transcript.append(f"$ plumb {shlex.join(arguments)}\n{requests}{output}[exit {process.returncode}, {time.monotonic() - began:.0f} s]\n")
         return process.returncode, output
 
 
