@@ -94,13 +94,16 @@ impl ResultFolder {
     }
 }
 
-/// Whether a provider's error says that its AWS session has expired too. The plugin protocol has
-/// only text for that.
+/// Whether an error says only that a provider's AWS session has expired too. The plugin protocol
+/// has only text for that. An error that also speaks of something unrecorded is Plumbline's own, or
+/// has its note, and may be the only trace of an object.
 fn is_expired_session(diagnostic: &Diagnostic) -> bool {
     const SDK_ERRORS: [&str; 3] =
         ["api error ExpiredToken", "api error RequestExpired", "failed to refresh cached"];
     let text = format!("{} {}", diagnostic.summary, diagnostic.detail);
-    diagnostic.is_error() && SDK_ERRORS.iter().any(|error| text.contains(error))
+    diagnostic.is_error()
+        && SDK_ERRORS.iter().any(|error| text.contains(error))
+        && !text.contains("recorded")
 }
 
 impl Spill for ResultFolder {

@@ -12,6 +12,7 @@ mod events;
 mod identity;
 mod lifecycle;
 mod order;
+mod outage;
 mod parse_cache;
 mod planned;
 mod policy;

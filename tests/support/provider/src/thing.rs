@@ -27,7 +27,8 @@ pub(crate) const KNOWN_TYPE: &str = "vault_thing";
 ///   A create waits for that, and returns the incomplete object if it is asked to stop.
 /// - `fail_on` names the call that fails: `create`, `update`, `delete` or `read`. With `partial`, a
 ///   create or update fails after it has written the object, and returns it. With `response`, a
-///   create makes the object, fails, and does not return it.
+///   create makes the object, fails, and does not return it. `session` does the same, with the
+///   error of an expired AWS session.
 pub(crate) fn schema() -> Schema {
     let mut attributes = attributes([
         ("id", plain(Type::String).computed()),
@@ -230,6 +231,10 @@ pub(crate) async fn create(
     if fails(&object, "response") {
         let _ = simulate_delay(&object, stop).await;
         return Err(Failure::nothing("The response was lost"));
+    }
+    if fails(&object, "session") {
+        let error = "operation error EC2: DescribeThings, api error RequestExpired: too late";
+        return Err(Failure::nothing(error));
     }
     // The first request with this token has already had the delay.
     if is_repeated && !fails(&object, "create") {

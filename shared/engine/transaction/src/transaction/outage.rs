@@ -6,9 +6,9 @@ use engine_model::hashing::HashSet;
 use language::diagnostics::Diagnostic;
 use std::sync::{Mutex, PoisonError};
 
-/// The errors that say no more than that the store has failed: their work was not started, is saved
-/// in a file, or is repeated by the next apply. They are kept here, by their details, because the
-/// released error types have no field for a cause.
+/// The errors that one report of the store's failure can replace, because nothing is lost: the
+/// change was not started, its result is saved in a file, or the next apply repeats it. The released
+/// error types have no field for a cause, so this set holds each error's `detail`.
 #[derive(Default)]
 pub struct OutageErrors(Mutex<HashSet<String>>);
 

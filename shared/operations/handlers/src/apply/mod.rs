@@ -159,10 +159,13 @@ pub async fn apply(
     context: &OperationContext,
     request: ApplyRequest<'_>,
 ) -> Result<ApplyOutcome, RunError> {
-    register_and_apply(context, request, None).await
+    let work = |starts| check_and_apply(context, request, None, OutageReport::EachError, starts);
+    EarlyStarts::during(context, work).await
 }
 
-/// Like [`apply`], but registers the estate after the checks and before the first change.
+/// Like [`apply`], but registers the estate after the checks and before the first change. After a
+/// [`store_outage`], its diagnostics omit the errors that only repeat that failure, so a caller with
+/// a `spill` must say where results are saved.
 ///
 /// # Errors
 /// Also if the registration finds that the state or the records are another's.
@@ -171,8 +174,15 @@ pub async fn register_and_apply(
     request: ApplyRequest<'_>,
     registration: Option<Registration<'_>>,
 ) -> Result<ApplyOutcome, RunError> {
-    let work = |starts| check_and_apply(context, request, registration, starts);
+    let work = |starts| check_and_apply(context, request, registration, OutageReport::Once, starts);
     EarlyStarts::during(context, work).await
+}
+
+/// How an outcome reports a failure of the store that kept the apply from ending.
+#[derive(Clone, Copy, PartialEq)]
+enum OutageReport {
+    EachError,
+    Once,
 }
 
 /// The steps of an apply. From the lease on, they are those of `docs/internals/protocol.md`.
@@ -180,6 +190,7 @@ async fn check_and_apply(
     context: &OperationContext,
     request: ApplyRequest<'_>,
     registration: Option<Registration<'_>>,
+    outage_report: OutageReport,
     starts: EarlyStarts,
 ) -> Result<ApplyOutcome, RunError> {
     let (plan, parameters) = request.split();
@@ -219,15 +230,14 @@ async fn check_and_apply(
         attempt.commit(executing, &executed.applied).await
     };
     let mut outcome = attempt.into_outcome(executed, ended);
-    if store_outage(&outcome).is_some() {
+    if outage_report == OutageReport::Once && store_outage(&outcome).is_some() {
         let diagnostics = outcome.diagnostics.into_iter();
         outcome.diagnostics = diagnostics.filter(|error| !outage_errors.contains(error)).collect();
     }
     Ok(outcome)
 }
 
-/// The failure of the store that kept an apply from ending. The outcome's diagnostics omit the
-/// errors that only repeat it.
+/// The failure of the store that kept an apply from ending.
 pub fn store_outage(outcome: &ApplyOutcome) -> Option<&StoreError> {
     match outcome.unended.as_ref()? {
         RunError::Transaction(TransactionError::Estate(EstateError::Store(cause))) => Some(cause),

@@ -9,10 +9,15 @@ const FOLDER: &str = "plumb-unrecorded-results";
 
 /// An estate whose store failed while two creates were in flight, and works again.
 fn after_outage() -> (Estate, RunOutput) {
+    after_outage_with("")
+}
+
+/// The same, with further arguments for the second create.
+fn after_outage_with(arguments: &str) -> (Estate, RunOutput) {
     let thing = |name: &str, rest: &str| {
         format!("resource \"test_thing\" \"{name}\" {{\n  name = \"{name}\"\n  {rest}\n}}\n")
     };
-    let things = [thing("a", ""), thing("b", ""), thing("c", "depends_on = [test_thing.a]")];
+    let things = [thing("a", ""), thing("b", arguments), thing("c", "depends_on = [test_thing.a]")];
     let estate = Estate::new(&things.concat());
     let held = ["a", "b"].map(|name| estate.world().hold(name).unwrap());
     let apply = estate.start(APPLY);
@@ -57,6 +62,13 @@ fn one_error_and_one_more_apply() {
     assert!(output.printed().contains("Apply complete"), "{}", output.printed());
     assert_eq!((estate.things().len(), estate.recorded().len()), (3, 3));
     assert!(!estate.path().join(FOLDER).exists());
+}
+
+#[test]
+fn an_outage_hides_no_unrecorded_object() {
+    let (estate, output) = after_outage_with("fail_on = \"session\"");
+    assert_eq!(estate.things().len(), 2);
+    output.assert_failed(&["can no longer be written", "an unrecorded object may exist"]);
 }
 
 #[test]

@@ -31,7 +31,15 @@ pub(crate) fn is_denied_create(error: &ProviderDiagnostic) -> bool {
         "Run",
         "Subscribe",
     ];
-    const DENIALS: [&str; 3] = ["StatusCode: 403", "AccessDenied", "UnauthorizedOperation"];
+    // Some services refuse an expired session with the status 400. With the last, nothing was sent.
+    const DENIALS: [&str; 6] = [
+        "StatusCode: 403",
+        "AccessDenied",
+        "UnauthorizedOperation",
+        "api error ExpiredToken",
+        "api error RequestExpired",
+        "failed to refresh cached",
+    ];
     let text = format!("{} {}", error.summary, error.detail);
     let Some((_, rest)) = text.split_once("operation error ") else { return false };
     let Some((_, request)) = rest.split_once(": ") else { return false };
@@ -48,13 +56,15 @@ mod tests {
     #[test]
     fn only_a_denial_of_the_create_itself_counts() {
         for (operation, status, expected) in [
-            ("CreateVpc", 403, true),
-            ("CreateVpc", 500, false),
-            ("AddPermission", 403, true),
-            ("PutTargets", 403, true),
-            ("AddTags", 403, false),
-            ("CreateTags", 403, false),
-            ("DescribeVpcs", 403, false),
+            ("CreateVpc", "403", true),
+            ("CreateVpc", "500", false),
+            ("CreateVpc", "400, api error RequestExpired", true),
+            ("AddPermission", "403", true),
+            ("PutTargets", "403", true),
+            ("AddTags", "403", false),
+            ("CreateTags", "403", false),
+            ("DescribeVpcs", "403", false),
+            ("DescribeVpcs", "400, api error RequestExpired", false),
         ] {
             let text =
                 format!("creating EC2 VPC: operation error EC2: {operation}, StatusCode: {status}");
