@@ -14,7 +14,7 @@ from makers import Order
 OUR_TAGS = {"Name": "app", "Team": "ours"}
 OUR_PREFIX = "app-gen-"
 TAGS = 'tags = { Name = "app", Team = "ours" }'
-EVENT_RULE = 'name = "app-0"; event_pattern = jsonencode({ source = ["app"] })'
+EVENT_RULE = 'event_pattern = jsonencode({ source = ["app"] })'
 ENDPOINT = '"arn:aws:sqs:us-east-1:123456789012:queue-0"'
 
 
@@ -82,8 +82,9 @@ UNITS = {
     "vpn_gateway": Unit("aws_vpn_gateway", "vpn gateway", makers.vpn_gateway, None),
     # Types that their other arguments identify
     "api_route": Unit("aws_apigatewayv2_route", "api route", makers.api_route, 'api_id = $api; route_key = "GET /v0"'),
-    "default_rule": Unit("aws_cloudwatch_event_rule", "default rule", makers.event_rule, f"{EVENT_RULE}; $tags"),
-    "bus_rule": Unit("aws_cloudwatch_event_rule", "bus rule", makers.event_rule, f"{EVENT_RULE}; event_bus_name = $bus"),
+    # moto shares the tags of rules that have the same name on different buses.
+    "default_rule": Unit("aws_cloudwatch_event_rule", "default rule", makers.event_rule, f'name = "app"; {EVENT_RULE}; $tags'),
+    "bus_rule": Unit("aws_cloudwatch_event_rule", "bus rule", makers.event_rule, f'name = "app-0"; {EVENT_RULE}; event_bus_name = $bus'),
     "bus_permission": Unit("aws_cloudwatch_event_permission", "bus permission", makers.bus_permission,
                            'principal = "111111111111"; statement_id = "app"'),
     "cidr_block": Unit("aws_vpc_ipv4_cidr_block_association", "cidr block", makers.cidr_block, 'vpc_id = $vpc; cidr_block = "10.10.0.0/16"'),
