@@ -16,6 +16,8 @@ pub mod install;
 mod installed;
 #[doc(hidden)]
 pub mod limits;
+#[doc(hidden)]
+pub mod planned_private;
 pub mod plugin;
 pub mod protocol;
 mod provider;
@@ -42,6 +44,8 @@ pub use requests::{
     ShowProgress, TakeListed, UpgradeIdentityRequest, UpgradeResourceStateRequest,
     ValidateListRequest,
 };
+#[doc(hidden)]
+pub use schema::ComputedBlocks;
 pub use schema::{
     Capabilities, FunctionParameter, FunctionSignature, IdentityAttribute, IdentitySchema,
     ProviderSchema, TypedSchema,

@@ -30,12 +30,23 @@ pub struct ProviderSchema {
 /// needs it. Cheap to clone.
 #[derive(Clone, Debug)]
 pub struct TypedSchema {
-    typed: Arc<LazyLock<(Schema, Type), Decode>>,
+    typed: Arc<LazyLock<(Schema, Type, ComputedBlocks), Decode>>,
     identity: Option<Arc<IdentitySchema>>,
 }
 
 /// A configuration uses a few of a provider's thousands of types, so each is prepared on first use.
-type Decode = Box<dyn FnOnce() -> (Schema, Type) + Send>;
+type Decode = Box<dyn FnOnce() -> (Schema, Type, ComputedBlocks) + Send>;
+
+/// The blocks that a provider may fill in if the configuration has none. It accompanies a
+/// [`Schema`], whose released structs cannot gain a field.
+#[doc(hidden)]
+#[derive(Clone, Debug, Default)]
+pub struct ComputedBlocks {
+    /// Whether this block is computed.
+    pub is_computed: bool,
+    /// The nested blocks that are computed, or contain computed ones.
+    pub nested: BTreeMap<Arc<str>, ComputedBlocks>,
+}
 
 /// Optional parts of the protocol that a provider offers.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -102,17 +113,23 @@ pub struct FunctionParameter {
 }
 
 impl TypedSchema {
-    pub(crate) fn lazy(decode: impl FnOnce() -> Schema + Send + 'static) -> TypedSchema {
+    pub(crate) fn lazy(
+        decode: impl FnOnce() -> (Schema, ComputedBlocks) + Send + 'static,
+    ) -> TypedSchema {
         let typed: Decode = Box::new(|| {
-            let schema = decode();
+            let (schema, computed) = decode();
             let ty = schema.block.implied_type();
-            (schema, ty)
+            (schema, ty, computed)
         });
         TypedSchema { typed: Arc::new(LazyLock::new(typed)), identity: None }
     }
     /// The object type of configurations and states.
     pub fn ty(&self) -> &Type {
         &self.typed.1
+    }
+    #[doc(hidden)]
+    pub fn computed_blocks(&self) -> &ComputedBlocks {
+        &self.typed.2
     }
     /// The identity schema, if this is a managed resource type that has one.
     pub fn identity(&self) -> Option<&IdentitySchema> {
@@ -138,7 +155,7 @@ impl Deref for TypedSchema {
 
 impl From<Schema> for TypedSchema {
     fn from(schema: Schema) -> TypedSchema {
-        TypedSchema::lazy(|| schema)
+        TypedSchema::lazy(|| (schema, ComputedBlocks::default()))
     }
 }
 

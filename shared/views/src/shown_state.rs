@@ -2,6 +2,7 @@
 
 use crate::order::by_address;
 use engine_model::checks::CheckResults;
+use engine_model::object::undeclared::decode_declared;
 use engine_model::object::{DeposedKey, Object, StoredObject};
 use engine_model::plan::changes::Action;
 use engine_model::plan::{Plan, PlanMode};
@@ -134,7 +135,7 @@ fn recorded(
     let schema = plan.schemas.get(&provider.provider, resource.mode, &resource.ty)?;
     let ty = schema.block.implied_type();
     let decoded = |stored: &StoredObject| {
-        let value = values::json::from_json(stored.attributes.as_bytes(), &ty).ok()?;
+        let value = decode_declared(stored, &ty)?;
         Some(stored.decoded(&value, &schema.block))
     };
     let deposed = instance.deposed.iter();

@@ -8,8 +8,10 @@ use crate::invocation::Invocation;
 use crate::reporter::to_stderr;
 use crate::session::Session;
 use backends::RunError;
+use engine_model::foreign_fields::ForeignFields;
 use engine_model::state_file;
 use engine_transaction::editing::{identifier, select};
+use engine_transaction::estate::foreign::foreign_fields;
 use engine_transaction::estate::history::Selection;
 use handlers::state::mark_sensitive_by_schema;
 use language::diagnostics::{Diagnostic, Diagnostics};
@@ -147,9 +149,11 @@ async fn file(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     let Some(estate) = session.shown_estate().await? else {
         return Err(record_edit::no_records());
     };
+    let mut foreign = ForeignFields::default();
     let (header, mut state) = match flags.value("at") {
         None => {
             let reading = estate.read().await.map_err(RunError::from)?;
+            foreign = foreign_fields(&reading);
             for address in estate.vanished(&reading).await.map_err(RunError::from)? {
                 to_stderr(&format!(
                     "Warning: this state lacks {address}, whose record has vanished. The history has it: {PLUMB} state pull -at=latest\n"
@@ -178,7 +182,8 @@ async fn file(session: &Session, flags: &Flags) -> Result<u8, Failure> {
             "Note: sensitive_attributes may be incomplete, because a provider's schema could not be used. Run \"{PLUMB} init\", or \"{PLUMB} show\" for details.\n"
         ));
     }
-    let text = state_file::write(&state, TERRAFORM_VERSION).map_err(RunError::StateUnwritable)?;
+    let text = state_file::write_whole(&state, &foreign, TERRAFORM_VERSION)
+        .map_err(RunError::StateUnwritable)?;
     session.reporter.write(|out| out.write_all(&text));
     Ok(0)
 }

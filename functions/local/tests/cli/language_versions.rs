@@ -59,10 +59,9 @@ fn a_setting_skips_required_version() {
 #[test]
 fn the_syntax_of_terraform_1_16_is_refused_by_name() {
     let resource = |body: &str| format!("resource \"terraform_data\" \"a\" {{\n{body}\n}}\n");
-    for (main, feature) in [
-        (resource("lifecycle { destroy = false }"), "\"destroy\" in a resource's lifecycle block"),
-        (resource("store { input = 1 }"), "\"store\" block of terraform_data"),
-    ] {
+    for (main, feature) in
+        [(resource("lifecycle { destroy = false }"), "\"destroy\" in a resource's lifecycle block")]
+    {
         let output = Scene::new(&[("main.tf", &main)]).run(&["validate"]);
         output.assert_refused(&format!("{feature} requires Terraform 1.16"));
     }

@@ -48,6 +48,7 @@ mod modules;
 mod network;
 mod new_estates;
 mod newer_deployment;
+mod newer_states;
 mod opentofu;
 mod output_files;
 mod outputs;

@@ -13,6 +13,7 @@ pub mod difference;
 pub mod doubts;
 pub mod durations;
 pub mod environment;
+pub mod foreign_fields;
 pub mod hashing;
 pub mod impure_inputs;
 pub mod locking;

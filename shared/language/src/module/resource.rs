@@ -220,7 +220,6 @@ impl Decoder<'_> {
         self.check_identifier(&ty.text, words.type_name, ty.span);
         self.check_identifier(&name.text, words.name, name.span);
         let address = Resource { mode, ty: ty.text, name: name.text };
-        self.refuse_store_block(&address, &rest);
 
         let mut repetition = match check {
             None => self.repetition(&mut content),

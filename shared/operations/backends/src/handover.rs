@@ -16,6 +16,7 @@ use crate::state_content::{StateVersion, emptied, fingerprint, has_content, pars
 use crate::terraform::{BackendError, Held, StateBackend};
 use bytes::Bytes;
 use engine_model::state_file;
+use engine_transaction::estate::foreign::foreign_fields;
 use engine_transaction::estate::{Estate, EstateError, EstateHeader, KnownState};
 use records::Key;
 use std::sync::Arc;
@@ -187,6 +188,7 @@ pub async fn give_back(
     {
         return Err(HandoverError::OtherPlace(place));
     }
+    let foreign = foreign_fields(&reading);
     let mut state = Arc::unwrap_or_clone(reading.state);
     header.fit_to_terraform(&mut state);
     let mut backup = None;
@@ -195,7 +197,8 @@ pub async fn give_back(
         state.serial = state.serial.max(theirs.saturating_add(1));
         backup = estate.back_up_state(present).await?;
     }
-    let file = state_file::write(&state, terraform_version).map_err(RunError::StateUnwritable)?;
+    let file = state_file::write_whole(&state, &foreign, terraform_version)
+        .map_err(RunError::StateUnwritable)?;
     let serial = header.serial;
     replace(backend, held, file.into(), estate, header).await?;
     if estate.retire(serial).await? {

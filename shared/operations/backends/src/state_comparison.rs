@@ -7,6 +7,7 @@ use crate::pointer::Pointer;
 use crate::state_content::{StateVersion, fingerprint, is_empty, lines, parse};
 use crate::terraform::BackendSettings;
 use engine_model::state_file;
+use engine_transaction::estate::foreign::foreign_fields;
 use engine_transaction::estate::{Estate, EstateError, EstateHeader, KnownState};
 use std::sync::Arc;
 
@@ -101,11 +102,12 @@ pub(crate) async fn compare(
 /// If the store fails, or a record cannot be read or expressed in a state file.
 pub async fn state_as_file(estate: &Estate, terraform_version: &str) -> Result<Vec<u8>, RunError> {
     let reading = estate.read().await?;
+    let foreign = foreign_fields(&reading);
     let mut state = Arc::unwrap_or_clone(reading.state);
     if let Some(header) = &reading.header {
         header.fit_to_terraform(&mut state);
     }
-    state_file::write(&state, terraform_version).map_err(RunError::StateUnwritable)
+    state_file::write_whole(&state, &foreign, terraform_version).map_err(RunError::StateUnwritable)
 }
 
 /// Fails if the state file is marked as migrated to records other than those with this header.

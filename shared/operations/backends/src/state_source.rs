@@ -219,11 +219,11 @@ impl TerraformState {
             (Decision::Refused(error) | Decision::Doubt(error), _) => StateSource::Unknown(error),
             (Decision::New, _) if self.path().is_none() => StateSource::Empty,
             (Decision::Terraform, Ok(BackendState { place, file })) => {
-                match state_file::read(&file.unwrap_or_default()) {
-                    Ok(state) => {
+                match state_file::read_whole(&file.unwrap_or_default()) {
+                    Ok((state, foreign)) => {
                         let copy = self.scratch_estate()?;
-                        copy.take_over(&state, &place, &Principal::from_stored("terraform"))
-                            .await?;
+                        let by = Principal::from_stored("terraform");
+                        copy.take_over_whole(&state, &foreign, &place, &by).await?;
                         StateSource::Terraform { place, copy }
                     }
                     Err(error) => StateSource::Unknown(StateSourceError::Unreadable {

@@ -1,5 +1,6 @@
 //! Decodes a state for display, using the schemas of its providers.
 
+use engine_model::object::undeclared::decode_declared;
 use engine_model::object::{Object, StoredObject};
 use engine_model::state::State;
 use language::diagnostics::{Diagnostic, Diagnostics};
@@ -170,7 +171,7 @@ impl Decoder {
         stored: &StoredObject,
     ) -> Result<Object, Diagnostic> {
         let current = if stored.schema_version == schema.version {
-            values::json::from_json(stored.attributes.as_bytes(), schema.ty()).ok()
+            decode_declared(stored, schema.ty())
         } else {
             None
         };

@@ -1,5 +1,6 @@
 //! `terraform_data`: keeps a value, and is replaced when another changes.
 
+use super::store;
 use crate::{
     ApplyResourceRequest, ApplyResourceResponse, ImportResourceRequest, ImportResourceResponse,
     ImportedResource, MoveResourceRequest, MoveResourceResponse, PlanResourceRequest,
@@ -10,11 +11,13 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use values::address::ProviderAddress;
 use values::schema::{Attribute, Block, Schema};
-use values::{Path, Refinement, Type, Value};
+use values::{Kind, Path, Refinement, Type, Value};
 
 pub(super) const TYPE: &str = "terraform_data";
+const ATTRIBUTES: [&str; 4] = ["id", "input", "output", "triggers_replace"];
 
-pub(super) fn schema() -> Schema {
+/// The schema of `terraform_data`.
+pub fn schema() -> Schema {
     let attributes = [
         ("id", Attribute::plain(Type::String).computed()),
         ("input", Attribute::plain(Type::Dynamic).optional()),
@@ -23,7 +26,8 @@ pub(super) fn schema() -> Schema {
     ];
     let attributes =
         attributes.into_iter().map(|(name, attribute)| (Arc::from(name), attribute)).collect();
-    Schema { version: 0, block: Block { attributes, ..Block::default() } }
+    let blocks = [(store::NAME.into(), store::schema())].into();
+    Schema { version: 0, block: Block { attributes, blocks, ..Block::default() } }
 }
 
 pub(super) fn validate(config: &Value) -> Vec<ProviderDiagnostic> {
@@ -39,49 +43,92 @@ pub(super) fn validate(config: &Value) -> Vec<ProviderDiagnostic> {
 
 /// An object's attributes. Those of a null or unknown object are derived from its type.
 fn attributes(object: &Value) -> BTreeMap<Arc<str>, Value> {
-    let names = ["id", "input", "output", "triggers_replace"];
-    names
-        .into_iter()
-        .map(|name| (Arc::from(name), object.attribute(name).unwrap_or(Value::dynamic_null())))
-        .collect()
+    let mut attributes = BTreeMap::new();
+    for name in ATTRIBUTES {
+        attributes.insert(name.into(), object.attribute(name).unwrap_or(Value::dynamic_null()));
+    }
+    attributes.insert(store::NAME.into(), object.attribute(store::NAME).unwrap_or_else(no_store));
+    attributes
 }
 
-fn unknown_id() -> Value {
-    Value::unknown_refined(Type::String, Refinement::not_null())
+fn no_store() -> Value {
+    store::schema().empty_value()
 }
 
-fn output_of(input: &Value) -> Value {
-    if input.is_null() { input.clone() } else { Value::unknown(input.ty()) }
-}
-
-pub(super) fn plan(request: PlanResourceRequest) -> PlanResourceResponse {
-    let mut requires_replace = Vec::new();
-    let planned_state = if request.proposed_new_state.is_null() {
-        request.proposed_new_state
-    } else {
-        let mut planned = attributes(&request.proposed_new_state);
-        let prior = attributes(&request.prior_state);
-        let input = planned["input"].clone();
-        let replaced = planned["triggers_replace"] != prior["triggers_replace"];
-        if request.prior_state.is_null() || replaced {
-            if !request.prior_state.is_null() {
-                requires_replace.push(Path::attribute("triggers_replace"));
-            }
-            planned.insert("id".into(), unknown_id());
-            planned.insert("output".into(), output_of(&input));
-        } else if input != prior["input"] {
-            planned.insert("output".into(), Value::unknown(input.ty()));
-        }
-        Value::object(planned)
-    };
-    PlanResourceResponse {
-        planned_state,
-        requires_replace,
+pub(super) fn plan(request: PlanResourceRequest) -> Response<PlanResourceResponse> {
+    let mut response = PlanResourceResponse {
+        planned_state: request.proposed_new_state,
+        requires_replace: Vec::new(),
         planned_private: request.prior_private,
         legacy_type_system: false,
         deferred: None,
         planned_identity: None,
+    };
+    if response.planned_state.is_null() {
+        return Response::ok(response);
     }
+    let mut planned = attributes(&response.planned_state);
+    let prior = attributes(&request.prior_state);
+    for name in ["input", "triggers_replace"] {
+        if is_same_argument(&prior[name], &planned[name]) {
+            planned.insert(name.into(), prior[name].clone());
+        }
+    }
+    let exists = !request.prior_state.is_null();
+    let is_triggered = exists && planned["triggers_replace"] != prior["triggers_replace"];
+    if is_triggered {
+        response.requires_replace.push(Path::attribute("triggers_replace"));
+    }
+    let is_new = !exists || is_triggered;
+    if is_new {
+        planned.insert("id".into(), Value::unknown_refined(Type::String, Refinement::not_null()));
+    }
+    let input = planned["input"].clone();
+    if is_new || input != prior["input"] {
+        let output = if input.is_null() { input } else { Value::unknown(input.ty()) };
+        planned.insert("output".into(), output);
+    }
+    let prior_store = if is_new { &Value::dynamic_null() } else { &prior[store::NAME] };
+    let planned_store = match store::plan(prior_store, &planned[store::NAME]) {
+        Ok(planned_store) => planned_store,
+        Err(error) => return Response::failed(error),
+    };
+    if planned_store.replaces {
+        planned.insert("id".into(), Value::unknown(Type::String));
+        response.requires_replace.push(store::path("input"));
+    }
+    planned.insert(store::NAME.into(), planned_store.value);
+    response.planned_state = Value::object(planned);
+    Response::ok(response)
+}
+
+/// Whether two values are equal, except that a `terraform_data` in one may lack a null `store`.
+///
+/// An argument such as `triggers_replace = [terraform_data.other]` has that attribute only since
+/// Terraform 1.16, and gaining or losing it must not replace an object.
+fn is_same_argument(prior: &Value, configured: &Value) -> bool {
+    match (prior.kind(), configured.kind()) {
+        (Kind::Object(a), Kind::Object(b)) => have_same_members(a, b),
+        (Kind::Map(_, a), Kind::Map(_, b)) if !a.is_empty() => have_same_members(a, b),
+        (Kind::Tuple(a), Kind::Tuple(b))
+        | (Kind::List(_, a), Kind::List(_, b))
+        | (Kind::Set(_, a), Kind::Set(_, b))
+            if !a.is_empty() =>
+        {
+            a.len() == b.len() && a.iter().zip(b.iter()).all(|(a, b)| is_same_argument(a, b))
+        }
+        _ => prior == configured,
+    }
+}
+
+fn have_same_members(a: &BTreeMap<Arc<str>, Value>, b: &BTreeMap<Arc<str>, Value>) -> bool {
+    let is_data = ATTRIBUTES.iter().all(|name| a.contains_key(*name));
+    let counts = |(name, value): &(&Arc<str>, &Value)| {
+        !(is_data && &***name == store::NAME && value.is_null())
+    };
+    let a = Vec::from_iter(a.iter().filter(counts));
+    let b = Vec::from_iter(b.iter().filter(counts));
+    a.len() == b.len() && a.iter().zip(b).all(|(a, b)| a.0 == b.0 && is_same_argument(a.1, b.1))
 }
 
 pub(super) fn apply(
@@ -101,6 +148,7 @@ pub(super) fn apply(
     if !object["output"].is_known() {
         object.insert("output".into(), object["input"].clone());
     }
+    object.insert(store::NAME.into(), store::apply(&object[store::NAME], &request.config));
     if !object["id"].is_known() {
         let mut bytes = [0; 16];
         random.fill(&mut bytes);
@@ -116,6 +164,7 @@ pub(super) fn import(request: &ImportResourceRequest) -> ImportResourceResponse 
         ("input", Value::dynamic_null()),
         ("output", Value::dynamic_null()),
         ("triggers_replace", Value::dynamic_null()),
+        (store::NAME, no_store()),
     ]);
     let object =
         ImportedResource { ty: request.ty.clone(), state, private: Arc::from([]), identity: None };
@@ -167,6 +216,7 @@ pub(super) fn move_from_null_resource(
         ("input", Value::dynamic_null()),
         ("output", Value::dynamic_null()),
         ("triggers_replace", triggers),
+        (store::NAME, no_store()),
     ]);
     Response::ok(MoveResourceResponse {
         state,

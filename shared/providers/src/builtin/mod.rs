@@ -3,6 +3,10 @@
 mod data;
 mod functions;
 mod remote_state;
+mod store;
+
+#[doc(hidden)]
+pub use data::schema as data_schema;
 
 use crate::{
     ApplyResourceRequest, ApplyResourceResponse, CallFunctionRequest, Capabilities,
@@ -145,7 +149,7 @@ impl Provider for BuiltinProvider {
         request: PlanResourceRequest,
     ) -> Result<Response<PlanResourceResponse>, ProviderError> {
         self.resource(&request.ty)?;
-        Ok(Response::ok(data::plan(request)))
+        Ok(data::plan(request))
     }
 
     async fn apply_resource(

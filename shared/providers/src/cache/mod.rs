@@ -15,7 +15,7 @@ use std::sync::Arc;
 
 /// Part of every cache key. Increment the last number when the format of an entry changes, for
 /// example if the protocol's messages do.
-const FORMAT: &str = "plumbline 0.1.0 cache 1\n";
+const FORMAT: &str = "plumbline 0.1.0 cache 2\n";
 
 /// Storage for cache entries. Anyone who can write to it can forge a package's cached schema or
 /// checksum.

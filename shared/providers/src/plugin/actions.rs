@@ -1,7 +1,7 @@
 use super::provider::PluginProvider;
-use crate::protocol::codec::{client_capabilities, deferred, diagnostics, respond};
+use crate::protocol::codec::{deferred, diagnostics, respond};
 use crate::protocol::methods::{self, Method};
-use crate::protocol::tfplugin6 as wire;
+use crate::protocol::wire;
 use crate::{
     InvokeActionRequest, PlanActionRequest, PlanActionResponse, ProviderError, Response,
     ShowProgress,
@@ -45,7 +45,7 @@ impl PluginProvider {
         let request = wire::plan_action::Request {
             config: self.action_config(call, &request.ty, &request.config).await?,
             action_type: request.ty.to_string(),
-            client_capabilities: client_capabilities(request.deferral_allowed, true),
+            client_capabilities: self.capabilities(request.deferral_allowed, true),
         };
         let answer: wire::plan_action::Response = self.client.call(call, request).await?;
         let value = PlanActionResponse { deferred: deferred(answer.deferred) };
@@ -61,7 +61,7 @@ impl PluginProvider {
         let request = wire::invoke_action::Request {
             config: self.action_config(call, &request.ty, &request.config).await?,
             action_type: request.ty.to_string(),
-            client_capabilities: client_capabilities(false, true),
+            client_capabilities: self.capabilities(false, true),
         };
         let take = |event: wire::invoke_action::Event| match event.r#type {
             Some(Type::Completed(end)) => ControlFlow::Break(diagnostics(end.diagnostics)),

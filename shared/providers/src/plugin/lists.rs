@@ -1,7 +1,7 @@
 use super::provider::PluginProvider;
 use crate::protocol::codec::{diagnostics, respond};
 use crate::protocol::methods;
-use crate::protocol::tfplugin6 as wire;
+use crate::protocol::wire;
 use crate::{ListRequest, ListedObject, ProviderError, Response, TakeListed, ValidateListRequest};
 use std::ops::ControlFlow;
 use values::{Type, Value};

@@ -1,11 +1,11 @@
 use super::client::Client;
 use super::handshake::Address;
+use crate::planned_private;
 use crate::protocol::codec::{
-    client_capabilities, deferred, diagnostics, from_dynamic_value, path, respond, timestamp,
-    to_dynamic_value,
+    deferred, diagnostics, from_dynamic_value, path, respond, timestamp, to_dynamic_value,
 };
 use crate::protocol::methods::{self, Method};
-use crate::protocol::{Version, tfplugin5, tfplugin6 as wire};
+use crate::protocol::{Version, tfplugin5, wire};
 use crate::schema_cache::SharedSchema;
 use crate::{
     ApplyResourceRequest, ApplyResourceResponse, CallFunctionRequest, ConfigureRequest,
@@ -61,6 +61,20 @@ impl PluginProvider {
             call: call.name,
             detail: detail.into(),
         }
+    }
+
+    pub(super) fn capabilities(
+        &self,
+        deferral_allowed: bool,
+        write_only_attributes_allowed: bool,
+    ) -> Option<wire::ClientCapabilities> {
+        let is_protocol_6 = self.protocol() == Version::V6;
+        Some(wire::ClientCapabilities {
+            deferral_allowed,
+            write_only_attributes_allowed,
+            store_planned_private: is_protocol_6,
+            computed_blocks_allowed: is_protocol_6,
+        })
     }
 
     pub(super) fn encode(
@@ -170,7 +184,7 @@ impl Provider for PluginProvider {
         let request = wire::validate_resource_config::Request {
             type_name: ty.into(),
             config: self.encode(call, config, schema.ty())?,
-            client_capabilities: client_capabilities(false, write_only_allowed),
+            client_capabilities: self.capabilities(false, write_only_allowed),
         };
         let answer: wire::validate_resource_config::Response =
             self.client.call(call, request).await?;
@@ -217,10 +231,8 @@ impl Provider for PluginProvider {
         let request = wire::configure_provider::Request {
             terraform_version: request.terraform_version.to_string(),
             config: self.encode(call, &request.config, schema.provider.ty())?,
-            client_capabilities: client_capabilities(
-                request.deferral_allowed,
-                request.write_only_allowed,
-            ),
+            client_capabilities: self
+                .capabilities(request.deferral_allowed, request.write_only_allowed),
         };
         let answer: wire::configure_provider::Response = self.client.call(call, request).await?;
         Ok(respond(None, diagnostics(answer.diagnostics), || ()))
@@ -279,7 +291,7 @@ impl Provider for PluginProvider {
             current_state: self.encode(call, &request.current, schema.ty())?,
             private: bytes(&request.private),
             provider_meta: self.encode_meta(call, request.provider_meta.as_ref(), meta.as_ref())?,
-            client_capabilities: client_capabilities(request.deferral_allowed, true),
+            client_capabilities: self.capabilities(request.deferral_allowed, true),
             current_identity: self.encode_identity(
                 call,
                 request.identity.as_ref(),
@@ -313,12 +325,16 @@ impl Provider for PluginProvider {
             config: self.encode(call, &request.config, schema.ty())?,
             prior_private: bytes(&request.prior_private),
             provider_meta: self.encode_meta(call, request.provider_meta.as_ref(), meta.as_ref())?,
-            client_capabilities: client_capabilities(request.deferral_allowed, true),
+            client_capabilities: self.capabilities(request.deferral_allowed, true),
             prior_identity: self.encode_identity(
                 call,
                 request.prior_identity.as_ref(),
                 identity.as_ref(),
             )?,
+            planned_private: match self.protocol() {
+                Version::V5 => Vec::new(),
+                Version::V6 => planned_private::current(),
+            },
         };
         let answer: wire::plan_resource_change::Response = self.client.call(call, request).await?;
         let state = self.decode(call, answer.planned_state.as_ref(), schema.ty())?;
@@ -391,7 +407,7 @@ impl Provider for PluginProvider {
         let request = wire::import_resource_state::Request {
             type_name: request.ty.to_string(),
             id: request.id.to_string(),
-            client_capabilities: client_capabilities(request.deferral_allowed, true),
+            client_capabilities: self.capabilities(request.deferral_allowed, true),
             identity: self.encode_identity(call, request.identity.as_ref(), identity.as_ref())?,
         };
         let answer: wire::import_resource_state::Response = self.client.call(call, request).await?;
@@ -456,7 +472,7 @@ impl Provider for PluginProvider {
                 request.provider_meta.as_ref(),
                 schema.provider_meta.as_ref(),
             )?,
-            client_capabilities: client_capabilities(request.deferral_allowed, true),
+            client_capabilities: self.capabilities(request.deferral_allowed, true),
         };
         let answer: wire::read_data_source::Response = self.client.call(call, request).await?;
         let state = self.decode(call, answer.state.as_ref(), data.ty())?;
@@ -474,7 +490,7 @@ impl Provider for PluginProvider {
         let request = wire::open_ephemeral_resource::Request {
             type_name: request.ty.to_string(),
             config: self.encode(call, &request.config, schema.ty())?,
-            client_capabilities: client_capabilities(request.deferral_allowed, true),
+            client_capabilities: self.capabilities(request.deferral_allowed, true),
         };
         let answer: wire::open_ephemeral_resource::Response =
             self.client.call(call, request).await?;

@@ -1,7 +1,7 @@
 use super::provider::PluginProvider;
 use crate::protocol::codec::diagnostics;
 use crate::protocol::methods::{self, Method};
-use crate::protocol::{Version, schema, stored_schema, tfplugin5, tfplugin6 as wire};
+use crate::protocol::{Version, schema, stored_schema, tfplugin5, wire};
 use crate::{
     IdentitySchema, Provider, ProviderDiagnostic, ProviderError, ProviderSchema, Response,
     TypedSchema,

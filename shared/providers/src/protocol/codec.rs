@@ -1,4 +1,4 @@
-use super::tfplugin6 as wire;
+use super::wire;
 use crate::{Deferred, ProviderDiagnostic, Response, Severity};
 use std::sync::Arc;
 use values::{Path, PathStep, Type, Value};
@@ -69,13 +69,6 @@ pub(crate) fn deferred(wire: Option<wire::Deferred>) -> Option<Deferred> {
 
 pub(crate) fn timestamp(wire: Option<prost_types::Timestamp>) -> Option<jiff::Timestamp> {
     wire.and_then(|time| jiff::Timestamp::new(time.seconds, time.nanos).ok())
-}
-
-pub(crate) fn client_capabilities(
-    deferral_allowed: bool,
-    write_only_attributes_allowed: bool,
-) -> Option<wire::ClientCapabilities> {
-    Some(wire::ClientCapabilities { deferral_allowed, write_only_attributes_allowed })
 }
 
 /// Builds a response. If the provider omitted the value without reporting an error, `default`

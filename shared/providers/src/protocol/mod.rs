@@ -10,10 +10,15 @@ pub(crate) mod stored_schema;
 #[allow(missing_docs, unreachable_pub, dead_code, clippy::all)]
 #[rustfmt::skip]
 pub mod tfplugin5;
-/// The messages of protocol 6, generated from `proto/tfplugin6.proto`.
+/// The messages of protocol 6.10, generated from `proto/tfplugin6.proto`.
 #[allow(missing_docs, unreachable_pub, dead_code, clippy::all)]
 #[rustfmt::skip]
 pub mod tfplugin6;
+#[allow(missing_docs, unreachable_pub, dead_code, clippy::all)]
+#[rustfmt::skip]
+mod tfplugin6_11;
+#[doc(hidden)]
+pub mod wire;
 
 pub use codec::{from_dynamic_value, to_dynamic_value};
 

@@ -1,7 +1,7 @@
-use super::{tfplugin5, tfplugin6 as wire};
+use super::{tfplugin5, wire};
 use crate::{
-    Capabilities, FunctionParameter, FunctionSignature, IdentityAttribute, IdentitySchema,
-    ProviderSchema, TypedSchema,
+    Capabilities, ComputedBlocks, FunctionParameter, FunctionSignature, IdentityAttribute,
+    IdentitySchema, ProviderSchema, TypedSchema,
 };
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
@@ -20,7 +20,7 @@ pub(crate) fn provider_schema(
     identities: HashMap<String, wire::ResourceIdentitySchema>,
 ) -> Result<ProviderSchema, Invalid> {
     let capabilities = answer.server_capabilities.unwrap_or_default();
-    let schema = |wire| schema(wire).map(TypedSchema::from);
+    let schema = |wire| schema(wire).map(|decoded| TypedSchema::lazy(|| decoded));
     let resources = with_identities(convert_by_name(answer.resource_schemas, schema)?, identities)?;
     Ok(ProviderSchema {
         provider: answer.provider.map(schema).transpose()?.unwrap_or_default(),
@@ -65,11 +65,23 @@ fn convert_by_name<W, T>(
         .collect()
 }
 
-pub(super) fn schema(wire: wire::Schema) -> Result<Schema, Invalid> {
+pub(super) fn schema(wire: wire::Schema) -> Result<(Schema, ComputedBlocks), Invalid> {
     let version = u64::try_from(wire.version)
         .map_err(|_| format!("schema version {} is negative", wire.version))?;
-    let block = block(wire.block.unwrap_or_default(), 0)?;
-    Ok(Schema { version, block })
+    let root = wire.block.unwrap_or_default();
+    let computed = computed_blocks(&root);
+    Ok((Schema { version, block: block(root, 0)? }, computed))
+}
+
+fn computed_blocks(block: &wire::schema::Block) -> ComputedBlocks {
+    let mut nested = BTreeMap::new();
+    for declared in &block.block_types {
+        let inner = declared.block.as_ref().map(computed_blocks).unwrap_or_default();
+        if inner.is_computed || !inner.nested.is_empty() {
+            nested.insert(Arc::from(declared.type_name.as_str()), inner);
+        }
+    }
+    ComputedBlocks { is_computed: block.computed, nested }
 }
 
 fn block(wire: wire::schema::Block, depth: usize) -> Result<Block, Invalid> {
@@ -268,6 +280,7 @@ fn block_of_5(b: tfplugin5::schema::Block) -> wire::schema::Block {
         description: b.description,
         description_kind: b.description_kind,
         deprecated: b.deprecated,
+        computed: false,
     }
 }
 

@@ -2,7 +2,7 @@
 //! decoded on first use.
 
 use super::schema::{provider_schema, schema, with_identities};
-use super::tfplugin6 as wire;
+use super::wire;
 use crate::{ProviderSchema, TypedSchema};
 use bytes::Bytes;
 use prost::Message;

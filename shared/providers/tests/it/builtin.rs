@@ -29,6 +29,7 @@ fn data(id: Value, input: Value, output: Value, triggers: Value) -> Value {
         ("id", id),
         ("input", input),
         ("output", output),
+        ("store", providers::builtin::data_schema().block.blocks["store"].empty_value()),
         ("triggers_replace", triggers),
     ])
 }

@@ -6,7 +6,7 @@ use crate::encoding::{decode, encode, internal};
 use crate::schemas::{attributes, plain};
 use crate::thing::{text, with};
 use crate::world::World;
-use providers::protocol::tfplugin6 as wire;
+use providers::protocol::wire;
 use std::collections::BTreeMap;
 use std::io::{self, Write};
 use std::process::Command;

@@ -2,7 +2,7 @@
 
 use crate::schemas::{attributes, plain};
 use crate::{request_tokens, thing};
-use providers::protocol::{from_dynamic_value, tfplugin6 as wire, to_dynamic_value};
+use providers::protocol::{from_dynamic_value, to_dynamic_value, wire};
 use tonic::Status;
 use values::schema::{Block, Schema};
 use values::{Path, PathStep, Type, Value};

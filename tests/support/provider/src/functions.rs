@@ -1,7 +1,7 @@
 //! The provider's functions: `upper(text)`, `join_all(separator, parts...)`, `describe(value)` for
 //! any value, and `fail(text)`.
 
-use providers::protocol::{from_dynamic_value, tfplugin6 as wire, to_dynamic_value};
+use providers::protocol::{from_dynamic_value, to_dynamic_value, wire};
 use std::collections::HashMap;
 use values::json::type_to_json;
 use values::{Type, Value};

@@ -18,12 +18,14 @@
 //! - `TEST_PROVIDER_ALL_CAPABILITIES`: plans deletes, and accepts objects that are moved from other
 //!   types.
 //! - `TEST_PROVIDER_GROUPS`: offers `test_group`, which has conditional reads, and `test_member`.
+//! - `TEST_PROVIDER_COMPUTED`: offers `test_computed`, which needs protocol 6.11.
 //! - `TEST_PROVIDER_READ_MS`: makes every read of a resource take this long.
 
 #![allow(missing_docs, reason = "internal: items have a comment if it adds something")]
 
 mod action;
 mod cloud;
+mod computed;
 mod encoding;
 mod ephemeral;
 mod failure;

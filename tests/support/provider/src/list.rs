@@ -8,7 +8,7 @@ use crate::encoding::{encode, encode_identity, error, internal, path_to_wire};
 use crate::schemas::{attributes, plain};
 use crate::thing;
 use crate::world::World;
-use providers::protocol::tfplugin6 as wire;
+use providers::protocol::wire;
 use tonic::Status;
 use values::schema::{Attribute, Block, Schema};
 use values::{Path, Type, Value};

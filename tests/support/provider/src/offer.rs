@@ -2,9 +2,11 @@
 
 use crate::encoding::provider_meta;
 use crate::schemas::{attributes, plain};
-use crate::{action, cloud, ephemeral, functions, group, list, nested, schemas, thing, unruly};
+use crate::{
+    action, cloud, computed, ephemeral, functions, group, list, nested, schemas, thing, unruly,
+};
 use prost::Message;
-use providers::protocol::{tfplugin5, tfplugin6 as wire};
+use providers::protocol::{tfplugin5, wire};
 use values::Type;
 use values::json::type_to_json;
 use values::schema::{Attribute, Block, Description, Schema};
@@ -29,6 +31,7 @@ pub(crate) fn schemas(protocol: u8) -> wire::get_provider_schema::Response {
             .chain(known_thing)
             .chain(nested)
             .chain(groups)
+            .chain(computed::offered_schema())
             .collect(),
         data_source_schemas: cloud::data_sources()
             .map(|name| (name, cloud::data_schema(name)))

@@ -1,6 +1,6 @@
 //! The provider's schemas, and their conversion to protocol messages.
 
-use providers::protocol::tfplugin6 as wire;
+use providers::protocol::wire;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use values::Type;
@@ -35,6 +35,7 @@ fn block(b: &Block) -> wire::schema::Block {
         description,
         description_kind,
         deprecated: b.deprecated,
+        computed: false,
     }
 }
 

@@ -13,7 +13,7 @@
 use crate::encoding::{decode, encode, error, internal, path_to_wire};
 use crate::schemas::{attributes, plain};
 use crate::thing::{is_set, text, with};
-use providers::protocol::tfplugin6 as wire;
+use providers::protocol::wire;
 use std::sync::LazyLock;
 use tonic::Status;
 use values::schema::{Attribute, Block, NestedBlock, Nesting, Schema};

@@ -380,7 +380,7 @@ async fn evaluate(apply: &Arc<ApplyWalk>, moved: Moved) -> Working {
     match Arc::try_unwrap(again) {
         Ok(again) => again.context.working,
         // Cannot happen, because every visit has ended.
-        Err(_) => Working::new(),
+        Err(again) => Working::new(again.context.configuration.clone()),
     }
 }
 

@@ -16,7 +16,7 @@ use engine_evaluate::provider::diagnostics::{CallFailure, accepted, in_body};
 use engine_evaluate::provider::schemas::resource_schema;
 use engine_model::durations::PlannedCall;
 use engine_model::environment::hooks::HookObject;
-use engine_model::object::Object;
+use engine_model::object::{Object, terraform_data};
 use engine_model::plan::changes::{Action, ResourceInstanceChange};
 use engine_model::plan::deferral::Deferral;
 use engine_plan::planner::ignored_paths;
@@ -158,7 +158,11 @@ impl Target {
             let schema = &this.schema.block;
             let body = |e: &mut Evaluation<'_>| e.body(&block.config, schema);
             // A write-only value must not be derivable from the stored seed.
-            let config = if has_write_only(schema) {
+            let may_set_write_only = match &*this.address.resource.ty {
+                terraform_data::TYPE => terraform_data::configures_store(block),
+                _ => has_write_only(schema),
+            };
+            let config = if may_set_write_only {
                 context.evaluate(module, &this.data, None, body)?
             } else {
                 context.evaluate_at(Site::Arguments(&this.address), module, &this.data, body)?
@@ -261,6 +265,7 @@ impl Target {
             config,
             ignored,
             private,
+            planned_private: self.change().map(|change| change.private.clone()).unwrap_or_default(),
             identity: identity.clone(),
         };
         let answer = match request.ask(Deferral::Refused).await {

@@ -2,6 +2,7 @@
 //! valid.
 
 mod compatible;
+pub(crate) mod computed_blocks;
 mod ignore_changes;
 mod plan_valid;
 pub(crate) mod proposed;

@@ -2,25 +2,28 @@
 //! attributes.
 
 use super::{Violation, attribute, length, same};
+use providers::{ComputedBlocks, TypedSchema};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use values::schema::{Attribute, AttributeType, Block, NestedAttributes, NestedBlock, Nesting};
 use values::{Path, PathStep, Value};
 
-/// The rules that a planned object breaks. All values without marks.
+/// The rules that a planned object breaks. All values without marks, and `config` as it was sent.
 pub(crate) fn assert_plan_valid(
-    schema: &Block,
+    schema: &TypedSchema,
     prior: &Value,
     config: &Value,
     planned: &Value,
 ) -> Vec<Violation> {
     let mut violations = Vec::new();
-    block(schema, prior, config, planned, &Path::root(), &mut violations);
+    let computed = schema.computed_blocks();
+    block(&schema.block, computed, prior, config, planned, &Path::root(), &mut violations);
     violations
 }
 
 fn block(
     schema: &Block,
+    computed: &ComputedBlocks,
     prior: &Value,
     config: &Value,
     planned: &Value,
@@ -31,23 +34,33 @@ fn block(
         return;
     }
     attributes(&schema.attributes, prior, config, planned, path, out);
+    let none_computed = ComputedBlocks::default();
     for (name, nested) in &schema.blocks {
+        let computed = computed.nested.get(name).unwrap_or(&none_computed);
         let path = path.child(PathStep::Attribute(name.clone()));
         let prior = attribute(prior, name);
         let config = attribute(config, name);
         let planned = attribute(planned, name);
-        if planned == config {
+        let is_valid = if computed.is_computed && config.is_null() {
+            // The provider chooses the blocks, but a collection of them is never null.
+            nested.nesting == Nesting::Single || !planned.is_null()
+        } else {
+            planned == config
+        };
+        if is_valid {
             continue;
         }
         if !config.is_known() {
             out.push(Violation::new(&path, "planned a value for an unknown dynamic block"));
+        } else if !planned.is_known() && computed.is_computed {
+            out.push(Violation::new(&path, "planned unknown value for configured block"));
         } else if !planned.is_known() {
             out.push(Violation::new(
                 &path,
                 "attribute representing nested block must not be unknown itself; set nested attribute values to unknown instead",
             ));
         } else {
-            nested_block(nested, &prior, &config, &planned, &path, out);
+            nested_block(nested, computed, &prior, &config, &planned, &path, out);
         }
     }
 }
@@ -68,6 +81,7 @@ fn same_existence(config: &Value, planned: &Value, path: &Path, out: &mut Vec<Vi
 
 fn nested_block(
     schema: &NestedBlock,
+    computed: &ComputedBlocks,
     prior: &Value,
     config: &Value,
     planned: &Value,
@@ -76,7 +90,7 @@ fn nested_block(
 ) {
     let kind = match schema.nesting {
         Nesting::Single | Nesting::Group => {
-            return block(&schema.block, prior, config, planned, path, out);
+            return block(&schema.block, computed, prior, config, planned, path, out);
         }
         Nesting::List => "list",
         Nesting::Set => "set",
@@ -106,7 +120,15 @@ fn nested_block(
         Nesting::Map => {
             keyed(planned, config, path, "block", out, |key, planned, config, path, out| {
                 if planned.is_known() {
-                    block(&schema.block, &element_of(prior, key), config, planned, path, out)
+                    block(
+                        &schema.block,
+                        computed,
+                        &element_of(prior, key),
+                        config,
+                        planned,
+                        path,
+                        out,
+                    )
                 } else {
                     unknown_element(path, out)
                 }
@@ -131,7 +153,15 @@ fn nested_block(
                 match (element.is_known(), configured.get(i)) {
                     (false, _) => unknown_element(&path, out),
                     (true, Some(config)) => {
-                        block(&schema.block, &item_of(prior, i), config, element, &path, out);
+                        block(
+                            &schema.block,
+                            computed,
+                            &item_of(prior, i),
+                            config,
+                            element,
+                            &path,
+                            out,
+                        );
                     }
                     (true, None) => {}
                 }
@@ -228,7 +258,7 @@ fn value(
         out.push(Violation::new(path, message));
         return;
     }
-    if !config.is_null() && planned.is_null() && schema.write_only {
+    if planned.is_null() && schema.write_only {
         return;
     }
     if let AttributeType::Nested(nested) = &schema.ty {

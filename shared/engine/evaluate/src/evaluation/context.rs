@@ -90,11 +90,12 @@ impl EvalContext {
     ) -> EvalContext {
         let permits =
             Arc::new(Semaphore::new(environment.parallelism.clamp(1, Semaphore::MAX_PERMITS)));
+        let working = Working::new(configuration.clone());
         EvalContext {
             environment,
             configuration,
             operation,
-            working: Working::new(),
+            working,
             checks: Collected::default(),
             logs: ReadLogs::default(),
             deferrals: Deferrals::default(),

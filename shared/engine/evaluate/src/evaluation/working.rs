@@ -4,6 +4,9 @@
 use super::expansion::{Expansion, RepetitionData};
 use engine_model::hashing::HashMap;
 use engine_model::locking::{read, write};
+use engine_model::object::terraform_data::{self, configures_store, without_null_store};
+use language::Dialect;
+use language::module::Configuration;
 use std::collections::BTreeMap;
 use std::sync::{Arc, RwLock};
 use values::address::{
@@ -15,6 +18,7 @@ use values::{Value, withheld};
 /// Results of vertices, written once by each and read by those that depend on it.
 #[derive(Default)]
 pub struct Working {
+    configuration: Option<Arc<Configuration>>,
     named: RwLock<HashMap<(ModuleInstance, Named), Value>>,
     modules: RwLock<HashMap<ModulePath, Arc<Vec<ModuleInstance>>>>,
     calls: RwLock<HashMap<ModuleInstance, CallExpansions>>,
@@ -39,17 +43,29 @@ pub enum Named {
 
 /// Only expressions see the dummies of withheld outputs. A plan's reads keep the placeholders,
 /// because they are compared with a later result of the data source.
-fn for_expressions(resource: &AbsoluteResource, instance: &Value) -> Value {
-    let is_managed = resource.resource.mode == ResourceMode::Managed;
-    if is_managed { instance.clone() } else { withheld::mark(instance.clone()) }
+fn for_expressions(resource: &AbsoluteResource, instance: &Value, hides_store: bool) -> Value {
+    match resource.resource.mode {
+        ResourceMode::Managed if hides_store => without_null_store(instance),
+        ResourceMode::Managed => instance.clone(),
+        _ => withheld::mark(instance.clone()),
+    }
 }
 
 impl Working {
     /// Starts with only the root module instance.
-    pub fn new() -> Working {
-        let working = Working::default();
+    pub fn new(configuration: Arc<Configuration>) -> Working {
+        let working = Working { configuration: Some(configuration), ..Working::default() };
         write(&working.modules).insert(ModulePath::root(), Arc::new(vec![ModuleInstance::root()]));
         working
+    }
+
+    /// In OpenTofu's dialect, a `terraform_data` has the attribute `store` only if it configures
+    /// one. Otherwise an expression that uses the whole object would not have OpenTofu's value.
+    fn hides_store(&self, resource: &AbsoluteResource) -> bool {
+        let Some(configuration) = &self.configuration else { return false };
+        &*resource.resource.ty == terraform_data::TYPE
+            && configuration.root.module.dialect == Dialect::OpenTofu
+            && !configuration.resource(&resource.config()).is_some_and(configures_store)
     }
 
     pub(crate) fn set_named(&self, module: &ModuleInstance, name: Named, value: Value) {
@@ -149,13 +165,15 @@ impl Working {
             return;
         };
         let kept = read(&self.kept).get(resource).cloned().unwrap_or_default();
+        let hides_store = self.hides_store(resource);
         let value = {
             let instances = read(&self.instances);
             let value = |key: &InstanceKey| instances.get(&resource.instance(key.clone()));
             let keys = expansion.keys().into_iter().chain(kept).filter(|key| value(key).is_some());
             expansion.with_keys(keys).collect(|key| {
-                value(key)
-                    .map_or_else(Value::dynamic, |instance| for_expressions(resource, instance))
+                value(key).map_or_else(Value::dynamic, |instance| {
+                    for_expressions(resource, instance, hides_store)
+                })
             })
         };
         self.set_resource(resource.clone(), value);
@@ -185,7 +203,8 @@ impl Working {
         if !expansion.contains(&key) {
             return Some(expansion.collect(|_| Value::dynamic()));
         }
-        let instance = for_expressions(resource, &self.instance(&resource.instance(key.clone()))?);
+        let instance = self.instance(&resource.instance(key.clone()))?;
+        let instance = for_expressions(resource, &instance, self.hides_store(resource));
         Some(match key {
             InstanceKey::None => instance,
             InstanceKey::String(key) => Value::object([(key, instance)]),

@@ -2,7 +2,8 @@
 
 use crate::change_rules::{assert_write_only_null, without_write_only};
 use crate::provider::diagnostics::{CallFailure, accepted, in_body};
-use engine_model::object::{Object, StoredIdentity, StoredObject, concealment};
+use engine_model::object::undeclared::without_undeclared;
+use engine_model::object::{Object, StoredIdentity, StoredObject, concealment, terraform_data};
 use language::diagnostics::Diagnostic;
 use providers::{
     ImportedResource, Provider, ProviderError, Response, TypedSchema, UpgradeIdentityRequest,
@@ -10,7 +11,7 @@ use providers::{
 };
 use std::sync::Arc;
 use values::address::{ProviderConfigAddress, ResourceInstance, ResourceMode};
-use values::{Marks, Path, Type, Value};
+use values::{Marks, Path, Value};
 
 /// An object with any warnings, or the errors that kept it from being decoded.
 pub type Decoded = Result<(Object, Vec<Diagnostic>), Vec<Diagnostic>>;
@@ -26,7 +27,8 @@ pub fn mark_by_schema(schema: &TypedSchema, value: &Value) -> Value {
 pub fn mark_by_configuration(schema: &TypedSchema, config: &Value, value: &Value) -> Value {
     let paths = config.marked_paths();
     let kept = paths.iter().map(|(path, marks)| (path, marks.without(Marks::EPHEMERAL)));
-    mark_by_schema(schema, &concealment::mark_copies(config, value.mark_paths(kept)))
+    let marked = concealment::mark_copies(config, value.mark_paths(kept));
+    mark_by_schema(schema, &terraform_data::conceal_stored_secret(schema, config, marked))
 }
 
 /// The [stored paths](concealment::stored_paths) of a value, except those that its schema makes
@@ -96,33 +98,7 @@ fn without_removed_attributes(schema: &TypedSchema, stored: &StoredObject) -> Op
     if stored.schema_version != schema.version {
         return None;
     }
-    let mut json = engine_model::stored_json::parse(&stored.attributes).ok()?;
-    remove_undeclared(&mut json, schema.ty()).then(|| json.to_string().into_bytes())
-}
-
-/// Whether anything was removed.
-fn remove_undeclared(json: &mut serde_json::Value, ty: &Type) -> bool {
-    use serde_json::Value::{Array, Object};
-    let mut removed = false;
-    match (json, ty) {
-        (Array(items), Type::List(ty) | Type::Set(ty)) => {
-            for item in items {
-                removed |= remove_undeclared(item, ty);
-            }
-        }
-        (Object(items), Type::Map(ty)) => {
-            for item in items.values_mut() {
-                removed |= remove_undeclared(item, ty);
-            }
-        }
-        (Object(items), Type::Object(object)) => items.retain(|name, item| {
-            let ty = object.attributes.get(name.as_str());
-            removed |= ty.is_none_or(|ty| remove_undeclared(item, ty));
-            ty.is_some()
-        }),
-        _ => {}
-    }
-    removed
+    without_undeclared(stored, schema.ty())
 }
 
 /// Builds the object around a decoded value, and upgrades its identity if that is outdated.
@@ -209,7 +185,7 @@ pub fn encode(
     object: &Object,
 ) -> Result<StoredObject, values::json::JsonError> {
     let value = without_write_only(&schema.block, &object.value.unmark_deep());
-    let attributes = values::json::to_json(&value, schema.ty())?;
+    let attributes = values::json::to_json(&value, terraform_data::recorded_type(schema, &value))?;
     Ok(StoredObject {
         provider: provider.clone(),
         schema_version: schema.version,

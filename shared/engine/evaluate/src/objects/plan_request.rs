@@ -1,5 +1,6 @@
 //! The request that has a provider plan a change. Planning and applying send the same one.
 
+use crate::change_rules::computed_blocks::with_unset_blocks_null;
 use crate::change_rules::proposed::proposed_new;
 use crate::change_rules::{
     all_configurable, assert_plan_valid, assert_write_only_null, ignore_changes,
@@ -9,6 +10,7 @@ use engine_model::plan::deferral::Deferral;
 use language::diagnostics::Diagnostic;
 use providers::{
     PlanResourceRequest, PlanResourceResponse, Provider, ProviderDiagnostic, TypedSchema,
+    planned_private,
 };
 use std::sync::Arc;
 use values::address::ResourceInstance;
@@ -27,6 +29,8 @@ pub struct PlanRequest<'a> {
     pub ignored: &'a [Path],
     /// The provider's private data.
     pub private: Arc<[u8]>,
+    /// The private data from the plan that is being validated or applied. Empty in a first plan.
+    pub planned_private: Arc<[u8]>,
     /// The identity of the object now.
     pub identity: Option<Value>,
 }
@@ -51,9 +55,9 @@ impl PlanAnswer {
         planned: &Value,
     ) -> Vec<Diagnostic> {
         let violations = assert_plan_valid(
-            &schema.block,
+            schema,
             &prior.unmark_deep(),
-            &self.effective.unmark_deep(),
+            &with_unset_blocks_null(schema, &self.effective.unmark_deep()),
             &self.response.planned_state,
         );
         // A null plan is not tolerated even from the legacy SDK, because it would be applied as a
@@ -87,7 +91,7 @@ impl PlanRequest<'_> {
     pub async fn ask(self, deferral: Deferral) -> Result<PlanAnswer, CallFailure> {
         let effective = ignore_changes(self.prior, self.config, self.ignored);
         let prior = self.prior.unmark_deep();
-        let config = effective.unmark_deep();
+        let config = with_unset_blocks_null(self.schema, &effective.unmark_deep());
         let request = PlanResourceRequest {
             ty: self.ty.clone(),
             proposed_new_state: proposed_new(&self.schema.block, &prior, &config),
@@ -98,7 +102,8 @@ impl PlanRequest<'_> {
             prior_identity: self.identity,
             deferral_allowed: deferral == Deferral::Allowed,
         };
-        let (mut response, warnings) = accepted(self.provider.plan_resource(request).await)?;
+        let call = planned_private::plan_resource(self.provider, request, self.planned_private);
+        let (mut response, warnings) = accepted(call.await)?;
         not_deferred(response.deferred)?;
         // Write-only attributes must be null in the plan, even if the provider uses the legacy SDK.
         if let Some(violation) =

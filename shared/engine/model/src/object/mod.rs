@@ -1,11 +1,14 @@
 //! Objects of resource instances: their stored and their decoded form.
 
 pub mod concealment;
+pub mod terraform_data;
+pub mod undeclared;
 
 use providers::TypedSchema;
 use serde::{Deserialize, Serialize};
 use std::fmt;
 use std::sync::Arc;
+use terraform_data::outputs_to_hide;
 use values::address::{ConfigResource, ProviderConfigAddress};
 use values::schema::Block;
 use values::{Marks, Path, Value};
@@ -130,17 +133,12 @@ impl Object {
 
 /// A resource's value as it may be shown to users: concealed parts are sensitive. `terraform_data`
 /// copies `input` to `output` without its marks, as in Terraform, so `output` is marked here if
-/// `input` is sensitive. For display only: never evaluate with the result.
+/// `input` is sensitive, also in `store`. For display only: never evaluate with the result.
 pub fn mark_for_display(ty: &str, value: &Value) -> Value {
-    let value = &concealment::as_sensitive(value);
-    let output = Path::attribute("output");
-    let has_output =
-        || output.get(value).is_some_and(|output| output.is_known() && !output.is_null());
-    if has_sensitive_input(ty, value) && has_output() {
-        value.mark_paths([(&output, Marks::SENSITIVE)])
-    } else {
-        value.clone()
-    }
+    let value = concealment::as_sensitive(value);
+    let mut outputs = outputs_to_hide(ty, &value);
+    outputs.retain(|path| path.get(&value).is_some_and(|held| held.is_known() && !held.is_null()));
+    value.mark_paths(outputs.iter().map(|path| (path, Marks::SENSITIVE)))
 }
 
 /// Like `mark_for_display`, for both sides of a change. If either `input` is sensitive, the old
@@ -148,14 +146,10 @@ pub fn mark_for_display(ty: &str, value: &Value) -> Value {
 /// never shows as a change.
 pub fn mark_change_for_display(ty: &str, before: &Value, after: &Value) -> (Value, Value) {
     let (before, after) = hide_concealed(before, after);
-    let output = Path::attribute("output");
-    let has_sensitive_side = has_sensitive_input(ty, &before) || has_sensitive_input(ty, &after);
-    if has_sensitive_side && output.get(&before).is_some_and(|output| !output.is_null()) {
-        let marks = [(&output, Marks::SENSITIVE)];
-        (before.mark_paths(marks), after.mark_paths(marks))
-    } else {
-        (before, mark_for_display(ty, &after))
-    }
+    let mut outputs = [outputs_to_hide(ty, &before), outputs_to_hide(ty, &after)].concat();
+    outputs.retain(|path| path.get(&before).is_some_and(|held| !held.is_null()));
+    let marks = || outputs.iter().map(|path| (path, Marks::SENSITIVE));
+    (before.mark_paths(marks()), mark_for_display(ty, &after.mark_paths(marks())))
 }
 
 /// Marks the paths that are concealed on either side as sensitive on both.
@@ -165,11 +159,6 @@ fn hide_concealed(before: &Value, after: &Value) -> (Value, Value) {
         mark_like(&as_sensitive(before), after, Marks::SENSITIVE),
         mark_like(&as_sensitive(after), before, Marks::SENSITIVE),
     )
-}
-
-fn has_sensitive_input(ty: &str, value: &Value) -> bool {
-    ty == "terraform_data"
-        && value.attribute("input").is_some_and(|input| input.deep_marks().is_sensitive())
 }
 
 /// Whether an object is usable as it is.

@@ -3,6 +3,7 @@
 
 use super::SavedPlan;
 use crate::object::DeposedKey;
+use crate::object::terraform_data::{is_data, without_null_store};
 use crate::plan::ImportKey;
 use crate::plan::actions::{ActionInvocation, ActionOnFailure};
 use crate::plan::changes::{Action, ResourceInstanceChange};
@@ -120,11 +121,15 @@ impl SavedPlan {
         let ignored: Vec<&[PathStep]> =
             self.ignored.get(&change.address).into_iter().flatten().map(|path| &*path.0).collect();
         let before = &change.before;
-        let after = match change.action {
+        let mut after = match change.action {
             Action::Update | Action::NoOp => project(shape, &change.after, Some(before), &ignored),
             _ => whole(&change.after),
         };
-        let before = project(shape, before, Some(before), &ignored);
+        let mut before = project(shape, before, Some(before), &ignored);
+        if is_data(&change.provider.provider, resource) {
+            before = without_null_store(&before);
+            after = without_null_store(&after);
+        }
         CanonicalChange {
             action: Some(change.action),
             header: header(change, import),

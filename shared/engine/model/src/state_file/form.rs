@@ -1,6 +1,7 @@
 //! The JSON structure of a Terraform state file.
 
 use crate::checks::CheckForm;
+use crate::foreign_fields::Fields;
 use crate::stored_json::StoredJson;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -21,7 +22,19 @@ pub(super) struct StateForm {
     pub(super) resources: Vec<ResourceForm>,
     /// The check results of the last apply.
     #[serde(default)]
-    pub(super) check_results: Option<Vec<CheckForm>>,
+    pub(super) check_results: Option<Vec<CheckEntry>>,
+    #[serde(flatten)]
+    pub(super) foreign: Fields,
+}
+
+/// The check results of one block.
+#[derive(Serialize, Deserialize)]
+#[serde(untagged)]
+pub(super) enum CheckEntry {
+    /// Written with its keys in Terraform's order.
+    #[serde(skip_deserializing)]
+    Known(CheckForm),
+    Raw(Value),
 }
 
 #[derive(Serialize, Deserialize)]
@@ -31,6 +44,8 @@ pub(super) struct OutputForm {
     pub(super) ty: StoredJson,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(super) sensitive: bool,
+    #[serde(flatten)]
+    pub(super) foreign: Fields,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -45,6 +60,8 @@ pub(super) struct ResourceForm {
     pub(super) provider: String,
     #[serde(default)]
     pub(super) instances: Vec<InstanceForm>,
+    #[serde(flatten)]
+    pub(super) foreign: Fields,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -67,8 +84,8 @@ pub(super) struct InstanceForm {
     pub(super) attributes_flat: Option<BTreeMap<String, String>>,
     #[serde(default)]
     pub(super) sensitive_attributes: Vec<Vec<StepForm>>,
-    #[serde(default, skip_serializing_if = "is_zero")]
-    pub(super) identity_schema_version: u64,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) identity_schema_version: Option<u64>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) identity: Option<StoredJson>,
     #[serde(default, skip_serializing_if = "String::is_empty")]
@@ -77,6 +94,8 @@ pub(super) struct InstanceForm {
     pub(super) dependencies: Vec<String>,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(super) create_before_destroy: bool,
+    #[serde(flatten)]
+    pub(super) foreign: Fields,
 }
 
 /// One step of a path.
@@ -93,8 +112,4 @@ pub(super) struct StepForm {
 pub(super) enum StepKind {
     GetAttr,
     Index,
-}
-
-fn is_zero(number: &u64) -> bool {
-    *number == 0
 }

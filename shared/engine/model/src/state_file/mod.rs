@@ -1,12 +1,13 @@
 //! Reads and writes Terraform state files, format version 4.
 
+mod check_results;
 mod form;
 mod legacy_providers;
 mod reading;
 mod writing;
 
-pub use reading::{StateFileError, read};
-pub use writing::write;
+pub use reading::{StateFileError, read, read_whole};
+pub use writing::{write, write_whole};
 
 /// The format that is read and written.
 const FORMAT: u64 = 4;

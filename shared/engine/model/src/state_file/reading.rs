@@ -1,19 +1,24 @@
 use super::form::{InstanceForm, ResourceForm, StateForm, StepForm, StepKind};
-use super::{FORMAT, POINTER_NAME, POINTER_TYPE, legacy_providers};
-use crate::checks::from_forms;
+use super::{FORMAT, POINTER_NAME, POINTER_TYPE, check_results, legacy_providers};
+use crate::foreign_fields::{
+    Described, Fields, ForeignFields, ObjectFields, digest, take_newer_attributes,
+};
+use crate::object::terraform_data::{self, remove_null_store};
 use crate::object::{DeposedKey, ObjectStatus, StoredIdentity, StoredObject};
 use crate::record_format::body::SharedAddresses;
 use crate::state::{InstanceState, Lineage, OutputState, State};
+use crate::stored_json::StoredJson;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use language::encoding::{self, EncodingError};
 use serde_json::Value as Json;
+use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use values::address::{
     AbsoluteResource, InstanceKey, ModuleInstance, Resource, ResourceInstance, ResourceMode,
 };
-use values::json::{from_json, type_from_json};
+use values::json::{from_json, to_json, type_from_json};
 use values::{Path, PathStep, Type};
 
 /// A state file cannot be read, so no part of it is migrated.
@@ -66,6 +71,11 @@ pub enum StateFileError {
 /// # Errors
 /// If any part of it cannot be read. Skipping that part would make a plan create its objects again.
 pub fn read(text: &[u8]) -> Result<State, StateFileError> {
+    read_whole(text).map(|(state, _)| state)
+}
+
+/// Like [`read`], and also returns the fields that a [`State`] has no place for.
+pub fn read_whole(text: &[u8]) -> Result<(State, ForeignFields), StateFileError> {
     let text = encoding::decode(text)?;
     let head: Head = serde_json::from_str(&text).map_err(StateFileError::NotState)?;
     if head.encrypted_data.is_some() {
@@ -88,24 +98,87 @@ pub fn read(text: &[u8]) -> Result<State, StateFileError> {
         serial: form.serial,
         ..State::default()
     };
+    let mut foreign = ForeignFields::default();
+    foreign.file.state = form.foreign;
     for (name, output) in form.outputs {
         let damaged = |problem| damaged(format!("the output {name}"), problem);
         let ty = type_from_json(output.ty.0.to_string().as_bytes())
             .map_err(|_| damaged("its type cannot be read"))?;
         let value = from_json(output.value.0.to_string().as_bytes(), &ty)
             .map_err(|_| damaged("its value does not match its type"))?;
+        if !output.foreign.is_empty() {
+            let written = to_json(&value, &value.ty()).unwrap_or_default();
+            let described = Described::new(&written.into(), output.foreign);
+            foreign.file.outputs.extend(described.map(|described| (name.clone(), described)));
+        }
         let value = if output.sensitive { value.sensitive() } else { value };
         state.outputs.insert(name.into(), OutputState { value, version: None });
     }
     let mut shared = SharedAddresses::default();
-    for resource in form.resources {
-        read_resource(resource, &mut shared, &mut state)?;
+    for mut resource in form.resources {
+        // Before 1.0, Terraform used this name for references that are relative to the module.
+        if !form.terraform_version.starts_with("0.") {
+            add_instance_dependencies(&mut resource);
+        }
+        read_resource(resource, &mut shared, &mut state, &mut foreign)?;
     }
-    let checks = from_forms(form.check_results.unwrap_or_default());
+    let checks = check_results::read(form.check_results.unwrap_or_default(), &mut foreign.file);
     state.checks.results = checks.ok_or_else(|| {
         damaged("the check results".to_owned(), "they contain an invalid address")
     })?;
-    Ok(state)
+    Ok((state, foreign))
+}
+
+/// Adds the resources of the instances in OpenTofu's `depends_on` to `dependencies`, because
+/// deletions are ordered by resource.
+fn add_instance_dependencies(resource: &mut ResourceForm) {
+    let own_address = label(resource).parse().ok().map(|own: ResourceInstance| own.config());
+    for instance in &mut resource.instances {
+        let Some(Json::Array(addresses)) = instance.foreign.get("depends_on") else { continue };
+        let mut dependencies = BTreeSet::from_iter(instance.dependencies.drain(..));
+        for text in addresses.iter().filter_map(Json::as_str) {
+            if let Ok(address) = text.parse::<ResourceInstance>()
+                && own_address.as_ref() != Some(&address.config())
+            {
+                dependencies.insert(address.config().to_string());
+            }
+        }
+        instance.dependencies.extend(dependencies);
+    }
+}
+
+fn label(ResourceForm { module, mode, ty, name, .. }: &ResourceForm) -> String {
+    let mode = if mode == "data" { "data." } else { "" };
+    match module.as_str() {
+        "" => format!("{mode}{ty}.{name}"),
+        module => format!("{module}.{mode}{ty}.{name}"),
+    }
+}
+
+/// The unknown fields of an object and of its resource, with the digest of its attributes. Removes
+/// a null `store` from the form.
+fn take_foreign(
+    resource: &Fields,
+    ty: &str,
+    form: &mut InstanceForm,
+) -> Option<(String, ObjectFields)> {
+    let mut fields = ObjectFields {
+        resource: resource.clone(),
+        instance: std::mem::take(&mut form.foreign),
+        attributes: Fields::new(),
+    };
+    let mut attributes = Cow::Owned(Json::Object(Fields::new()));
+    if let Some(StoredJson(written)) = &mut form.attributes {
+        if ty == terraform_data::TYPE {
+            remove_null_store(written);
+            let mut declared = written.clone();
+            fields.attributes = take_newer_attributes(&mut declared);
+            attributes = Cow::Owned(declared);
+        } else {
+            attributes = Cow::Borrowed(written);
+        }
+    }
+    (fields != ObjectFields::default()).then(|| (digest(&attributes), fields))
 }
 
 #[derive(serde::Deserialize)]
@@ -123,12 +196,12 @@ fn read_resource(
     form: ResourceForm,
     shared: &mut SharedAddresses,
     state: &mut State,
+    foreign: &mut ForeignFields,
 ) -> Result<(), StateFileError> {
-    let ResourceForm { module, mode, ty, name, provider, instances } = form;
-    let label = match module.as_str() {
-        "" => format!("{ty}.{name}"),
-        module => format!("{module}.{ty}.{name}"),
-    };
+    let label = label(&form);
+    let ResourceForm { module, mode, ty, name, provider, instances, foreign: mut fields } = form;
+    // Terraform no longer writes this field, which the instances' keys imply.
+    fields.remove("each");
     let damaged = |problem| damaged(label.clone(), problem);
     let mode = match mode.as_str() {
         "managed" => ResourceMode::Managed,
@@ -141,7 +214,7 @@ fn read_resource(
     };
     let resource = Resource { mode, ty: ty.into(), name: name.into() };
     let resource = AbsoluteResource { module, resource };
-    for instance in instances {
+    for mut instance in instances {
         let key = match &instance.index_key {
             None => InstanceKey::None,
             Some(Json::String(text)) => InstanceKey::String(text.as_str().into()),
@@ -155,6 +228,9 @@ fn read_resource(
             key if key.len() == 8 => Some(DeposedKey::from_stored(key)),
             _ => return Err(damaged("the key of a deposed object does not have eight digits")),
         };
+        if let Some((digest, fields)) = take_foreign(&fields, &address.resource.ty, &mut instance) {
+            foreign.instances.entry(address.clone()).or_default().0.insert(digest, fields);
+        }
         let object = read_object(&address, &provider, instance, shared)?;
         let slot: &mut InstanceState = Arc::make_mut(state.instances.entry(address).or_default());
         let before = match deposed {
@@ -191,7 +267,7 @@ fn read_object(
         }
     };
     let identity = form.identity.map(|identity| StoredIdentity {
-        schema_version: form.identity_schema_version,
+        schema_version: form.identity_schema_version.unwrap_or_default(),
         attributes: identity.0.to_string().into(),
     });
     let paths = form.sensitive_attributes.into_iter().map(read_path);

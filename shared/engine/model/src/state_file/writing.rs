@@ -1,7 +1,10 @@
-use super::FORMAT;
 use super::form::{InstanceForm, OutputForm, ResourceForm, StateForm, StepForm, StepKind};
-use crate::checks::to_forms;
+use super::{FORMAT, check_results};
+use crate::foreign_fields::{
+    Fields, ForeignFields, InstanceFields, digest, restore, take_newer_attributes,
+};
 use crate::object::concealment::is_sensitive_path;
+use crate::object::terraform_data::{self, remove_null_store};
 use crate::object::{ObjectStatus, StoredObject};
 use crate::state::State;
 use crate::stored_json::{self, StoredJson};
@@ -20,26 +23,39 @@ use values::{Path, PathStep, Type};
 /// # Errors
 /// If a value is not wholly known, or a record holds invalid JSON.
 pub fn write(state: &State, terraform_version: &str) -> Result<Vec<u8>, JsonError> {
+    write_whole(state, &ForeignFields::default(), terraform_version)
+}
+
+/// Like [`write`], with those of the `foreign` fields whose subjects are unchanged.
+pub fn write_whole(
+    state: &State,
+    foreign: &ForeignFields,
+    terraform_version: &str,
+) -> Result<Vec<u8>, JsonError> {
     let mut outputs = BTreeMap::new();
     for (name, output) in &state.outputs {
         let value = output.value.unmark_deep();
         let ty = value.ty();
+        let written = to_json(&value, &ty)?;
+        let described = foreign.file.outputs.get(&**name);
         let form = OutputForm {
-            value: parsed(&to_json(&value, &ty)?)?,
+            value: parsed(&written)?,
             ty: parsed(&type_to_json(&ty))?,
             sensitive: output.value.deep_marks().is_sensitive(),
+            foreign: described.map(|kept| kept.fields_for(&written.into())).unwrap_or_default(),
         };
         outputs.insert(name.to_string(), form);
     }
-    let checks = to_forms(&state.checks.results);
+    let checks = check_results::write(&state.checks.results, &foreign.file);
     let form = StateForm {
         version: FORMAT,
         terraform_version: terraform_version.to_owned(),
         serial: state.serial,
         lineage: state.lineage.as_ref().map(|lineage| lineage.0.to_string()).unwrap_or_default(),
         outputs,
-        resources: resources(state)?,
+        resources: resources(state, foreign)?,
         check_results: (!checks.is_empty()).then_some(checks),
+        foreign: foreign.file.state.clone(),
     };
     let mut text = serde_json::to_vec_pretty(&form).map_err(invalid)?;
     text.push(b'\n');
@@ -56,7 +72,7 @@ fn parsed(text: &str) -> Result<StoredJson, JsonError> {
 }
 
 /// The resources in Terraform's order: by module, mode, type and name.
-fn resources(state: &State) -> Result<Vec<ResourceForm>, JsonError> {
+fn resources(state: &State, foreign: &ForeignFields) -> Result<Vec<ResourceForm>, JsonError> {
     let mut resources = BTreeMap::<[String; 4], ResourceForm>::new();
     let mut with_provider_instances = std::collections::BTreeSet::new();
     for (address, instance) in &state.instances {
@@ -71,6 +87,7 @@ fn resources(state: &State) -> Result<Vec<ResourceForm>, JsonError> {
                 name: resource.name.to_string(),
                 provider: object.provider.to_string(),
                 instances: Vec::new(),
+                foreign: Fields::new(),
             };
             let order =
                 [form.module.clone(), form.mode.clone(), form.ty.clone(), form.name.clone()];
@@ -78,7 +95,9 @@ fn resources(state: &State) -> Result<Vec<ResourceForm>, JsonError> {
                 with_provider_instances.insert(order.clone());
             }
             let form = resources.entry(order).or_insert(form);
-            form.instances.push(instance_form(&address.key, deposed, object)?);
+            let mut written = instance_form(&address.key, deposed, object)?;
+            restore_foreign(foreign.instances.get(address), form, &mut written);
+            form.instances.push(written);
         }
     }
     // OpenTofu names the provider either for the resource or for each instance, never for both.
@@ -92,6 +111,26 @@ fn resources(state: &State) -> Result<Vec<ResourceForm>, JsonError> {
         }
     }
     Ok(resources.into_values().collect())
+}
+
+/// Gives an unchanged object and its resource their unknown fields, and removes a null `store`.
+fn restore_foreign(
+    kept: Option<&InstanceFields>,
+    resource: &mut ResourceForm,
+    instance: &mut InstanceForm,
+) {
+    let Some(StoredJson(attributes)) = &mut instance.attributes else { return };
+    let mut recorded = Fields::new();
+    if resource.ty == terraform_data::TYPE {
+        remove_null_store(attributes);
+        recorded = take_newer_attributes(attributes);
+    }
+    if let Some(fields) = kept.and_then(|kept| kept.0.get(&digest(attributes))) {
+        resource.foreign.extend(fields.resource.clone());
+        instance.foreign.clone_from(&fields.instance);
+        restore(attributes, fields.attributes.clone());
+    }
+    restore(attributes, recorded);
 }
 
 fn instance_form(
@@ -116,8 +155,9 @@ fn instance_form(
         schema_version: object.schema_version,
         attributes: Some(parsed(&object.attributes)?),
         attributes_flat: None,
+        foreign: Fields::new(),
         sensitive_attributes: paths.collect::<Result<_, _>>()?,
-        identity_schema_version: identity.map_or(0, |identity| identity.schema_version),
+        identity_schema_version: identity.map(|identity| identity.schema_version),
         identity: identity.map(|i| parsed(&i.attributes)).transpose()?,
         private: STANDARD.encode(&object.private),
         dependencies: object.dependencies.iter().map(ToString::to_string).collect(),

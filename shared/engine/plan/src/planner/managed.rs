@@ -124,7 +124,7 @@ pub(crate) async fn plan(
         }
         return check_conditions(walk, declared, address, data, value).await;
     }
-    plan_from(walk, declared, address, data, current, config).await
+    plan_from(walk, declared, address, data, current, config, None).await
 }
 
 /// Plans no change for a skipped instance, exactly as its provider did when it was last read.
@@ -152,7 +152,7 @@ async fn keep_as_recorded(
 }
 
 /// Plans one instance from its refreshed object, and returns whether it succeeded. `config` is set
-/// if it was already evaluated.
+/// if it was already evaluated, and `saved` if that change is being validated.
 pub(super) async fn plan_from(
     walk: &Arc<PlanWalk>,
     declared: &Arc<Declared>,
@@ -160,6 +160,7 @@ pub(super) async fn plan_from(
     data: &RepetitionData,
     current: Option<Refreshed>,
     config: Option<Value>,
+    saved: Option<&ResourceInstanceChange>,
 ) -> bool {
     let config = match config {
         Some(config) => Some(config),
@@ -167,7 +168,7 @@ pub(super) async fn plan_from(
     };
     let Some(config) = config else { return false };
     let now = current.and_then(|refreshed| refreshed.now);
-    let change = plan_change(walk, declared, address, data, now.as_ref(), &config).await;
+    let change = plan_change(walk, declared, address, data, now.as_ref(), &config, saved).await;
     let Some(change) = change else { return false };
     if let Some((tracker, read)) = walk.clean.as_ref().zip(now.as_ref()) {
         tracker.planned(walk, declared, &change, read, &config);
@@ -289,6 +290,7 @@ async fn plan_change(
     data: &RepetitionData,
     now: Option<&Object>,
     config: &Value,
+    saved: Option<&ResourceInstanceChange>,
 ) -> Option<ResourceInstanceChange> {
     if !validate_configuration(walk, declared, address, config).await {
         return None;
@@ -301,7 +303,7 @@ async fn plan_change(
         _ => schema.null(),
     };
     let ignored = ignored_paths(&block.lifecycle.ignore_changes, &schema.block, &prior);
-    let request = Request { walk, declared, address };
+    let request = Request { walk, declared, address, saved };
     let hooks = &walk.context.environment;
     for hook in hooks.hooks.iter() {
         hook.configured(address, &schema.block, config, &ignored);
@@ -400,9 +402,23 @@ struct Request<'a> {
     walk: &'a PlanWalk,
     declared: &'a Declared,
     address: &'a ResourceInstance,
+    /// The change in the saved plan that is being validated.
+    saved: Option<&'a ResourceInstanceChange>,
 }
 
 impl Request<'_> {
+    /// The private data of the saved change, if the apply will send it with the same prior object.
+    /// A replacement has that of its create.
+    fn planned_private(&self, prior: &Value) -> Arc<[u8]> {
+        match self.saved {
+            Some(saved) if saved.action.creates() && prior.is_null() => saved.private.clone(),
+            Some(saved) if saved.action == Action::Update && !prior.is_null() => {
+                saved.private.clone()
+            }
+            _ => Arc::default(),
+        }
+    }
+
     /// Has the provider plan the change from `prior` to `config`, and checks the response. The
     /// planned value gets the marks of the configuration and of the schema.
     async fn plan_from_prior(
@@ -416,8 +432,18 @@ impl Request<'_> {
         let schema = &self.declared.schema;
         let ty = &self.address.resource.ty;
         let provider = &*self.declared.provider_of(&self.walk.context, self.address);
-        let request =
-            PlanRequest { provider, schema, ty, prior, config, ignored, private, identity };
+        let planned_private = self.planned_private(prior);
+        let request = PlanRequest {
+            provider,
+            schema,
+            ty,
+            prior,
+            config,
+            ignored,
+            private,
+            planned_private,
+            identity,
+        };
         let answer = request
             .ask(self.walk.context.deferrals.permission)
             .await

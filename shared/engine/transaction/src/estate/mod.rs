@@ -9,6 +9,7 @@ mod compare_and_swap;
 mod copying;
 mod damage;
 mod excerpt;
+pub mod foreign;
 mod handover;
 mod header;
 pub mod history;

@@ -1,6 +1,7 @@
 //! Replaces the records with the content of a state file. The estate is sealed during the writes,
 //! and verified before it is unsealed. Records that already match are not rewritten.
 
+use super::foreign::{file_fields, set_file_fields};
 use super::reading::OnDamage;
 use super::{
     Estate, EstateError, EstateHeader, EstateReading, Swapped, TakeOverError, swap, swap_instance,
@@ -8,8 +9,10 @@ use super::{
 use crate::estate::history::{Checkpoint, Losses};
 use bytes::Bytes;
 use engine_model::environment::identifiers::{PlanId, Principal, RunId, WriteId};
+use engine_model::foreign_fields::{ForeignFields, InstanceFields};
 use engine_model::object::StoredObject;
 use engine_model::object::concealment::is_sensitive_path;
+use engine_model::record_format::body::fields::INSTANCE_FIELDS;
 use engine_model::record_format::body::{
     BodyError, Decided, DecisionBody, FORMAT, InstanceBody, Seal, UnknownFields, WrittenBy, decode,
     encode,
@@ -115,6 +118,18 @@ impl Estate {
         by: &Principal,
         rules: PushRules,
     ) -> Result<usize, PushError> {
+        self.push_whole(state, &ForeignFields::default(), from, by, rules).await
+    }
+
+    /// Like [`Estate::push`], and also stores the state's unknown fields.
+    pub async fn push_whole(
+        &self,
+        state: &State,
+        foreign: &ForeignFields,
+        from: &str,
+        by: &Principal,
+        rules: PushRules,
+    ) -> Result<usize, PushError> {
         let seal = Seal::Pushing(from.to_owned());
         let (header, is_resumed) = match self.read_header_of_sealed().await? {
             None => (self.fresh_header(), false),
@@ -144,7 +159,7 @@ impl Estate {
         let run = RunId::new(&*self.random);
         let written_by = WrittenBy { transaction: None, run: run.clone(), principal: by.clone() };
         // Build all bodies first, so that a state that cannot be recorded changes nothing.
-        let writes = self.writes(state, &recorded, &written_by)?;
+        let writes = self.writes(state, foreign, &recorded, &written_by)?;
         let lineage = state.lineage.clone().unwrap_or_else(|| header.lineage.clone());
         let raised = header.version.is_absent() || header.serial < state.serial;
         let serial = if raised { state.serial } else { header.serial + 1 };
@@ -153,6 +168,7 @@ impl Estate {
             && lineage == header.lineage
             && header.serial == state.serial
             && vanished.is_empty()
+            && file_fields(&header) == foreign.file
         {
             return Ok(0);
         }
@@ -169,11 +185,13 @@ impl Estate {
             .try_collect::<()>()
             .await?;
         let now = self.recorded(&header, OnDamage::Fail).await?;
-        if let Some(unwritten) = self.writes(state, &now, &written_by)?.into_iter().next() {
+        if let Some(unwritten) = self.writes(state, foreign, &now, &written_by)?.into_iter().next()
+        {
             let location = self.location();
             return Err(TakeOverError::Different { key: unwritten.key, place: location }.into());
         }
         let mut header = EstateHeader { lineage, serial, ..header };
+        set_file_fields(&mut header, &foreign.file);
         // A state file does not say how its outputs were computed.
         header.set_output_definitions(&BTreeMap::new());
         let end = Checkpoint {
@@ -203,6 +221,7 @@ impl Estate {
     fn writes(
         &self,
         state: &State,
+        foreign: &ForeignFields,
         recorded: &Recorded,
         by: &WrittenBy,
     ) -> Result<Vec<Write>, PushError> {
@@ -217,7 +236,8 @@ impl Estate {
         let dropped = dropped.map(|address| (address, &gone));
         let instances = state.instances.iter().map(|(address, instance)| (address, &**instance));
         for (address, pushed) in instances.chain(dropped) {
-            writes.extend(self.instance_write(address, pushed, recorded, by)?);
+            let fields = foreign.instances.get(address);
+            writes.extend(self.instance_write(address, pushed, fields, recorded, by)?);
         }
         for (name, output) in &state.outputs {
             let before = recorded.reading.state.outputs.get(name);
@@ -252,6 +272,7 @@ impl Estate {
         &self,
         address: &ResourceInstance,
         pushed: &InstanceState,
+        foreign: Option<&InstanceFields>,
         recorded: &Recorded,
         by: &WrittenBy,
     ) -> Result<Option<Write>, PushError> {
@@ -261,7 +282,9 @@ impl Estate {
         let facts = recorded.reading.records.get(address);
         let is_void = facts.is_some_and(|facts| facts.is_void());
         let absent = Arc::new(InstanceState::default());
-        if !is_void && same_objects(before.unwrap_or(&absent), &pushed) {
+        let kept = facts.and_then(|facts| INSTANCE_FIELDS.read(&facts.unknown));
+        if !is_void && kept.as_ref() == foreign && same_objects(before.unwrap_or(&absent), &pushed)
+        {
             return Ok(None);
         }
         let mut body = self.shell(address, by.clone());
@@ -272,6 +295,7 @@ impl Estate {
             body = InstanceBody { kind, moved_from, doubt, unknown, ..body };
         }
         self.put_objects(&key, &mut body, &pushed)?;
+        INSTANCE_FIELDS.write(&mut body.unknown, foreign);
         let bytes = encode(&key, &body)?;
         self.store.check_claim_size(&key, &bytes)?;
         Ok(Some(Write { expected: recorded.version(&key), key, body: Some(bytes) }))

@@ -1,10 +1,13 @@
 //! Migrates a Terraform state into records. The estate is sealed during the writes, and verified
 //! before it is unsealed.
 
+use super::foreign::set_file_fields;
 use super::snapshot::Part;
 use super::{Estate, EstateError, EstateHeader, Swapped, swap, swap_instance};
 use bytes::Bytes;
 use engine_model::environment::identifiers::{Principal, RunId};
+use engine_model::foreign_fields::ForeignFields;
+use engine_model::record_format::body::fields::INSTANCE_FIELDS;
 use engine_model::record_format::body::{BodyError, Seal, WrittenBy, encode};
 use engine_model::record_format::key::KeyKind;
 use engine_model::state::State;
@@ -76,15 +79,27 @@ impl Estate {
         from: &str,
         by: &Principal,
     ) -> Result<Option<usize>, TakeOverError> {
+        self.take_over_whole(state, &ForeignFields::default(), from, by).await
+    }
+
+    /// Like [`Estate::take_over`], and also stores the state's unknown fields.
+    pub async fn take_over_whole(
+        &self,
+        state: &State,
+        foreign: &ForeignFields,
+        from: &str,
+        by: &Principal,
+    ) -> Result<Option<usize>, TakeOverError> {
         let Some(header) = self.header_to_fill(state).await? else { return Ok(None) };
         // Build all bodies first, so that a state that cannot be recorded changes nothing.
-        let bodies = self.bodies_of(state, by)?;
+        let bodies = self.bodies_of(state, foreign, by)?;
         let mut header = EstateHeader {
             lineage: state.lineage.clone().unwrap_or_else(|| header.lineage.clone()),
             serial: state.serial,
             taken_over_at: Some(state.serial),
             ..header
         };
+        set_file_fields(&mut header, &foreign.file);
         crate::estate::history::Head::forget_in(&mut header);
         let header = self.set_seal(header, Some(Seal::TakingOver(from.to_owned()))).await?;
         // Remove the records of an interrupted attempt.
@@ -139,6 +154,7 @@ impl Estate {
     fn bodies_of(
         &self,
         state: &State,
+        foreign: &ForeignFields,
         by: &Principal,
     ) -> Result<BTreeMap<Key, Bytes>, TakeOverError> {
         let run = RunId::new(&*self.random);
@@ -148,6 +164,7 @@ impl Estate {
             let key = self.keys.instance(address)?;
             let mut body = self.shell(address, written_by.clone());
             self.put_objects(&key, &mut body, instance)?;
+            INSTANCE_FIELDS.write(&mut body.unknown, foreign.instances.get(address));
             let bytes = encode(&key, &body)?;
             self.store.check_claim_size(&key, &bytes)?;
             bodies.insert(key, bytes);

@@ -12,6 +12,7 @@ use crate::pointer::Pointer;
 use crate::state_content::is_empty;
 use crate::state_source::{Examined, StateSource, TerraformState};
 use crate::terraform::{Absence, BackendSettings, BackendState};
+use engine_transaction::estate::foreign::foreign_fields;
 use engine_transaction::estate::{Estate, EstateOrigin};
 use futures::future::LocalBoxFuture;
 use language::diagnostics::Diagnostic;
@@ -79,7 +80,11 @@ impl<'a> Lookup<'a> {
             Ok(match source {
                 StateSource::Records { warning } => Selection::Records { warning },
                 StateSource::Terraform { place, copy } => {
-                    Selection::Terraform { place, copy, warning: None }
+                    let warning = match intent {
+                        Intent::Plan(_) => foreign_fields(&copy.read().await?).warning(&place),
+                        _ => None,
+                    };
+                    Selection::Terraform { place, copy, warning }
                 }
                 StateSource::Empty => Selection::Empty,
                 StateSource::Unknown(error) => Selection::Unknown(error),

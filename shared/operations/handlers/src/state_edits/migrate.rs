@@ -26,7 +26,7 @@ pub struct Migration<'a> {
 pub struct TakenOver {
     /// The number of records. `None` if this state was already migrated.
     pub records: Option<usize>,
-    /// Warnings from checking the store's contract.
+    /// Warnings about the store's contract and the state's unknown fields.
     pub warnings: Vec<Diagnostic>,
 }
 
@@ -44,9 +44,12 @@ impl Migration<'_> {
     /// other records.
     pub async fn run(&self, principal: &Principal) -> Result<TakenOver, RunError> {
         let read = |source| RunError::StateFile { file: self.name.to_owned(), source };
-        let state = state_file::read(self.file).map_err(read)?;
-        let warnings = contract::assert(self.terms).await?;
-        let records = self.to.take_over(&state, self.name, principal).await?;
+        let (state, foreign) = state_file::read_whole(self.file).map_err(read)?;
+        let mut warnings = contract::assert(self.terms).await?;
+        let records = self.to.take_over_whole(&state, &foreign, self.name, principal).await?;
+        if records.is_some() {
+            warnings.extend(foreign.warning(self.name));
+        }
         if let Some(Writer { terraform_version }) = parse(self.file) {
             self.to.record_terraform_version(&terraform_version).await?;
         }

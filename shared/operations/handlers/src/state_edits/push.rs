@@ -16,7 +16,7 @@ const DIGITS: usize = 12;
 pub struct Pushed {
     /// The number of records written. Zero if they already matched the file.
     pub written: usize,
-    /// Warnings from checking the store's contract.
+    /// Warnings about the store's contract and the state's unknown fields.
     pub warnings: Vec<Diagnostic>,
 }
 
@@ -37,8 +37,9 @@ pub async fn push(
     };
     let editor = &Editor { estate, principal: editor.principal.clone(), ..*editor };
     let read = |source| RunError::StateFile { file: name.to_owned(), source };
-    let state = state_file::read(file).map_err(read)?;
-    let warnings = contract::assert(editor.contract).await?;
+    let (state, foreign) = state_file::read_whole(file).map_err(read)?;
+    let mut warnings = contract::assert(editor.contract).await?;
+    warnings.extend(foreign.warning(name));
     // An empty transaction removes dead runs from the estate's list of active transactions, if it
     // can.
     if let Ok(Some(header)) = estate.read_header().await
@@ -50,6 +51,6 @@ pub async fn push(
     }
     let digest = hex::encode(Sha256::digest(file));
     let from = format!("{name} (SHA-256 {}...)", digest.get(..DIGITS).unwrap_or_default());
-    let written = estate.push(&state, &from, &editor.principal, rules).await?;
+    let written = estate.push_whole(&state, &foreign, &from, &editor.principal, rules).await?;
     Ok(Pushed { written, warnings })
 }

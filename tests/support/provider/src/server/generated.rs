@@ -15,223 +15,209 @@ pub mod provider_server {
         async fn get_provider_schema(
             &self,
             request: tonic::Request<
-                ::providers::protocol::tfplugin6::get_provider_schema::Request,
+                ::providers::protocol::wire::get_provider_schema::Request,
             >,
         ) -> std::result::Result<
-            tonic::Response<
-                ::providers::protocol::tfplugin6::get_provider_schema::Response,
-            >,
+            tonic::Response<::providers::protocol::wire::get_provider_schema::Response>,
             tonic::Status,
         >;
         async fn get_resource_identity_schemas(
             &self,
             request: tonic::Request<
-                ::providers::protocol::tfplugin6::get_resource_identity_schemas::Request,
+                ::providers::protocol::wire::get_resource_identity_schemas::Request,
             >,
         ) -> std::result::Result<
             tonic::Response<
-                ::providers::protocol::tfplugin6::get_resource_identity_schemas::Response,
+                ::providers::protocol::wire::get_resource_identity_schemas::Response,
             >,
             tonic::Status,
         >;
         async fn validate_provider_config(
             &self,
             request: tonic::Request<
-                ::providers::protocol::tfplugin6::validate_provider_config::Request,
+                ::providers::protocol::wire::validate_provider_config::Request,
             >,
         ) -> std::result::Result<
             tonic::Response<
-                ::providers::protocol::tfplugin6::validate_provider_config::Response,
+                ::providers::protocol::wire::validate_provider_config::Response,
             >,
             tonic::Status,
         >;
         async fn configure_provider(
             &self,
             request: tonic::Request<
-                ::providers::protocol::tfplugin6::configure_provider::Request,
+                ::providers::protocol::wire::configure_provider::Request,
             >,
         ) -> std::result::Result<
-            tonic::Response<
-                ::providers::protocol::tfplugin6::configure_provider::Response,
-            >,
+            tonic::Response<::providers::protocol::wire::configure_provider::Response>,
             tonic::Status,
         >;
         async fn stop_provider(
             &self,
-            request: tonic::Request<
-                ::providers::protocol::tfplugin6::stop_provider::Request,
-            >,
+            request: tonic::Request<::providers::protocol::wire::stop_provider::Request>,
         ) -> std::result::Result<
-            tonic::Response<::providers::protocol::tfplugin6::stop_provider::Response>,
+            tonic::Response<::providers::protocol::wire::stop_provider::Response>,
             tonic::Status,
         >;
         async fn validate_resource_config(
             &self,
             request: tonic::Request<
-                ::providers::protocol::tfplugin6::validate_resource_config::Request,
+                ::providers::protocol::wire::validate_resource_config::Request,
             >,
         ) -> std::result::Result<
             tonic::Response<
-                ::providers::protocol::tfplugin6::validate_resource_config::Response,
+                ::providers::protocol::wire::validate_resource_config::Response,
             >,
             tonic::Status,
         >;
         async fn upgrade_resource_state(
             &self,
             request: tonic::Request<
-                ::providers::protocol::tfplugin6::upgrade_resource_state::Request,
+                ::providers::protocol::wire::upgrade_resource_state::Request,
             >,
         ) -> std::result::Result<
             tonic::Response<
-                ::providers::protocol::tfplugin6::upgrade_resource_state::Response,
+                ::providers::protocol::wire::upgrade_resource_state::Response,
             >,
             tonic::Status,
         >;
         async fn upgrade_resource_identity(
             &self,
             request: tonic::Request<
-                ::providers::protocol::tfplugin6::upgrade_resource_identity::Request,
+                ::providers::protocol::wire::upgrade_resource_identity::Request,
             >,
         ) -> std::result::Result<
             tonic::Response<
-                ::providers::protocol::tfplugin6::upgrade_resource_identity::Response,
+                ::providers::protocol::wire::upgrade_resource_identity::Response,
             >,
             tonic::Status,
         >;
         async fn read_resource(
             &self,
-            request: tonic::Request<
-                ::providers::protocol::tfplugin6::read_resource::Request,
-            >,
+            request: tonic::Request<::providers::protocol::wire::read_resource::Request>,
         ) -> std::result::Result<
-            tonic::Response<::providers::protocol::tfplugin6::read_resource::Response>,
+            tonic::Response<::providers::protocol::wire::read_resource::Response>,
             tonic::Status,
         >;
         async fn plan_resource_change(
             &self,
             request: tonic::Request<
-                ::providers::protocol::tfplugin6::plan_resource_change::Request,
+                ::providers::protocol::wire::plan_resource_change::Request,
             >,
         ) -> std::result::Result<
-            tonic::Response<
-                ::providers::protocol::tfplugin6::plan_resource_change::Response,
-            >,
+            tonic::Response<::providers::protocol::wire::plan_resource_change::Response>,
             tonic::Status,
         >;
         async fn apply_resource_change(
             &self,
             request: tonic::Request<
-                ::providers::protocol::tfplugin6::apply_resource_change::Request,
+                ::providers::protocol::wire::apply_resource_change::Request,
             >,
         ) -> std::result::Result<
             tonic::Response<
-                ::providers::protocol::tfplugin6::apply_resource_change::Response,
+                ::providers::protocol::wire::apply_resource_change::Response,
             >,
             tonic::Status,
         >;
         async fn import_resource_state(
             &self,
             request: tonic::Request<
-                ::providers::protocol::tfplugin6::import_resource_state::Request,
+                ::providers::protocol::wire::import_resource_state::Request,
             >,
         ) -> std::result::Result<
             tonic::Response<
-                ::providers::protocol::tfplugin6::import_resource_state::Response,
+                ::providers::protocol::wire::import_resource_state::Response,
             >,
             tonic::Status,
         >;
         async fn move_resource_state(
             &self,
             request: tonic::Request<
-                ::providers::protocol::tfplugin6::move_resource_state::Request,
+                ::providers::protocol::wire::move_resource_state::Request,
             >,
         ) -> std::result::Result<
-            tonic::Response<
-                ::providers::protocol::tfplugin6::move_resource_state::Response,
-            >,
+            tonic::Response<::providers::protocol::wire::move_resource_state::Response>,
             tonic::Status,
         >;
         async fn validate_data_resource_config(
             &self,
             request: tonic::Request<
-                ::providers::protocol::tfplugin6::validate_data_resource_config::Request,
+                ::providers::protocol::wire::validate_data_resource_config::Request,
             >,
         ) -> std::result::Result<
             tonic::Response<
-                ::providers::protocol::tfplugin6::validate_data_resource_config::Response,
+                ::providers::protocol::wire::validate_data_resource_config::Response,
             >,
             tonic::Status,
         >;
         async fn read_data_source(
             &self,
             request: tonic::Request<
-                ::providers::protocol::tfplugin6::read_data_source::Request,
+                ::providers::protocol::wire::read_data_source::Request,
             >,
         ) -> std::result::Result<
-            tonic::Response<
-                ::providers::protocol::tfplugin6::read_data_source::Response,
-            >,
+            tonic::Response<::providers::protocol::wire::read_data_source::Response>,
             tonic::Status,
         >;
         async fn validate_ephemeral_resource_config(
             &self,
             request: tonic::Request<
-                ::providers::protocol::tfplugin6::validate_ephemeral_resource_config::Request,
+                ::providers::protocol::wire::validate_ephemeral_resource_config::Request,
             >,
         ) -> std::result::Result<
             tonic::Response<
-                ::providers::protocol::tfplugin6::validate_ephemeral_resource_config::Response,
+                ::providers::protocol::wire::validate_ephemeral_resource_config::Response,
             >,
             tonic::Status,
         >;
         async fn open_ephemeral_resource(
             &self,
             request: tonic::Request<
-                ::providers::protocol::tfplugin6::open_ephemeral_resource::Request,
+                ::providers::protocol::wire::open_ephemeral_resource::Request,
             >,
         ) -> std::result::Result<
             tonic::Response<
-                ::providers::protocol::tfplugin6::open_ephemeral_resource::Response,
+                ::providers::protocol::wire::open_ephemeral_resource::Response,
             >,
             tonic::Status,
         >;
         async fn renew_ephemeral_resource(
             &self,
             request: tonic::Request<
-                ::providers::protocol::tfplugin6::renew_ephemeral_resource::Request,
+                ::providers::protocol::wire::renew_ephemeral_resource::Request,
             >,
         ) -> std::result::Result<
             tonic::Response<
-                ::providers::protocol::tfplugin6::renew_ephemeral_resource::Response,
+                ::providers::protocol::wire::renew_ephemeral_resource::Response,
             >,
             tonic::Status,
         >;
         async fn close_ephemeral_resource(
             &self,
             request: tonic::Request<
-                ::providers::protocol::tfplugin6::close_ephemeral_resource::Request,
+                ::providers::protocol::wire::close_ephemeral_resource::Request,
             >,
         ) -> std::result::Result<
             tonic::Response<
-                ::providers::protocol::tfplugin6::close_ephemeral_resource::Response,
+                ::providers::protocol::wire::close_ephemeral_resource::Response,
             >,
             tonic::Status,
         >;
         async fn validate_list_resource_config(
             &self,
             request: tonic::Request<
-                ::providers::protocol::tfplugin6::validate_list_resource_config::Request,
+                ::providers::protocol::wire::validate_list_resource_config::Request,
             >,
         ) -> std::result::Result<
             tonic::Response<
-                ::providers::protocol::tfplugin6::validate_list_resource_config::Response,
+                ::providers::protocol::wire::validate_list_resource_config::Response,
             >,
             tonic::Status,
         >;
         /// Server streaming response type for the ListResource method.
         type ListResourceStream: tonic::codegen::tokio_stream::Stream<
                 Item = std::result::Result<
-                    ::providers::protocol::tfplugin6::list_resource::Event,
+                    ::providers::protocol::wire::list_resource::Event,
                     tonic::Status,
                 >,
             >
@@ -239,9 +225,7 @@ pub mod provider_server {
             + 'static;
         async fn list_resource(
             &self,
-            request: tonic::Request<
-                ::providers::protocol::tfplugin6::list_resource::Request,
-            >,
+            request: tonic::Request<::providers::protocol::wire::list_resource::Request>,
         ) -> std::result::Result<
             tonic::Response<Self::ListResourceStream>,
             tonic::Status,
@@ -249,56 +233,50 @@ pub mod provider_server {
         async fn generate_resource_config(
             &self,
             request: tonic::Request<
-                ::providers::protocol::tfplugin6::generate_resource_config::Request,
+                ::providers::protocol::wire::generate_resource_config::Request,
             >,
         ) -> std::result::Result<
             tonic::Response<
-                ::providers::protocol::tfplugin6::generate_resource_config::Response,
+                ::providers::protocol::wire::generate_resource_config::Response,
             >,
             tonic::Status,
         >;
         async fn get_functions(
             &self,
-            request: tonic::Request<
-                ::providers::protocol::tfplugin6::get_functions::Request,
-            >,
+            request: tonic::Request<::providers::protocol::wire::get_functions::Request>,
         ) -> std::result::Result<
-            tonic::Response<::providers::protocol::tfplugin6::get_functions::Response>,
+            tonic::Response<::providers::protocol::wire::get_functions::Response>,
             tonic::Status,
         >;
         async fn call_function(
             &self,
-            request: tonic::Request<
-                ::providers::protocol::tfplugin6::call_function::Request,
-            >,
+            request: tonic::Request<::providers::protocol::wire::call_function::Request>,
         ) -> std::result::Result<
-            tonic::Response<::providers::protocol::tfplugin6::call_function::Response>,
+            tonic::Response<::providers::protocol::wire::call_function::Response>,
             tonic::Status,
         >;
         async fn validate_action_config(
             &self,
             request: tonic::Request<
-                ::providers::protocol::tfplugin6::validate_action_config::Request,
+                ::providers::protocol::wire::validate_action_config::Request,
             >,
         ) -> std::result::Result<
             tonic::Response<
-                ::providers::protocol::tfplugin6::validate_action_config::Response,
+                ::providers::protocol::wire::validate_action_config::Response,
             >,
             tonic::Status,
         >;
         async fn plan_action(
             &self,
-            request: tonic::Request<
-                ::providers::protocol::tfplugin6::plan_action::Request,
-            >,
+            request: tonic::Request<::providers::protocol::wire::plan_action::Request>,
         ) -> std::result::Result<
-            tonic::Response<::providers::protocol::tfplugin6::plan_action::Response>,
+            tonic::Response<::providers::protocol::wire::plan_action::Response>,
             tonic::Status,
         >;
         /// Server streaming response type for the InvokeAction method.
         type InvokeActionStream: tonic::codegen::tokio_stream::Stream<
                 Item = std::result::Result<
-                    ::providers::protocol::tfplugin6::invoke_action::Event,
+                    ::providers::protocol::wire::invoke_action::Event,
                     tonic::Status,
                 >,
             >
@@ -306,9 +284,7 @@ pub mod provider_server {
             + 'static;
         async fn invoke_action(
             &self,
-            request: tonic::Request<
-                ::providers::protocol::tfplugin6::invoke_action::Request,
-            >,
+            request: tonic::Request<::providers::protocol::wire::invoke_action::Request>,
         ) -> std::result::Result<
             tonic::Response<Self::InvokeActionStream>,
             tonic::Status,
@@ -396,9 +372,9 @@ pub mod provider_server {
                     impl<
                         T: Provider,
                     > tonic::server::UnaryService<
-                        ::providers::protocol::tfplugin6::get_provider_schema::Request,
+                        ::providers::protocol::wire::get_provider_schema::Request,
                     > for GetProviderSchemaSvc<T> {
-                        type Response = ::providers::protocol::tfplugin6::get_provider_schema::Response;
+                        type Response = ::providers::protocol::wire::get_provider_schema::Response;
                         type Future = BoxFuture<
                             tonic::Response<Self::Response>,
                             tonic::Status,
@@ -406,7 +382,7 @@ pub mod provider_server {
                         fn call(
                             &mut self,
                             request: tonic::Request<
-                                ::providers::protocol::tfplugin6::get_provider_schema::Request,
+                                ::providers::protocol::wire::get_provider_schema::Request,
                             >,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
@@ -444,9 +420,9 @@ pub mod provider_server {
                     impl<
                         T: Provider,
                     > tonic::server::UnaryService<
-                        ::providers::protocol::tfplugin6::get_resource_identity_schemas::Request,
+                        ::providers::protocol::wire::get_resource_identity_schemas::Request,
                     > for GetResourceIdentitySchemasSvc<T> {
-                        type Response = ::providers::protocol::tfplugin6::get_resource_identity_schemas::Response;
+                        type Response = ::providers::protocol::wire::get_resource_identity_schemas::Response;
                         type Future = BoxFuture<
                             tonic::Response<Self::Response>,
                             tonic::Status,
@@ -454,7 +430,7 @@ pub mod provider_server {
                         fn call(
                             &mut self,
                             request: tonic::Request<
-                                ::providers::protocol::tfplugin6::get_resource_identity_schemas::Request,
+                                ::providers::protocol::wire::get_resource_identity_schemas::Request,
                             >,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
@@ -496,9 +472,9 @@ pub mod provider_server {
                     impl<
                         T: Provider,
                     > tonic::server::UnaryService<
-                        ::providers::protocol::tfplugin6::validate_provider_config::Request,
+                        ::providers::protocol::wire::validate_provider_config::Request,
                     > for ValidateProviderConfigSvc<T> {
-                        type Response = ::providers::protocol::tfplugin6::validate_provider_config::Response;
+                        type Response = ::providers::protocol::wire::validate_provider_config::Response;
                         type Future = BoxFuture<
                             tonic::Response<Self::Response>,
                             tonic::Status,
@@ -506,7 +482,7 @@ pub mod provider_server {
                         fn call(
                             &mut self,
                             request: tonic::Request<
-                                ::providers::protocol::tfplugin6::validate_provider_config::Request,
+                                ::providers::protocol::wire::validate_provider_config::Request,
                             >,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
@@ -545,9 +521,9 @@ pub mod provider_server {
                     impl<
                         T: Provider,
                     > tonic::server::UnaryService<
-                        ::providers::protocol::tfplugin6::configure_provider::Request,
+                        ::providers::protocol::wire::configure_provider::Request,
                     > for ConfigureProviderSvc<T> {
-                        type Response = ::providers::protocol::tfplugin6::configure_provider::Response;
+                        type Response = ::providers::protocol::wire::configure_provider::Response;
                         type Future = BoxFuture<
                             tonic::Response<Self::Response>,
                             tonic::Status,
@@ -555,7 +531,7 @@ pub mod provider_server {
                         fn call(
                             &mut self,
                             request: tonic::Request<
-                                ::providers::protocol::tfplugin6::configure_provider::Request,
+                                ::providers::protocol::wire::configure_provider::Request,
                             >,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
@@ -593,9 +569,9 @@ pub mod provider_server {
                     impl<
                         T: Provider,
                     > tonic::server::UnaryService<
-                        ::providers::protocol::tfplugin6::stop_provider::Request,
+                        ::providers::protocol::wire::stop_provider::Request,
                     > for StopProviderSvc<T> {
-                        type Response = ::providers::protocol::tfplugin6::stop_provider::Response;
+                        type Response = ::providers::protocol::wire::stop_provider::Response;
                         type Future = BoxFuture<
                             tonic::Response<Self::Response>,
                             tonic::Status,
@@ -603,7 +579,7 @@ pub mod provider_server {
                         fn call(
                             &mut self,
                             request: tonic::Request<
-                                ::providers::protocol::tfplugin6::stop_provider::Request,
+                                ::providers::protocol::wire::stop_provider::Request,
                             >,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
@@ -641,9 +617,9 @@ pub mod provider_server {
                     impl<
                         T: Provider,
                     > tonic::server::UnaryService<
-                        ::providers::protocol::tfplugin6::validate_resource_config::Request,
+                        ::providers::protocol::wire::validate_resource_config::Request,
                     > for ValidateResourceConfigSvc<T> {
-                        type Response = ::providers::protocol::tfplugin6::validate_resource_config::Response;
+                        type Response = ::providers::protocol::wire::validate_resource_config::Response;
                         type Future = BoxFuture<
                             tonic::Response<Self::Response>,
                             tonic::Status,
@@ -651,7 +627,7 @@ pub mod provider_server {
                         fn call(
                             &mut self,
                             request: tonic::Request<
-                                ::providers::protocol::tfplugin6::validate_resource_config::Request,
+                                ::providers::protocol::wire::validate_resource_config::Request,
                             >,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
@@ -690,9 +666,9 @@ pub mod provider_server {
                     impl<
                         T: Provider,
                     > tonic::server::UnaryService<
-                        ::providers::protocol::tfplugin6::upgrade_resource_state::Request,
+                        ::providers::protocol::wire::upgrade_resource_state::Request,
                     > for UpgradeResourceStateSvc<T> {
-                        type Response = ::providers::protocol::tfplugin6::upgrade_resource_state::Response;
+                        type Response = ::providers::protocol::wire::upgrade_resource_state::Response;
                         type Future = BoxFuture<
                             tonic::Response<Self::Response>,
                             tonic::Status,
@@ -700,7 +676,7 @@ pub mod provider_server {
                         fn call(
                             &mut self,
                             request: tonic::Request<
-                                ::providers::protocol::tfplugin6::upgrade_resource_state::Request,
+                                ::providers::protocol::wire::upgrade_resource_state::Request,
                             >,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
@@ -739,9 +715,9 @@ pub mod provider_server {
                     impl<
                         T: Provider,
                     > tonic::server::UnaryService<
-                        ::providers::protocol::tfplugin6::upgrade_resource_identity::Request,
+                        ::providers::protocol::wire::upgrade_resource_identity::Request,
                     > for UpgradeResourceIdentitySvc<T> {
-                        type Response = ::providers::protocol::tfplugin6::upgrade_resource_identity::Response;
+                        type Response = ::providers::protocol::wire::upgrade_resource_identity::Response;
                         type Future = BoxFuture<
                             tonic::Response<Self::Response>,
                             tonic::Status,
@@ -749,7 +725,7 @@ pub mod provider_server {
                         fn call(
                             &mut self,
                             request: tonic::Request<
-                                ::providers::protocol::tfplugin6::upgrade_resource_identity::Request,
+                                ::providers::protocol::wire::upgrade_resource_identity::Request,
                             >,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
@@ -788,9 +764,9 @@ pub mod provider_server {
                     impl<
                         T: Provider,
                     > tonic::server::UnaryService<
-                        ::providers::protocol::tfplugin6::read_resource::Request,
+                        ::providers::protocol::wire::read_resource::Request,
                     > for ReadResourceSvc<T> {
-                        type Response = ::providers::protocol::tfplugin6::read_resource::Response;
+                        type Response = ::providers::protocol::wire::read_resource::Response;
                         type Future = BoxFuture<
                             tonic::Response<Self::Response>,
                             tonic::Status,
@@ -798,7 +774,7 @@ pub mod provider_server {
                         fn call(
                             &mut self,
                             request: tonic::Request<
-                                ::providers::protocol::tfplugin6::read_resource::Request,
+                                ::providers::protocol::wire::read_resource::Request,
                             >,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
@@ -836,9 +812,9 @@ pub mod provider_server {
                     impl<
                         T: Provider,
                     > tonic::server::UnaryService<
-                        ::providers::protocol::tfplugin6::plan_resource_change::Request,
+                        ::providers::protocol::wire::plan_resource_change::Request,
                     > for PlanResourceChangeSvc<T> {
-                        type Response = ::providers::protocol::tfplugin6::plan_resource_change::Response;
+                        type Response = ::providers::protocol::wire::plan_resource_change::Response;
                         type Future = BoxFuture<
                             tonic::Response<Self::Response>,
                             tonic::Status,
@@ -846,7 +822,7 @@ pub mod provider_server {
                         fn call(
                             &mut self,
                             request: tonic::Request<
-                                ::providers::protocol::tfplugin6::plan_resource_change::Request,
+                                ::providers::protocol::wire::plan_resource_change::Request,
                             >,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
@@ -884,9 +860,9 @@ pub mod provider_server {
                     impl<
                         T: Provider,
                     > tonic::server::UnaryService<
-                        ::providers::protocol::tfplugin6::apply_resource_change::Request,
+                        ::providers::protocol::wire::apply_resource_change::Request,
                     > for ApplyResourceChangeSvc<T> {
-                        type Response = ::providers::protocol::tfplugin6::apply_resource_change::Response;
+                        type Response = ::providers::protocol::wire::apply_resource_change::Response;
                         type Future = BoxFuture<
                             tonic::Response<Self::Response>,
                             tonic::Status,
@@ -894,7 +870,7 @@ pub mod provider_server {
                         fn call(
                             &mut self,
                             request: tonic::Request<
-                                ::providers::protocol::tfplugin6::apply_resource_change::Request,
+                                ::providers::protocol::wire::apply_resource_change::Request,
                             >,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
@@ -933,9 +909,9 @@ pub mod provider_server {
                     impl<
                         T: Provider,
                     > tonic::server::UnaryService<
-                        ::providers::protocol::tfplugin6::import_resource_state::Request,
+                        ::providers::protocol::wire::import_resource_state::Request,
                     > for ImportResourceStateSvc<T> {
-                        type Response = ::providers::protocol::tfplugin6::import_resource_state::Response;
+                        type Response = ::providers::protocol::wire::import_resource_state::Response;
                         type Future = BoxFuture<
                             tonic::Response<Self::Response>,
                             tonic::Status,
@@ -943,7 +919,7 @@ pub mod provider_server {
                         fn call(
                             &mut self,
                             request: tonic::Request<
-                                ::providers::protocol::tfplugin6::import_resource_state::Request,
+                                ::providers::protocol::wire::import_resource_state::Request,
                             >,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
@@ -982,9 +958,9 @@ pub mod provider_server {
                     impl<
                         T: Provider,
                     > tonic::server::UnaryService<
-                        ::providers::protocol::tfplugin6::move_resource_state::Request,
+                        ::providers::protocol::wire::move_resource_state::Request,
                     > for MoveResourceStateSvc<T> {
-                        type Response = ::providers::protocol::tfplugin6::move_resource_state::Response;
+                        type Response = ::providers::protocol::wire::move_resource_state::Response;
                         type Future = BoxFuture<
                             tonic::Response<Self::Response>,
                             tonic::Status,
@@ -992,7 +968,7 @@ pub mod provider_server {
                         fn call(
                             &mut self,
                             request: tonic::Request<
-                                ::providers::protocol::tfplugin6::move_resource_state::Request,
+                                ::providers::protocol::wire::move_resource_state::Request,
                             >,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
@@ -1030,9 +1006,9 @@ pub mod provider_server {
                     impl<
                         T: Provider,
                     > tonic::server::UnaryService<
-                        ::providers::protocol::tfplugin6::validate_data_resource_config::Request,
+                        ::providers::protocol::wire::validate_data_resource_config::Request,
                     > for ValidateDataResourceConfigSvc<T> {
-                        type Response = ::providers::protocol::tfplugin6::validate_data_resource_config::Response;
+                        type Response = ::providers::protocol::wire::validate_data_resource_config::Response;
                         type Future = BoxFuture<
                             tonic::Response<Self::Response>,
                             tonic::Status,
@@ -1040,7 +1016,7 @@ pub mod provider_server {
                         fn call(
                             &mut self,
                             request: tonic::Request<
-                                ::providers::protocol::tfplugin6::validate_data_resource_config::Request,
+                                ::providers::protocol::wire::validate_data_resource_config::Request,
                             >,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
@@ -1082,9 +1058,9 @@ pub mod provider_server {
                     impl<
                         T: Provider,
                     > tonic::server::UnaryService<
-                        ::providers::protocol::tfplugin6::read_data_source::Request,
+                        ::providers::protocol::wire::read_data_source::Request,
                     > for ReadDataSourceSvc<T> {
-                        type Response = ::providers::protocol::tfplugin6::read_data_source::Response;
+                        type Response = ::providers::protocol::wire::read_data_source::Response;
                         type Future = BoxFuture<
                             tonic::Response<Self::Response>,
                             tonic::Status,
@@ -1092,7 +1068,7 @@ pub mod provider_server {
                         fn call(
                             &mut self,
                             request: tonic::Request<
-                                ::providers::protocol::tfplugin6::read_data_source::Request,
+                                ::providers::protocol::wire::read_data_source::Request,
                             >,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
@@ -1130,9 +1106,9 @@ pub mod provider_server {
                     impl<
                         T: Provider,
                     > tonic::server::UnaryService<
-                        ::providers::protocol::tfplugin6::validate_ephemeral_resource_config::Request,
+                        ::providers::protocol::wire::validate_ephemeral_resource_config::Request,
                     > for ValidateEphemeralResourceConfigSvc<T> {
-                        type Response = ::providers::protocol::tfplugin6::validate_ephemeral_resource_config::Response;
+                        type Response = ::providers::protocol::wire::validate_ephemeral_resource_config::Response;
                         type Future = BoxFuture<
                             tonic::Response<Self::Response>,
                             tonic::Status,
@@ -1140,7 +1116,7 @@ pub mod provider_server {
                         fn call(
                             &mut self,
                             request: tonic::Request<
-                                ::providers::protocol::tfplugin6::validate_ephemeral_resource_config::Request,
+                                ::providers::protocol::wire::validate_ephemeral_resource_config::Request,
                             >,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
@@ -1182,9 +1158,9 @@ pub mod provider_server {
                     impl<
                         T: Provider,
                     > tonic::server::UnaryService<
-                        ::providers::protocol::tfplugin6::open_ephemeral_resource::Request,
+                        ::providers::protocol::wire::open_ephemeral_resource::Request,
                     > for OpenEphemeralResourceSvc<T> {
-                        type Response = ::providers::protocol::tfplugin6::open_ephemeral_resource::Response;
+                        type Response = ::providers::protocol::wire::open_ephemeral_resource::Response;
                         type Future = BoxFuture<
                             tonic::Response<Self::Response>,
                             tonic::Status,
@@ -1192,7 +1168,7 @@ pub mod provider_server {
                         fn call(
                             &mut self,
                             request: tonic::Request<
-                                ::providers::protocol::tfplugin6::open_ephemeral_resource::Request,
+                                ::providers::protocol::wire::open_ephemeral_resource::Request,
                             >,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
@@ -1231,9 +1207,9 @@ pub mod provider_server {
                     impl<
                         T: Provider,
                     > tonic::server::UnaryService<
-                        ::providers::protocol::tfplugin6::renew_ephemeral_resource::Request,
+                        ::providers::protocol::wire::renew_ephemeral_resource::Request,
                     > for RenewEphemeralResourceSvc<T> {
-                        type Response = ::providers::protocol::tfplugin6::renew_ephemeral_resource::Response;
+                        type Response = ::providers::protocol::wire::renew_ephemeral_resource::Response;
                         type Future = BoxFuture<
                             tonic::Response<Self::Response>,
                             tonic::Status,
@@ -1241,7 +1217,7 @@ pub mod provider_server {
                         fn call(
                             &mut self,
                             request: tonic::Request<
-                                ::providers::protocol::tfplugin6::renew_ephemeral_resource::Request,
+                                ::providers::protocol::wire::renew_ephemeral_resource::Request,
                             >,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
@@ -1280,9 +1256,9 @@ pub mod provider_server {
                     impl<
                         T: Provider,
                     > tonic::server::UnaryService<
-                        ::providers::protocol::tfplugin6::close_ephemeral_resource::Request,
+                        ::providers::protocol::wire::close_ephemeral_resource::Request,
                     > for CloseEphemeralResourceSvc<T> {
-                        type Response = ::providers::protocol::tfplugin6::close_ephemeral_resource::Response;
+                        type Response = ::providers::protocol::wire::close_ephemeral_resource::Response;
                         type Future = BoxFuture<
                             tonic::Response<Self::Response>,
                             tonic::Status,
@@ -1290,7 +1266,7 @@ pub mod provider_server {
                         fn call(
                             &mut self,
                             request: tonic::Request<
-                                ::providers::protocol::tfplugin6::close_ephemeral_resource::Request,
+                                ::providers::protocol::wire::close_ephemeral_resource::Request,
                             >,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
@@ -1329,9 +1305,9 @@ pub mod provider_server {
                     impl<
                         T: Provider,
                     > tonic::server::UnaryService<
-                        ::providers::protocol::tfplugin6::validate_list_resource_config::Request,
+                        ::providers::protocol::wire::validate_list_resource_config::Request,
                     > for ValidateListResourceConfigSvc<T> {
-                        type Response = ::providers::protocol::tfplugin6::validate_list_resource_config::Response;
+                        type Response = ::providers::protocol::wire::validate_list_resource_config::Response;
                         type Future = BoxFuture<
                             tonic::Response<Self::Response>,
                             tonic::Status,
@@ -1339,7 +1315,7 @@ pub mod provider_server {
                         fn call(
                             &mut self,
                             request: tonic::Request<
-                                ::providers::protocol::tfplugin6::validate_list_resource_config::Request,
+                                ::providers::protocol::wire::validate_list_resource_config::Request,
                             >,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
@@ -1381,9 +1357,9 @@ pub mod provider_server {
                     impl<
                         T: Provider,
                     > tonic::server::ServerStreamingService<
-                        ::providers::protocol::tfplugin6::list_resource::Request,
+                        ::providers::protocol::wire::list_resource::Request,
                     > for ListResourceSvc<T> {
-                        type Response = ::providers::protocol::tfplugin6::list_resource::Event;
+                        type Response = ::providers::protocol::wire::list_resource::Event;
                         type ResponseStream = T::ListResourceStream;
                         type Future = BoxFuture<
                             tonic::Response<Self::ResponseStream>,
@@ -1392,7 +1368,7 @@ pub mod provider_server {
                         fn call(
                             &mut self,
                             request: tonic::Request<
-                                ::providers::protocol::tfplugin6::list_resource::Request,
+                                ::providers::protocol::wire::list_resource::Request,
                             >,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
@@ -1430,9 +1406,9 @@ pub mod provider_server {
                     impl<
                         T: Provider,
                     > tonic::server::UnaryService<
-                        ::providers::protocol::tfplugin6::generate_resource_config::Request,
+                        ::providers::protocol::wire::generate_resource_config::Request,
                     > for GenerateResourceConfigSvc<T> {
-                        type Response = ::providers::protocol::tfplugin6::generate_resource_config::Response;
+                        type Response = ::providers::protocol::wire::generate_resource_config::Response;
                         type Future = BoxFuture<
                             tonic::Response<Self::Response>,
                             tonic::Status,
@@ -1440,7 +1416,7 @@ pub mod provider_server {
                         fn call(
                             &mut self,
                             request: tonic::Request<
-                                ::providers::protocol::tfplugin6::generate_resource_config::Request,
+                                ::providers::protocol::wire::generate_resource_config::Request,
                             >,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
@@ -1479,9 +1455,9 @@ pub mod provider_server {
                     impl<
                         T: Provider,
                     > tonic::server::UnaryService<
-                        ::providers::protocol::tfplugin6::get_functions::Request,
+                        ::providers::protocol::wire::get_functions::Request,
                     > for GetFunctionsSvc<T> {
-                        type Response = ::providers::protocol::tfplugin6::get_functions::Response;
+                        type Response = ::providers::protocol::wire::get_functions::Response;
                         type Future = BoxFuture<
                             tonic::Response<Self::Response>,
                             tonic::Status,
@@ -1489,7 +1465,7 @@ pub mod provider_server {
                         fn call(
                             &mut self,
                             request: tonic::Request<
-                                ::providers::protocol::tfplugin6::get_functions::Request,
+                                ::providers::protocol::wire::get_functions::Request,
                             >,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
@@ -1527,9 +1503,9 @@ pub mod provider_server {
                     impl<
                         T: Provider,
                     > tonic::server::UnaryService<
-                        ::providers::protocol::tfplugin6::call_function::Request,
+                        ::providers::protocol::wire::call_function::Request,
                     > for CallFunctionSvc<T> {
-                        type Response = ::providers::protocol::tfplugin6::call_function::Response;
+                        type Response = ::providers::protocol::wire::call_function::Response;
                         type Future = BoxFuture<
                             tonic::Response<Self::Response>,
                             tonic::Status,
@@ -1537,7 +1513,7 @@ pub mod provider_server {
                         fn call(
                             &mut self,
                             request: tonic::Request<
-                                ::providers::protocol::tfplugin6::call_function::Request,
+                                ::providers::protocol::wire::call_function::Request,
                             >,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
@@ -1575,9 +1551,9 @@ pub mod provider_server {
                     impl<
                         T: Provider,
                     > tonic::server::UnaryService<
-                        ::providers::protocol::tfplugin6::validate_action_config::Request,
+                        ::providers::protocol::wire::validate_action_config::Request,
                     > for ValidateActionConfigSvc<T> {
-                        type Response = ::providers::protocol::tfplugin6::validate_action_config::Response;
+                        type Response = ::providers::protocol::wire::validate_action_config::Response;
                         type Future = BoxFuture<
                             tonic::Response<Self::Response>,
                             tonic::Status,
@@ -1585,7 +1561,7 @@ pub mod provider_server {
                         fn call(
                             &mut self,
                             request: tonic::Request<
-                                ::providers::protocol::tfplugin6::validate_action_config::Request,
+                                ::providers::protocol::wire::validate_action_config::Request,
                             >,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
@@ -1624,9 +1600,9 @@ pub mod provider_server {
                     impl<
                         T: Provider,
                     > tonic::server::UnaryService<
-                        ::providers::protocol::tfplugin6::plan_action::Request,
+                        ::providers::protocol::wire::plan_action::Request,
                     > for PlanActionSvc<T> {
-                        type Response = ::providers::protocol::tfplugin6::plan_action::Response;
+                        type Response = ::providers::protocol::wire::plan_action::Response;
                         type Future = BoxFuture<
                             tonic::Response<Self::Response>,
                             tonic::Status,
@@ -1634,7 +1610,7 @@ pub mod provider_server {
                         fn call(
                             &mut self,
                             request: tonic::Request<
-                                ::providers::protocol::tfplugin6::plan_action::Request,
+                                ::providers::protocol::wire::plan_action::Request,
                             >,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
@@ -1672,9 +1648,9 @@ pub mod provider_server {
                     impl<
                         T: Provider,
                     > tonic::server::ServerStreamingService<
-                        ::providers::protocol::tfplugin6::invoke_action::Request,
+                        ::providers::protocol::wire::invoke_action::Request,
                     > for InvokeActionSvc<T> {
-                        type Response = ::providers::protocol::tfplugin6::invoke_action::Event;
+                        type Response = ::providers::protocol::wire::invoke_action::Event;
                         type ResponseStream = T::InvokeActionStream;
                         type Future = BoxFuture<
                             tonic::Response<Self::ResponseStream>,
@@ -1683,7 +1659,7 @@ pub mod provider_server {
                         fn call(
                             &mut self,
                             request: tonic::Request<
-                                ::providers::protocol::tfplugin6::invoke_action::Request,
+                                ::providers::protocol::wire::invoke_action::Request,
                             >,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);

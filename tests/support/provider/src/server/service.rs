@@ -12,9 +12,10 @@ use crate::parent_killer::ParentKiller;
 use crate::stop::Stop;
 use crate::world::{LoggedCall, World};
 use crate::{
-    action, ephemeral, functions, group, list, nested, offer, request_tokens, thing, unruly,
+    action, computed, ephemeral, functions, group, list, nested, offer, request_tokens, thing,
+    unruly,
 };
-use providers::protocol::tfplugin6 as wire;
+use providers::protocol::wire;
 use std::pin::Pin;
 use std::sync::{Arc, OnceLock};
 use tokio::sync::watch;
@@ -89,6 +90,7 @@ impl Service {
             thing::TYPE | thing::KNOWN_TYPE => Ok(&self.thing),
             nested::TYPE => Ok(&self.nested),
             unruly::TYPE => Ok(&unruly::OBJECT),
+            computed::TYPE => Ok(&computed::OBJECT),
             group::TYPE => Ok(&group::OBJECT),
             group::MEMBER_TYPE => Ok(&group::MEMBER),
             _ => Err(Status::invalid_argument(format!("no resource type {name}"))),
@@ -148,6 +150,7 @@ impl Service {
                 world.remove(ty, id)?;
                 Ok(Value::null(object_type.clone()))
             }
+            (computed::TYPE, _) => computed::write(world, planned),
             (group::TYPE, _) => group::write(world, prior, planned),
             (group::MEMBER_TYPE, _) => group::write_member(world, planned),
             _ => nested::write(world, planned, object_type),
@@ -225,7 +228,7 @@ impl Provider for Service {
     ) -> Answer<wire::validate_resource_config::Response> {
         let request = request.get_ref();
         let config = decode(request.config.as_ref(), self.resource_type(&request.type_name)?)?;
-        let mut diagnostics = Vec::new();
+        let mut diagnostics = Vec::from_iter(computed::refusal(request));
         if config.attribute("name").is_some_and(|name| name.as_str() == Some("")) {
             diagnostics.push(wire::Diagnostic {
                 detail: "A thing without a name cannot be told from others.".into(),
@@ -324,6 +327,9 @@ impl Provider for Service {
         let request = request.into_inner();
         if request.type_name == unruly::TYPE {
             return answer(unruly::plan(request)?);
+        }
+        if request.type_name == computed::TYPE {
+            return answer(computed::plan(&request)?);
         }
         let ty = self.resource_type(&request.type_name)?;
         let prior = decode(request.prior_state.as_ref(), ty)?;

@@ -50,6 +50,7 @@ impl Settling<'_> {
             config,
             ignored: &[],
             private: prior.private.clone(),
+            planned_private: Default::default(),
             identity: identity.clone(),
         };
         let answer = request

@@ -2,6 +2,7 @@
 
 use super::DoubleValues;
 use super::composition::{Composition, Missing};
+use crate::change_rules::computed_blocks::with_unset_blocks_empty;
 use crate::change_rules::without_write_only;
 use crate::provider::schemas::resource_schema;
 use async_trait::async_trait;
@@ -131,7 +132,10 @@ impl Provider for Double {
         &self,
         request: PlanResourceRequest,
     ) -> Result<Response<PlanResourceResponse>, ProviderError> {
-        let proposed = request.proposed_new_state;
+        let proposed = match self.schemas.resources.get(&request.ty) {
+            Some(schema) => with_unset_blocks_empty(schema, &request.proposed_new_state),
+            None => request.proposed_new_state,
+        };
         let planned = if request.prior_state.is_null() && !proposed.is_null() {
             let known_in_plan = self.own.as_ref().is_some_and(|values| values.known_in_plan);
             self.composed(

@@ -2,6 +2,7 @@
 
 mod action;
 mod change;
+mod earlier;
 mod schema;
 mod set;
 mod state;
@@ -251,7 +252,7 @@ impl PlanForm {
             .deferred
             .into_iter()
             .map(|(subject, reason)| Ok::<_, SavedPlanError>((subject.into_deferred()?, reason)));
-        let plan = Plan {
+        let mut plan = Plan {
             mode: match self.mode {
                 ModeForm::Normal => PlanMode::Normal,
                 ModeForm::Destroy => PlanMode::Destroy,
@@ -280,6 +281,7 @@ impl PlanForm {
             schemas: crate::plan::Schemas(schemas.collect::<Result<_, _>>()?),
             complete: self.complete,
         };
+        earlier::add_store(&mut plan);
         let snapshot: Vec<Verdict> =
             serde_json::from_slice(&self.snapshot).map_err(|_| damaged("a verdict"))?;
         let files =

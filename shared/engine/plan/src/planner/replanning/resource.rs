@@ -248,8 +248,16 @@ impl Walk {
                     continue;
                 };
                 let given = Some(config.clone());
-                let planned =
-                    managed::plan_from(&self.plan, declared, address, data, current, given).await;
+                let planned = managed::plan_from(
+                    &self.plan,
+                    declared,
+                    address,
+                    data,
+                    current,
+                    given,
+                    Some(change),
+                )
+                .await;
                 ok &= self.keep_change(address, Some(change), planned, |fresh| {
                     with_saved_unset_values(&declared.schema.block, &config, change, fresh)
                 });

@@ -33,6 +33,7 @@ pub use updating::Updating;
 
 use super::{Destination, UnknownFields};
 use crate::durations::RecordedDurations;
+use crate::foreign_fields::{FileFields, InstanceFields};
 use crate::impure_inputs::ImpureInputs;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -68,6 +69,9 @@ fields! { unreadable_in_estate:
     /// The version of Terraform that wrote the migrated state.
     TERRAFORM_VERSION: String = "migrated_terraform_version", Optional,
         "Terraform before 1.6 may refuse a state that is written from these records";
+    /// The unknown fields of the migrated or pushed state, except those of its resources.
+    FILE_FIELDS: FileFields = "foreign_fields", Optional,
+        "a state that is written from these records lacks the fields that Plumbline does not know";
     /// The fingerprints of the state files that the records have superseded, oldest first.
     SUPERSEDED_STATES: Vec<String> = "superseded_states", Essential,
         "you may have to choose between these records and Terraform's state again";
@@ -109,6 +113,9 @@ fields! { unreadable_in_instance:
     /// The revision at which the last object was deleted, forgotten or moved away.
     LAST_REVISION: String = "last_revision", Essential,
         "a plan that was saved earlier can undo a removal or a move, so discard such plans";
+    /// The unknown fields that the objects had in the migrated or pushed state.
+    INSTANCE_FIELDS: InstanceFields = "foreign_fields", Optional,
+        "a state that is written from this record lacks the fields that Plumbline does not know";
     /// Only in the file of a result that could not be written.
     SAVED_FOR: SavedFor = "saved_for", Optional, "only `adopt -from` records the result";
     DOUBT_DETAILS: DoubtDetails = "doubt_details", Essential,

@@ -1,0 +1,115 @@
+//! What the engine must know about `terraform_data`: the outputs that repeat its inputs, and its
+//! `store` block.
+//!
+//! Records, state files and change digests omit a null `store`. Earlier releases, Terraform before
+//! 1.16 and OpenTofu lack that attribute, and cannot show an object that has it.
+
+use language::decode::interpreted;
+use language::module::ResourceBlock;
+use providers::TypedSchema;
+use serde_json::Value as Json;
+use std::sync::LazyLock;
+use values::address::{ProviderAddress, Resource, ResourceMode};
+use values::schema::Block;
+use values::{Marks, Path, PathStep, Type, Value};
+
+pub const TYPE: &str = "terraform_data";
+pub(crate) const STORE: &str = "store";
+
+pub(crate) static SCHEMA: LazyLock<TypedSchema> =
+    LazyLock::new(|| providers::builtin::data_schema().into());
+
+/// Whether a resource is a `terraform_data` of the builtin provider.
+pub fn is_data(provider: &ProviderAddress, resource: &Resource) -> bool {
+    resource.mode == ResourceMode::Managed
+        && &*resource.ty == TYPE
+        && *provider == ProviderAddress::builtin()
+}
+
+/// Whether a `terraform_data` has a `store` block, which may be dynamic.
+pub fn configures_store(resource: &ResourceBlock) -> bool {
+    let body = interpreted(&resource.config, &SCHEMA.block);
+    body.blocks.iter().any(|block| match (&*block.type_name, block.labels.first()) {
+        ("dynamic", Some(label)) => &*label.text == STORE,
+        (name, _) => name == STORE,
+    })
+}
+
+/// The object without `store`, if that is null.
+pub fn without_null_store(object: &Value) -> Value {
+    match object.as_map() {
+        Some(members) if members.get(STORE).is_some_and(Value::is_null) => {
+            let mut members = members.clone();
+            members.remove(STORE);
+            Value::object(members).with_marks(object.marks())
+        }
+        _ => object.clone(),
+    }
+}
+
+/// The type with which an object of any schema is recorded.
+pub fn recorded_type<'s>(schema: &'s TypedSchema, object: &Value) -> &'s Type {
+    static WITHOUT_STORE: LazyLock<Type> = LazyLock::new(|| {
+        Block { attributes: SCHEMA.block.attributes.clone(), ..Block::default() }.implied_type()
+    });
+    let has_null_store = object.attribute(STORE).is_some_and(|store| store.is_null());
+    if has_null_store && schema.ty() == SCHEMA.ty() { &WITHOUT_STORE } else { schema.ty() }
+}
+
+/// Like [`without_null_store`], for the attributes in a state file.
+pub(crate) fn remove_null_store(attributes: &mut Json) {
+    if let Some(members) = attributes.as_object_mut()
+        && members.get(STORE).is_some_and(Json::is_null)
+    {
+        members.remove(STORE);
+    }
+}
+
+/// An object of an earlier release, with a null `store`.
+pub(crate) fn with_null_store(object: &Value) -> Value {
+    let Some((members, block)) = object.as_map().zip(SCHEMA.block.blocks.get(STORE)) else {
+        return if object.is_null() { SCHEMA.null() } else { object.clone() };
+    };
+    let mut members = members.clone();
+    members.entry(STORE.into()).or_insert_with(|| block.empty_value());
+    Value::object(members).with_marks(object.marks())
+}
+
+fn in_store(name: &str) -> Path {
+    Path::attribute(STORE).child(PathStep::Attribute(name.into()))
+}
+
+fn is_secret_at(path: &Path, object: &Value) -> bool {
+    path.get(object).is_some_and(|value| value.deep_marks().is_secret())
+}
+
+/// The outputs that are not sensitive themselves, but repeat a sensitive input. The provider copies
+/// values without their marks, as in Terraform.
+pub(super) fn outputs_to_hide(ty: &str, object: &Value) -> Vec<Path> {
+    let mut outputs = Vec::new();
+    if ty != TYPE {
+        return outputs;
+    }
+    if is_secret_at(&Path::attribute("input"), object) {
+        outputs.push(Path::attribute("output"));
+    }
+    // The old value of a store that becomes sensitive is still in its plain output.
+    let is_sensitive = in_store("sensitive").get(object).and_then(|switch| switch.as_bool());
+    if is_sensitive == Some(true) || is_secret_at(&in_store("input"), object) {
+        outputs.push(in_store("output"));
+    }
+    outputs
+}
+
+/// Conceals `store.output` if any part of the configured input is a secret. The object cannot show
+/// that later, because its write-only input is null.
+pub fn conceal_stored_secret(schema: &TypedSchema, config: &Value, object: Value) -> Value {
+    let output = in_store("output");
+    if is_secret_at(&in_store("input"), config)
+        && output.get(&object).is_some_and(|stored| !stored.is_null())
+        && schema.ty() == SCHEMA.ty()
+    {
+        return object.mark_paths([(&output, Marks::CONCEALED)]);
+    }
+    object
+}
