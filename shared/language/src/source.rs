@@ -218,7 +218,7 @@ impl Sources {
     }
 
     /// Keeps decoded settings of the block at `span` that its released type has no field for.
-    pub(crate) fn annotate(&self, span: Span, settings: impl Any + Send + Sync + RefUnwindSafe) {
+    pub(crate) fn annotate(&self, span: Span, settings: impl Any + Send + Sync) {
         let mut registry = self.registry.write().unwrap_or_else(PoisonError::into_inner);
         registry.annotations.insert(span, AssertUnwindSafe(Arc::new(settings)));
     }

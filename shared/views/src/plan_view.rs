@@ -131,6 +131,12 @@ impl<'a> PlanView<'a> {
         }
     }
 
+    /// Whether the record marks a change's object as kept.
+    pub(crate) fn is_marked_as_kept(&self, change: &ResourceInstanceChange) -> bool {
+        let recorded = self.plan.prior.instances.get(&change.address);
+        recorded.is_some_and(|instance| instance.is_kept(change.deposed.as_ref()))
+    }
+
     /// The schema of a change's values.
     pub(crate) fn block(&self, change: &ResourceInstanceChange) -> Option<&'a Block> {
         let resource = &change.address.resource;

@@ -153,6 +153,11 @@ const JSON_DOCUMENT: &[FlagEntry] = &[DOCUMENT];
 const AUTO_APPROVE: &[FlagEntry] =
     &[FlagEntry::switch("auto-approve", "Skip the approval prompt.")];
 
+const SUPPRESS_FORGET_ERRORS: &[FlagEntry] = &[FlagEntry::switch(
+    "suppress-forget-errors",
+    "In OpenTofu's dialect, do not fail a destroy that leaves objects with destroy = false behind.",
+)];
+
 const VERDICT_EXIT_CODE: FlagEntry = FlagEntry::switch(
     "verdict-exitcode",
     "If the plan is rejected, exit with a code for the reason: 3 stale plan, 4 drift, 5 plan not authentic, expired or already used, 6 conflict with another run, 7 an interrupted create may have left an object, 9 policy violation. Other errors exit with 1.",
@@ -381,6 +386,7 @@ pub(super) const COMMANDS: &[Command] = &[
             JSON_STREAM,
             LOCKS,
             AUTO_APPROVE,
+            SUPPRESS_FORGET_ERRORS,
             DEADLINE,
             VERDICTS,
             REMOTE_APPLY,
@@ -401,6 +407,7 @@ pub(super) const COMMANDS: &[Command] = &[
             JSON_STREAM,
             LOCKS,
             AUTO_APPROVE,
+            SUPPRESS_FORGET_ERRORS,
         ],
         arguments: &[],
     },

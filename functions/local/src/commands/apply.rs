@@ -28,6 +28,7 @@ use engine_transaction::transaction::commit_order;
 use handlers::apply::{ApplyOutcome, ApplyRequest, CallTiming, PlanToApply};
 use handlers::{OperationContext, source};
 use jiff::Timestamp;
+use language::Dialect;
 use language::diagnostics::{Diagnostic, Diagnostics};
 use language::variables::ValueSource;
 use std::collections::BTreeMap;
@@ -409,6 +410,9 @@ fn conclude(session: &Session, outcome: &ApplyOutcome, kind: Kind, flags: &Flags
         );
         diagnostics.push(operation::interrupted(&detail));
     }
+    if !diagnostics.has_errors() {
+        diagnostics.extend(left_behind(outcome, flags));
+    }
     let applied = if diagnostics.has_errors() { None } else { outcome.applied.as_ref() };
     let Some(applied) = applied else {
         reporter.diagnostics(&diagnostics, sources);
@@ -442,6 +446,19 @@ fn conclude(session: &Session, outcome: &ApplyOutcome, kind: Kind, flags: &Flags
         }),
     }
     0
+}
+
+/// OpenTofu's error for a destroy that has kept objects, because a script may take its success to
+/// mean that nothing is left.
+fn left_behind(outcome: &ApplyOutcome, flags: &Flags) -> Option<Diagnostic> {
+    let is_error = outcome.applied.as_ref()?.summary.forget > 0
+        && outcome.plan.plan.mode == PlanMode::Destroy
+        && source::dialect_of(&outcome.plan.bundle) == Dialect::OpenTofu
+        && !flags.switch("suppress-forget-errors", false);
+    let detail = "The objects with destroy = false were removed from the state but still exist, and may still cost money. The plan lists them. To let such a destroy succeed, add -suppress-forget-errors.";
+    is_error.then(|| {
+        Diagnostic::error("Destroy was successful but left behind forgotten instances", detail)
+    })
 }
 
 /// Asks the user to approve the plan.

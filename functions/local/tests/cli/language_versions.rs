@@ -1,5 +1,4 @@
-//! `required_version`, computed module sources in saved plans, and the syntax of newer Terraform
-//! releases.
+//! `required_version`, and computed module sources in saved plans.
 
 use crate::scene::Scene;
 
@@ -54,17 +53,6 @@ fn a_setting_skips_required_version() {
     let setting = [("PLUMB__LANGUAGE__IGNORE_REQUIRED_VERSION", "true")];
     let output = requiring(">= 1.18").run_with(&["validate"], &setting, "");
     assert_eq!(output.code, 0, "{}", output.stderr);
-}
-
-#[test]
-fn the_syntax_of_terraform_1_16_is_refused_by_name() {
-    let resource = |body: &str| format!("resource \"terraform_data\" \"a\" {{\n{body}\n}}\n");
-    for (main, feature) in
-        [(resource("lifecycle { destroy = false }"), "\"destroy\" in a resource's lifecycle block")]
-    {
-        let output = Scene::new(&[("main.tf", &main)]).run(&["validate"]);
-        output.assert_refused(&format!("{feature} requires Terraform 1.16"));
-    }
 }
 
 #[test]

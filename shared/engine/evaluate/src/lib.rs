@@ -8,6 +8,7 @@
 
 pub mod account;
 pub mod change_rules;
+pub mod destroy_rules;
 pub mod ephemeral;
 pub mod evaluation;
 pub mod graph;

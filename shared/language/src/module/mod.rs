@@ -13,6 +13,7 @@ mod computed_provider;
 mod computed_source;
 mod declaration_order;
 mod decoder;
+mod destroy_rules;
 mod directory;
 mod early;
 mod enabled;
@@ -55,6 +56,8 @@ pub use action::{ActionBlock, ActionEvent, ActionTrigger, TriggeredAction, Trigg
 pub use address::{is_reserved, reserved};
 pub use check_rule::CheckRule;
 pub use declaration_order::in_declaration_order;
+#[doc(hidden)]
+pub use destroy_rules::DestroyRules;
 pub use early::EarlyScope;
 #[doc(hidden)]
 pub use load::load_for_saving;

@@ -7,6 +7,7 @@ use values::address::{Resource, ResourceMode};
 use super::decoder::{
     Argument, BlockSchema, Content, Decoder, block, labelled, merge_override, optional, take_body,
 };
+use super::destroy_rules::DestroyRules;
 use super::provider::{LocalProviderConfig, ProviderReference};
 use super::provisioner::Connection;
 use super::{ActionTrigger, CheckRule, DependsOn, Provisioner, ProvisionerWhen, Repetition};
@@ -96,7 +97,8 @@ pub struct Lifecycle {
     /// Whether a replacement is created before the old object is destroyed. If unset, it is
     /// inherited from resources that depend on this one.
     pub create_before_destroy: Option<bool>,
-    /// Whether a plan that destroys the resource is refused.
+    /// Whether a plan that destroys the resource is refused. `None` also if OpenTofu's dialect
+    /// computes it from an expression.
     pub prevent_destroy: Option<bool>,
     /// The `ignore_changes` argument.
     pub ignore_changes: IgnoreChanges,
@@ -154,6 +156,7 @@ const LIFECYCLE: BlockSchema = BlockSchema {
     attributes: &[
         optional("create_before_destroy"),
         optional("prevent_destroy"),
+        optional("destroy"),
         optional("ignore_changes"),
         optional("replace_triggered_by"),
     ],
@@ -234,6 +237,7 @@ impl Decoder<'_> {
             .unwrap_or_default();
 
         let mut lifecycle = Lifecycle::default();
+        let mut destroy_rules = DestroyRules::default();
         let mut lifecycle_span = None;
         let mut connection: Option<Connection> = None;
         let mut provisioners = Vec::new();
@@ -260,7 +264,7 @@ impl Decoder<'_> {
                     }
                     lifecycle_span = Some(inner_span);
                     let body = self.take_enabled(inner.body, &mut repetition);
-                    lifecycle = self.lifecycle(body, &address);
+                    lifecycle = self.lifecycle(body, &address, &mut destroy_rules);
                 }
                 "connection" => {
                     if let Some(first) = &connection {
@@ -290,6 +294,7 @@ impl Decoder<'_> {
         {
             self.only_own_references(&connection.config);
         }
+        destroy_rules.store(self.sources, span);
         Some(ResourceBlock {
             address,
             config: Arc::new(rest),
@@ -338,8 +343,12 @@ impl Decoder<'_> {
         Repetition::Single
     }
 
-    fn lifecycle(&mut self, mut body: Body, address: &Resource) -> Lifecycle {
-        self.refuse_lifecycle_destroy(&mut body);
+    fn lifecycle(
+        &mut self,
+        body: Body,
+        address: &Resource,
+        destroy_rules: &mut DestroyRules,
+    ) -> Lifecycle {
         let mut content = self.content(body, &LIFECYCLE);
         let mut lifecycle = Lifecycle::default();
         if address.mode == ResourceMode::Managed {
@@ -348,8 +357,13 @@ impl Decoder<'_> {
                 lifecycle.create_before_destroy = Some(value);
             }
             if let Some(attribute) = content.take("prevent_destroy") {
-                let value = self.literal_bool(&attribute.expression).unwrap_or(false);
-                lifecycle.prevent_destroy = Some(value);
+                lifecycle.prevent_destroy = self.prevent_destroy(&attribute.expression);
+                if lifecycle.prevent_destroy.is_none() {
+                    destroy_rules.prevent_destroy = Some(Arc::new(attribute.expression));
+                }
+            }
+            if let Some(attribute) = content.take("destroy") {
+                destroy_rules.destroy = self.destroy(&attribute.expression);
             }
             if let Some(attribute) = content.take("replace_triggered_by") {
                 lifecycle.replace_triggered_by = self.replace_triggered_by(&attribute);
@@ -517,9 +531,12 @@ impl ResourceBlock {
         if lifecycle.create_before_destroy.is_some() {
             self.lifecycle.create_before_destroy = lifecycle.create_before_destroy;
         }
-        if lifecycle.prevent_destroy.is_some() {
-            self.lifecycle.prevent_destroy = lifecycle.prevent_destroy;
-        }
+        decoder.merge_destroy_rules(
+            self.span,
+            &mut self.lifecycle.prevent_destroy,
+            overriding.span,
+            lifecycle.prevent_destroy,
+        );
         if !matches!(lifecycle.ignore_changes, IgnoreChanges::None) {
             self.lifecycle.ignore_changes = lifecycle.ignore_changes;
         }

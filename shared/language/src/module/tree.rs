@@ -9,6 +9,7 @@ use values::address::{
 };
 
 use super::computed_provider::is_unresolved;
+use super::destroy_rules::DestroyRules;
 use super::provider::{LocalProviderConfig, ProviderConfig};
 use super::version_requirement::VersionRequirement;
 use super::{ActionBlock, Module, ModuleSource, ResourceBlock};
@@ -46,6 +47,12 @@ pub struct ModuleNode {
 pub type ProviderRequirements = BTreeMap<ProviderAddress, Vec<VersionRequirement>>;
 
 impl Configuration {
+    /// The rules of one of this configuration's blocks.
+    #[doc(hidden)]
+    pub fn destroy_rules(&self, block: &ResourceBlock) -> DestroyRules {
+        DestroyRules::load(&self.sources, block.span)
+    }
+
     /// The dialect that the configuration was read in.
     pub fn dialect(&self) -> Dialect {
         self.root.module.dialect

@@ -4,7 +4,7 @@ use crate::source;
 use engine_model::plan::Plan;
 use engine_model::saved_plan::{Bundle, SavedPlan};
 use std::io::{self, Write};
-use views::plan_json::{PlanDocument, write_plan};
+use views::plan_json::{PlanDocument, write_plan_in_dialect};
 use views::{PlanView, checks_json, configuration_json, relevant_attributes, sets};
 
 /// The view for terminals, pages and comments, which has only the outside changes that may have
@@ -42,5 +42,5 @@ pub fn write_json(saved: &SavedPlan, reads: bool, out: &mut dyn Write) -> io::Re
         checks: checks_json(&saved.plan.checks),
         sets: reads.then(|| sets::sets_json(saved)),
     };
-    write_plan(&view, &document, out)
+    write_plan_in_dialect(&view, &document, Some(&source.configuration), out)
 }

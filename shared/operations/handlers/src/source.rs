@@ -128,13 +128,14 @@ pub fn from_bundle(bundle: &Bundle) -> (Source, Diagnostics) {
         Some(saved.and_then(|json| serde_json::from_slice(json).ok()).unwrap_or_default());
     // The plan either passed the check or was made with the setting that skips it.
     inputs.ignore_required_version = true;
-    inputs.dialect = Some(if bundle.files.contains_key(OPENTOFU_MARKER) {
-        Dialect::OpenTofu
-    } else {
-        Dialect::Terraform
-    });
+    inputs.dialect = Some(dialect_of(bundle));
     let (source, diagnostics) = from_fetched(&inputs);
     (Source { bundle: bundle.clone(), ..source }, diagnostics)
+}
+
+/// The dialect that a saved plan was made in.
+pub fn dialect_of(bundle: &Bundle) -> Dialect {
+    if bundle.files.contains_key(OPENTOFU_MARKER) { Dialect::OpenTofu } else { Dialect::Terraform }
 }
 
 /// The files that diagnostics from validating or applying a plan refer to. Those read the plan's

@@ -174,7 +174,7 @@ impl Search<'_> {
             path: path.clone(),
             before: one_line(before, sensitive),
             after: one_line(after, sensitive),
-            forces_replacement: self.change.action.is_replace()
+            forces_replacement: self.change.replaces()
                 && self.change.requires_replace.iter().any(forces),
             is_unknown: after.is_some_and(|value| !value.is_wholly_known()),
             is_removed: after.is_none_or(Value::is_null),

@@ -40,6 +40,8 @@ pub struct Explanation {
     declared: Option<SourceLine>,
     /// The action on the current object.
     action: Action,
+    /// Whether the action creates a replacement, and forgets the old object.
+    forgets_replaced: bool,
     reason: Option<&'static str>,
     /// Whether the plan only updates the records to match real infrastructure.
     refresh_only: bool,
@@ -151,6 +153,7 @@ pub fn explain(
     Ok(Explanation {
         declared,
         action,
+        forgets_replaced: shown.is_some_and(|change| change.forgets_replaced()),
         reason: change.and_then(|change| change.reason).map(|reason| reason.as_str()),
         refresh_only,
         moved_from: change

@@ -32,6 +32,9 @@ pub(super) fn describe_causes(
         ),
         Some(change) => match change.action {
             Action::NoOp => unchanged(index, change, &mut sentences),
+            Action::Create if change.forgets_replaced() => {
+                replaced(index, change, attributes, &mut sentences);
+            }
             Action::Create => created(index, change, &mut sentences),
             Action::Read => read(index, change, &mut sentences),
             Action::Update => {
@@ -41,10 +44,7 @@ pub(super) fn describe_causes(
                 replaced(index, change, attributes, &mut sentences);
             }
             Action::Delete => deleted(index, change, &mut sentences),
-            Action::Forget => sentences.push(
-                "it is no longer in the configuration, and a removed block keeps the object"
-                    .to_owned(),
-            ),
+            Action::Forget => forgotten(index, change, &mut sentences),
         },
     }
     if let Some(change) = change {
@@ -255,9 +255,22 @@ fn replaced(
         Action::CreateThenDelete => {
             "the new object is created before the old one is deleted (create_before_destroy)"
         }
+        Action::Create => "the old object is forgotten instead of deleted (destroy = false)",
         _ => "the old object is deleted before the new one is created",
     };
     sentences.push(order.to_owned());
+}
+
+fn forgotten(index: &PlanIndex<'_>, change: &ResourceInstanceChange, sentences: &mut Vec<String>) {
+    let recorded = index.saved.plan.prior.instances.get(&change.address);
+    let is_marked = recorded.is_some_and(|instance| instance.is_kept(None));
+    if is_marked || index.block(&change.address.config()).is_some() {
+        deleted(index, change, sentences);
+        sentences.push("the object is forgotten instead of deleted (destroy = false)".to_owned());
+    } else {
+        let sentence = "it is no longer in the configuration, and a removed block keeps the object";
+        sentences.push(sentence.to_owned());
+    }
 }
 
 fn deleted(index: &PlanIndex<'_>, change: &ResourceInstanceChange, sentences: &mut Vec<String>) {

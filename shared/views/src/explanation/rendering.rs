@@ -58,6 +58,9 @@ impl Explanation {
                 };
                 return self.declared_at(line, text);
             }
+            (false, Action::Create) if self.forgets_replaced => {
+                "must be replaced, but the existing object will not be destroyed"
+            }
             (false, Action::Create) => "will be created",
             (false, Action::Read) => "will be read during apply",
             (false, Action::Update) => "will be updated in-place",
@@ -234,11 +237,13 @@ pub(super) fn json(explanation: &Explanation) -> Json {
     });
     let neighbours =
         |neighbours: &[Neighbour]| Json::array(neighbours.iter().map(neighbour_json).collect());
+    let actions: &[&str] =
+        if explanation.forgets_replaced { &["create", "forget"] } else { action.as_json() };
     let mut members = vec![
         ("format_version", Json::string(FORMAT_VERSION)),
         ("address", Json::string(address.to_string())),
         ("refresh_only", Json::Bool(explanation.refresh_only)),
-        ("actions", Json::array(action.as_json().iter().map(Json::string).collect())),
+        ("actions", Json::array(actions.iter().map(Json::string).collect())),
         ("because", strings(because)),
         ("attributes", Json::array(attributes.iter().map(attribute_json).collect())),
         ("depends_on", neighbours(&explanation.depends_on)),

@@ -101,7 +101,7 @@ impl Classifier<'_> {
 
     /// Classifies the difference between an instance's record and its real object.
     fn outside(&mut self, drift: &ResourceInstanceChange, change: Option<&ResourceInstanceChange>) {
-        let action = change.map_or(Action::NoOp, |change| change.action);
+        let action = change.map_or(Action::NoOp, reported_action);
         if drift.action == Action::Delete {
             let mut kind = FindingKind::Unmanaged;
             let mut configuration = None;
@@ -148,7 +148,7 @@ impl Classifier<'_> {
 
     /// The paths at which an apply would set a known value that differs from the real one.
     fn planned_paths(&self, change: &ResourceInstanceChange) -> BTreeSet<Path> {
-        if change.action != Action::Update && !is_replace(change.action) {
+        if change.action != Action::Update && !change.replaces() {
             return BTreeSet::new();
         }
         // A replacement is planned only from the configuration, so it also differs at ignored
@@ -181,7 +181,7 @@ impl Classifier<'_> {
             self.findings.push(self.finding(
                 FindingKind::Pending,
                 change,
-                change.action,
+                reported_action(change),
                 &attribute,
             ));
         }
@@ -189,7 +189,7 @@ impl Classifier<'_> {
 
     /// The attributes whose change drift does not explain. The root path is the whole object.
     fn pending_attributes(&self, change: &ResourceInstanceChange) -> Vec<Path> {
-        let is_pending = match change.action {
+        let is_pending = match reported_action(change) {
             Action::Update => return self.pending_updates(change),
             Action::NoOp => is_moved(change) || self.view.import(change).is_some(),
             Action::Read => false,
@@ -339,8 +339,9 @@ impl Classifier<'_> {
     }
 }
 
-fn is_replace(action: Action) -> bool {
-    matches!(action, Action::DeleteThenCreate | Action::CreateThenDelete)
+/// A finding only says that an apply replaces the object, whatever becomes of the old one.
+fn reported_action(change: &ResourceInstanceChange) -> Action {
+    if change.forgets_replaced() { Action::CreateThenDelete } else { change.action }
 }
 
 /// The AWS provider repeats every tag in `tags_all`. A changed tag is one finding.

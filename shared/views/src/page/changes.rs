@@ -20,6 +20,7 @@ const MODULE_MARKUP: usize = 120;
 /// The CSS class of a change.
 pub(super) fn kind_of(change: &ChangeReport) -> &'static str {
     match change.action {
+        Action::Create if change.forgets_replaced() => "replace",
         Action::Create => "create",
         Action::Update => "update",
         Action::DeleteThenCreate | Action::CreateThenDelete => "replace",

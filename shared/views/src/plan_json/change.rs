@@ -4,11 +4,18 @@ use super::push_path;
 use crate::json::{Escape, Fields, Json, write_array};
 use crate::plan_view::{Import, PlanView, is_moved};
 use crate::value_json::{Shape, index_json, known, sensitive, unknown};
-use engine_model::plan::changes::{Action, OutputChange, ResourceInstanceChange};
+use engine_model::plan::changes::{Action, ActionReason, OutputChange, ResourceInstanceChange};
 use engine_model::plan::{ImportKey, PlanMode, Seen};
+use language::module::Configuration;
 use values::Value;
 
-pub(super) fn push(view: &PlanView<'_>, change: &ResourceInstanceChange, out: &mut String) {
+/// `opentofu` is the configuration, if it is in OpenTofu's dialect.
+pub(super) fn push(
+    view: &PlanView<'_>,
+    change: &ResourceInstanceChange,
+    opentofu: Option<&Configuration>,
+    out: &mut String,
+) {
     let address = &change.address;
     let mut fields = Fields::begin(out, Escape::Html);
     fields.string("address", &address.to_string());
@@ -32,17 +39,44 @@ pub(super) fn push(view: &PlanView<'_>, change: &ResourceInstanceChange, out: &m
     if let Some(key) = &change.deposed {
         fields.string("deposed", key.as_str());
     }
-    push_change(view, change, fields.key("change"));
-    if let Some(reason) = change.reason {
-        fields.string("action_reason", reason.as_str());
+    let actions: &[&str] = match opentofu {
+        _ if !change.forgets_replaced() => change.action.as_json(),
+        Some(_) => &["forget", "create"],
+        None => &["create", "forget"],
+    };
+    push_change(view, change, actions, fields.key("change"));
+    let kept = opentofu.and_then(|configuration| reason_for_keeping(view, change, configuration));
+    if let Some(reason) = kept.or(change.reason.map(ActionReason::as_str)) {
+        fields.string("action_reason", reason);
     }
     fields.end();
 }
 
-fn push_change(view: &PlanView<'_>, change: &ResourceInstanceChange, out: &mut String) {
+/// OpenTofu's reason for forgetting an object that has `destroy = false`.
+fn reason_for_keeping(
+    view: &PlanView<'_>,
+    change: &ResourceInstanceChange,
+    configuration: &Configuration,
+) -> Option<&'static str> {
+    if change.action != Action::Forget {
+        return None;
+    }
+    let block = configuration.resource(&change.address.config());
+    if block.is_some_and(|block| configuration.destroy_rules(block).destroy == Some(false)) {
+        return Some("forgot_because_lifecycle_destroy_in_config");
+    }
+    view.is_marked_as_kept(change).then_some("forgot_because_lifecycle_destroy_in_state")
+}
+
+fn push_change(
+    view: &PlanView<'_>,
+    change: &ResourceInstanceChange,
+    actions: &[&str],
+    out: &mut String,
+) {
     let shape = view.block(change).map_or(Shape::Plain, Shape::Block);
     let mut fields = Fields::begin(out, Escape::Html);
-    push_actions(change.action, &mut fields);
+    push_actions(actions, &mut fields);
     fields.json("before", &known(&change.before));
     if change.after.is_known() {
         fields.json("after", &known(&change.after));
@@ -80,7 +114,7 @@ fn push_import(import: &Import, fields: &mut Fields<'_>) {
 pub(super) fn push_output(output: &OutputChange, out: &mut String) {
     let known_after = |value: &Value| value.is_known().then(|| known(value));
     let mut fields = Fields::begin(out, Escape::Html);
-    push_actions(output.action, &mut fields);
+    push_actions(output.action.as_json(), &mut fields);
     fields.json("before", &known(&output.before));
     if let Some(after) = known_after(&output.after) {
         fields.json("after", &after);
@@ -93,7 +127,7 @@ pub(super) fn push_output(output: &OutputChange, out: &mut String) {
     fields.end();
 }
 
-fn push_actions(action: Action, fields: &mut Fields<'_>) {
-    let actions = action.as_json().iter().map(Json::string).collect();
+fn push_actions(actions: &[&str], fields: &mut Fields<'_>) {
+    let actions = actions.iter().map(Json::string).collect();
     fields.json("actions", &Json::array(actions));
 }

@@ -11,6 +11,8 @@ use crate::state_json::push_state;
 use crate::value_json::known;
 use crate::{actions, deferred};
 use engine_model::plan::changes::OutputChange;
+use language::Dialect;
+use language::module::Configuration;
 use std::collections::BTreeMap;
 use std::io::{self, Write};
 use std::sync::Arc;
@@ -42,26 +44,50 @@ pub fn write_plan(
     document: &PlanDocument,
     out: &mut dyn Write,
 ) -> io::Result<()> {
+    write_plan_in_dialect(view, document, None, out)
+}
+
+/// Like [`write_plan`], but in the dialect of the plan's configuration. Without one, the dialect is
+/// Terraform's.
+#[doc(hidden)]
+pub fn write_plan_in_dialect(
+    view: &PlanView<'_>,
+    document: &PlanDocument,
+    configuration: Option<&Configuration>,
+    out: &mut dyn Write,
+) -> io::Result<()> {
+    let opentofu =
+        configuration.filter(|configuration| configuration.dialect() == Dialect::OpenTofu);
     let mut text = String::new();
-    push_plan(view, document, &mut text);
+    push_plan(view, document, opentofu, &mut text);
     text.push('\n');
     out.write_all(text.as_bytes())
 }
 
-fn push_plan(view: &PlanView<'_>, document: &PlanDocument, out: &mut String) {
+/// `opentofu` is the configuration, if it is in OpenTofu's dialect.
+fn push_plan(
+    view: &PlanView<'_>,
+    document: &PlanDocument,
+    opentofu: Option<&Configuration>,
+    out: &mut String,
+) {
     let plan = view.plan;
     let mut fields = Fields::begin(out, Escape::Html);
     fields.string("format_version", FORMAT_VERSION);
     fields.string("terraform_version", TERRAFORM_VERSION);
     push_variables(view, document, &mut fields);
-    planned_values::push(view, fields.key("planned_values"));
+    planned_values::push(view, opentofu.is_some(), fields.key("planned_values"));
     let drift = view.drift();
     if !drift.is_empty() {
-        write_array(drift, fields.key("resource_drift"), |c, out| change::push(view, c, out));
+        write_array(drift, fields.key("resource_drift"), |c, out| {
+            change::push(view, c, opentofu, out)
+        });
     }
     let changes = view.changes();
     if !changes.is_empty() {
-        write_array(changes, fields.key("resource_changes"), |c, out| change::push(view, c, out));
+        write_array(changes, fields.key("resource_changes"), |c, out| {
+            change::push(view, c, opentofu, out)
+        });
     }
     let deferred: Vec<Json> = plan
         .changes

@@ -9,13 +9,19 @@ use engine_model::plan::changes::{Action, OutputChange, ResourceInstanceChange};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-pub(super) fn push(view: &PlanView<'_>, out: &mut String) {
+/// OpenTofu also lists the objects that are forgotten.
+pub(super) fn push(view: &PlanView<'_>, lists_forgotten: bool, out: &mut String) {
     let mut fields = Fields::begin(out, Escape::Html);
     let outputs = &view.plan.changes.outputs;
     if outputs.values().any(|output| output.action != Action::Delete) {
         push_outputs(outputs, &mut fields);
     }
-    let remains = |c: &&ResourceInstanceChange| c.deposed.is_none() && c.action != Action::Delete;
+    let remains = |change: &&ResourceInstanceChange| match change.action {
+        _ if change.deposed.is_some() => false,
+        Action::Delete => false,
+        Action::Forget => lists_forgotten,
+        _ => true,
+    };
     let mut changes: Vec<_> = view
         .changes()
         .into_iter()

@@ -17,6 +17,7 @@ pub(super) enum Cause {
 pub(super) fn comment(
     change: &ResourceInstanceChange,
     import: Option<&Import>,
+    is_marked_as_kept: bool,
     cause: Cause,
     colour: Colour,
 ) -> String {
@@ -35,7 +36,7 @@ pub(super) fn comment(
             template.push_str("\n  #[reset] (config will be generated)");
         }
         let mut line = colour.paint_part(&template, &[&address, NAME]);
-        if let Some(reason) = reason(change) {
+        if let Some(reason) = reason(change, is_marked_as_kept) {
             line.push_str(&reason);
         }
         line
@@ -63,6 +64,9 @@ pub(super) fn comment(
 
 fn headline(change: &ResourceInstanceChange, cause: Cause) -> &'static str {
     match (change.action, cause) {
+        (Action::Create, _) if change.forgets_replaced() => {
+            "[bold] # {}[reset] must be replaced, but the existing object will not be destroyed"
+        }
         (Action::Create, _) => "[bold]  # {}[reset] will be created",
         (Action::Read, _) => "[bold]  # {}[reset] will be read during apply",
         (Action::Update, Cause::Proposed) => "[bold]  # {}[reset] will be updated in-place",
@@ -93,7 +97,7 @@ fn headline(change: &ResourceInstanceChange, cause: Cause) -> &'static str {
 }
 
 /// The lines that give the reason, each preceded by a newline.
-fn reason(change: &ResourceInstanceChange) -> Option<String> {
+fn reason(change: &ResourceInstanceChange, is_marked_as_kept: bool) -> Option<String> {
     let left_over = match change.deposed {
         Some(_) => "\n  # (left over from a partially-failed replacement of this instance)",
         None => "",
@@ -102,8 +106,12 @@ fn reason(change: &ResourceInstanceChange) -> Option<String> {
         Action::Read | Action::Delete => {
             change.reason.and_then(|reason| describe_reason(change, reason))
         }
-        Action::Forget => {
-            let margin = "\n # (destroy = false is set in the configuration)";
+        _ if change.action == Action::Forget || change.forgets_replaced() => {
+            let margin = if is_marked_as_kept {
+                "\n # (destroy = false is recorded in the state)"
+            } else {
+                "\n # (destroy = false is set in the configuration)"
+            };
             return Some(format!("{margin}{}", left_over.replacen("\n  #", "\n #", 1)));
         }
         _ => return None,

@@ -62,9 +62,16 @@ impl Sections<'_, '_> {
             );
             writeln!(out, "{}", self.wrap(&text))?;
             for (action, line) in LEGEND {
-                if count(action) > 0 {
+                if changes
+                    .iter()
+                    .any(|change| change.action == action && !change.forgets_replaced())
+                {
                     writeln!(out, "{}", self.paint(line))?;
                 }
+            }
+            if changes.iter().any(|change| change.forgets_replaced()) {
+                let line = "[green]+[reset]/[red].[reset] create replacement and forget the existing object";
+                writeln!(out, "{}", self.paint(line))?;
             }
         }
         if !changes.is_empty() {
@@ -157,7 +164,13 @@ impl Sections<'_, '_> {
 
     fn change(&self, change: &ResourceInstanceChange) -> String {
         let import = self.view.import(change);
-        let head = comment(change, import, Cause::Proposed, self.options.colour);
+        let head = comment(
+            change,
+            import,
+            self.view.is_marked_as_kept(change),
+            Cause::Proposed,
+            self.options.colour,
+        );
         let mut style = Style::new(self.options.colour);
         style.unchanged = import.is_some();
         let body = self.view.diff(change, Paths::All);
@@ -173,9 +186,13 @@ impl Sections<'_, '_> {
     ) -> String {
         let resource = &change.address.resource;
         let block = if resource.mode == ResourceMode::Managed { "resource" } else { "data" };
+        let symbol = if change.forgets_replaced() {
+            self.paint(" [green]+[reset]/[red].[reset]")
+        } else {
+            action_symbol(self.options.colour, change.action)
+        };
         format!(
-            "{head}{} {block} \"{}\" \"{}\" {}",
-            action_symbol(self.options.colour, change.action),
+            "{head}{symbol} {block} \"{}\" \"{}\" {}",
             resource.ty,
             resource.name,
             body.render(0, style)
@@ -229,7 +246,7 @@ impl Sections<'_, '_> {
             if change.action == Action::NoOp && !is_moved(change) {
                 continue;
             }
-            let head = comment(change, None, Cause::Drift, self.options.colour);
+            let head = comment(change, None, false, Cause::Drift, self.options.colour);
             let body = self.body(change, head, &diff, Style::new(self.options.colour));
             writeln!(out, "\n{body}")?;
         }

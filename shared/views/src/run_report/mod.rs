@@ -409,12 +409,18 @@ impl ChangeReport {
         self.action == Action::NoOp && self.moved_from.is_none() && self.imported.is_none()
     }
 
+    /// Whether this is a replacement that forgets the old object instead of deleting it.
+    pub(crate) fn forgets_replaced(&self) -> bool {
+        self.action == Action::Create && self.danger == Danger::Forgets
+    }
+
     /// The change in one word.
     pub fn verb(&self) -> &'static str {
         match self.action {
             Action::NoOp if self.imported.is_some() => "import",
             Action::NoOp if self.is_invocation() => "invoke",
             Action::NoOp => "move",
+            Action::Create if self.forgets_replaced() => "replace",
             Action::Create => "create",
             Action::Read => "read",
             Action::Update => "update",
@@ -428,6 +434,7 @@ impl ChangeReport {
     pub fn symbol(&self) -> &'static str {
         match self.action {
             Action::NoOp => "→",
+            Action::Create if self.forgets_replaced() => "+/.",
             Action::Create => "+",
             Action::Read => "≤",
             Action::Update => "~",

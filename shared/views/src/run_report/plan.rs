@@ -29,7 +29,11 @@ impl PlanReport {
         let change = |change: &&ResourceInstanceChange| {
             let diff = view.diff(change, Paths::All);
             let holds = holds(change).is_some();
-            let danger = Danger::of(change.action, holds, change.deposed.is_some());
+            let danger = if change.forgets_replaced() {
+                Danger::Forgets
+            } else {
+                Danger::of(change.action, holds, change.deposed.is_some())
+            };
             let mut report = report(view, change, &diff, danger);
             report.resource = positions.get(&change.address.config()).copied();
             if change.deposed.is_none() {
@@ -146,6 +150,7 @@ impl Counts {
 fn count(counts: &mut Counts, view: &PlanView<'_>, change: &ResourceInstanceChange) {
     let import = view.import(change).is_some();
     counts.import += usize::from(import);
+    counts.forget += usize::from(change.forgets_replaced());
     match change.action {
         Action::NoOp => counts.moved += usize::from(!import),
         Action::Create => counts.create += 1,
@@ -162,6 +167,9 @@ fn count(counts: &mut Counts, view: &PlanView<'_>, change: &ResourceInstanceChan
 fn reason_and_actions(view: &PlanView<'_>, change: &ResourceInstanceChange) -> Option<String> {
     let actions = &view.plan.changes.actions;
     let mut parts = Vec::from_iter(reason(change));
+    if change.forgets_replaced() {
+        parts.push("the old object is removed from the state, but not destroyed".to_owned());
+    }
     if change.deposed.is_none() {
         for (before, when) in [(true, "before the change"), (false, "after the change")] {
             let invoked: Vec<String> = actions
@@ -182,12 +190,13 @@ fn reason(change: &ResourceInstanceChange) -> Option<String> {
     }
     match (change.action, change.reason) {
         (Action::Forget, _) => Some("removed from the state, but not destroyed".to_owned()),
+        (Action::Create, _) if !change.forgets_replaced() => None,
         (_, Some(ActionReason::ReplaceBecauseTainted)) => Some("it is tainted".to_owned()),
         (_, Some(ActionReason::ReplaceByRequest)) => Some("as requested".to_owned()),
         (_, Some(ActionReason::ReplaceByTriggers)) => {
             Some("triggered by replace_triggered_by".to_owned())
         }
-        (action, _) if action.is_replace() => cannot_update(&change.requires_replace),
+        _ if change.replaces() => cannot_update(&change.requires_replace),
         (_, Some(reason)) => describe_reason(change, reason),
         (_, None) => None,
     }

@@ -126,6 +126,7 @@ impl Stream {
         }
         let mut summary = Summary { import: view.imports.len(), ..Summary::default() };
         for change in view.changes() {
+            summary.forget += usize::from(change.forgets_replaced());
             match change.action {
                 Action::Create => summary.add += 1,
                 Action::Update => summary.change += 1,
@@ -286,6 +287,7 @@ fn change_json(view: &PlanView<'_>, change: &ResourceInstanceChange) -> (&'stati
     let action = match change.action {
         Action::NoOp if is_moved(change) => "move",
         Action::NoOp if import.is_some() => "import",
+        _ if change.forgets_replaced() => "replace",
         action => action_word(action),
     };
     let json = object(|fields| {

@@ -15,11 +15,12 @@ use engine_evaluate::provider::diagnostics::{CallFailure, accepted};
 use engine_model::durations::{CallKind, PlannedCall, has_remote_effects};
 use engine_model::environment::hooks::HookObject;
 use engine_model::environment::stop::StopCause;
-use engine_model::object::{Object, ObjectStatus, StoredIdentity};
+use engine_model::object::{Object, ObjectStatus, StoredIdentity, kept};
 use engine_model::plan::changes::{Action, ResourceInstanceChange};
 use engine_model::plan::deferral::Deferral;
 use engine_model::record_format::body::{CallDetails, ClaimedAction, ClaimedObject, CreateIntent};
 use engine_model::saved_plan::inputs::written;
+use engine_model::state::InstanceState;
 use engine_plan::planner::{read_data_source, unread};
 use engine_transaction::recorder::{Call, CallRefused, Step};
 use providers::{ApplyResourceRequest, ProviderSchema};
@@ -210,6 +211,7 @@ impl Target {
     }
 
     fn count(&self, change: &ResourceInstanceChange) {
+        self.walk.count(|summary| summary.forget += usize::from(change.forgets_replaced()));
         self.walk.count(|summary| match change.action {
             Action::Read => {}
             Action::Update => summary.change += 1,
@@ -353,6 +355,21 @@ impl Target {
         self.postconditions(value).await
     }
 
+    /// Removes the object that a replacement keeps from the record, and returns whether the create
+    /// may follow. The object is never deposed, so no later apply can take it for one to delete.
+    async fn forget_replaced(&self, change: &ResourceInstanceChange) -> bool {
+        if !change.forgets_replaced() || self.walk.records.get(&self.address).current.is_none() {
+            return true;
+        }
+        let walk = &self.walk;
+        if !walk.may_begin() {
+            return false;
+        }
+        let forget = |state: &mut InstanceState| state.current = None;
+        let written = walk.records.write(&*walk.recorder, &self.address, Step::Between, forget);
+        written.await.map_err(|error| self.fail(&error.summary, error.detail)).is_ok()
+    }
+
     /// Records that a call is about to start. Returns `false` if it must not be made.
     pub(super) async fn begin(&self, call: &Call) -> bool {
         // An interrupt may have arrived while the call was prepared, and would otherwise have to
@@ -398,7 +415,7 @@ impl Target {
                 return false;
             }
         };
-        if !self.begin(&call).await {
+        if !(self.forget_replaced(change).await && self.begin(&call).await) {
             return false;
         }
         if let Some(claim) = self.walk.recorder.claim(&self.address)
@@ -466,7 +483,8 @@ impl Target {
         let random = &*self.walk.context.environment.random;
         let token =
             token.or_else(|| request_token::is_known(schemas).then(|| request_token::new(random)));
-        let replaced = (change.action == Action::CreateThenDelete).then_some(&change.before);
+        let old_remains = change.action == Action::CreateThenDelete || change.forgets_replaced();
+        let replaced = old_remains.then_some(&change.before);
         let config = &plan.config;
         let facts = &self.walk.facts;
         let new = NewObject { config, planned: &plan.planned, replaced, facts };
@@ -502,7 +520,12 @@ impl Target {
         let put_aside =
             current.and(replaced).and_then(|_| self.walk.deposed_key(&self.address).cloned());
         let action = ClaimedAction::Create;
-        Ok((Call { action, put_aside, token, import_identity, ..update }, search))
+        let mut call = Call { action, put_aside, token, import_identity, ..update };
+        // Another run may adopt the object after its block is gone.
+        if self.walk.is_marked_after_apply(&self.address) {
+            call.sensitive_paths.push(kept::mark());
+        }
+        Ok((call, search))
     }
 
     /// Builds an object from a provider's response.
@@ -529,7 +552,7 @@ impl Target {
         Object {
             dependencies: change.dependencies.clone(),
             create_before_destroy: change.create_before_destroy,
-            prevent_destroy: self.block().and_then(|b| b.lifecycle.prevent_destroy) == Some(true),
+            prevent_destroy: self.is_protected(),
             status,
             ..remote_object
         }

@@ -1,9 +1,10 @@
 //! The end of an apply: writes the refreshed values of unchanged instances, the side effects on
 //! parents, and the outputs.
 
-use super::instance_records::stored;
+use super::instance_records::{copy_kept_marks, stored};
 use super::{ApplyWalk, outputs};
 use crate::applying::resource::schema;
+use engine_evaluate::destroy_rules::protection_expression;
 use engine_model::applied::Ending;
 use engine_model::object::concealment::mark_like;
 use engine_model::plan::PlanMode;
@@ -108,7 +109,11 @@ fn refreshed_records(walk: &ApplyWalk) -> Records<'_> {
                 }
                 object.create_before_destroy = change.create_before_destroy;
             }
-            if let Some(block) = walk.context.configuration.resource(&address.config()) {
+            // The plan has already set the value of an expression.
+            let configuration = &walk.context.configuration;
+            if let Some(block) = configuration.resource(&address.config())
+                && protection_expression(configuration, address).is_none()
+            {
                 object.prevent_destroy = block.lifecycle.prevent_destroy == Some(true);
             }
             match stored(&refreshed.provider, &schema, &object) {
@@ -123,6 +128,15 @@ fn refreshed_records(walk: &ApplyWalk) -> Records<'_> {
                 }
                 Err(_) => encoded = false,
             }
+        }
+        let is_protected = state.current.as_ref().is_some_and(|object| object.prevent_destroy);
+        copy_kept_marks(plan, address, &mut state);
+        if let Some(object) = &mut state.current {
+            // Only an instance that the configuration still has can lose the mark.
+            let is_configured = change.is_some_and(|change| !change.after.is_null());
+            let is_kept = walk.is_marked_after_apply(address) || object.is_kept() && !is_configured;
+            object.prevent_destroy = is_protected;
+            object.set_kept(is_kept);
         }
         if let Some(written) = &written {
             state.deposed.clone_from(&written.deposed);

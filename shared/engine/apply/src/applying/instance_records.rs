@@ -76,6 +76,7 @@ impl InstanceRecords {
         for (key, object) in &refreshed.deposed {
             state.deposed.insert(key.clone(), stored(&refreshed.provider, &schema, object)?);
         }
+        copy_kept_marks(&self.plan, address, &mut state);
         Ok(state)
     }
 
@@ -141,12 +142,28 @@ pub(crate) fn stored(
     })
 }
 
-/// Sets or removes an object of an instance.
+/// Marks the objects as kept that the plan's records mark. Decoded objects do not have the mark.
+pub(crate) fn copy_kept_marks(plan: &Plan, address: &ResourceInstance, state: &mut InstanceState) {
+    let Some(prior) = plan.prior.instances.get(address) else { return };
+    if let Some(object) = &mut state.current {
+        object.set_kept(prior.is_kept(None));
+    }
+    for (key, object) in &mut state.deposed {
+        object.set_kept(prior.is_kept(Some(key)));
+    }
+}
+
+/// Sets or removes an object of an instance. It stays marked as kept if it was.
 pub(crate) fn put(
     state: &mut InstanceState,
     deposed: Option<&DeposedKey>,
-    object: Option<StoredObject>,
+    mut object: Option<StoredObject>,
 ) {
+    if let Some(object) = &mut object
+        && state.is_kept(deposed)
+    {
+        object.set_kept(true);
+    }
     match (deposed, object) {
         (None, object) => state.current = object,
         (Some(key), Some(object)) => {

@@ -53,8 +53,10 @@ mod visit_permit;
 mod visiting;
 
 pub(crate) use adoption::complete_adopted;
+use engine_evaluate::destroy_rules::is_marked_after_apply;
 use engine_evaluate::removed::RemovedProvisioners;
 use engine_model::applied::{Applied, Ending};
+use engine_model::state::InstanceState;
 pub(crate) use graph::rehearse;
 pub use graph::skipped_changes_warning;
 pub(crate) use object_keys::record_object_keys;
@@ -239,12 +241,25 @@ impl ApplyWalk {
         step: Step,
     ) -> Result<(), RecordError> {
         let object = object.map(|object| stored(&change.provider, schema, object)).transpose()?;
-        let put = |state: &mut _| put(state, deposed, object);
+        let put = |state: &mut InstanceState| match (deposed, object) {
+            (None, Some(mut object)) => {
+                object.set_kept(self.is_marked_after_apply(&change.address));
+                state.current = Some(object);
+            }
+            (_, object) => put(state, deposed, object),
+        };
         self.records.write(&*self.recorder, &change.address, step, put).await?;
         if let Some(parents) = &self.parents {
             parents.recorded(change);
         }
         Ok(())
+    }
+
+    /// Whether the instance's current object is marked as kept once its block is applied.
+    pub(crate) fn is_marked_after_apply(&self, address: &ResourceInstance) -> bool {
+        let prior = self.plan.prior.instances.get(address);
+        let is_marked = prior.is_some_and(|instance| instance.is_kept(None));
+        is_marked_after_apply(&self.context.configuration, address, is_marked)
     }
 
     /// Stores what impure functions have used since the last call. Returns `false` after an error.

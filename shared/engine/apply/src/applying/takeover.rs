@@ -13,7 +13,7 @@ use engine_evaluate::objects::codec::{encode, mark_by_schema};
 use engine_evaluate::provider::schemas::resource_schema;
 use engine_model::durations::{Estimate, has_remote_effects};
 use engine_model::environment::stop::Deadline;
-use engine_model::object::{DeposedKey, Object, StoredObject};
+use engine_model::object::{DeposedKey, Object, StoredObject, kept};
 use engine_model::plan::{Plan, PlanMode};
 use engine_model::record_format::body::{
     Candidate, Claim, ClaimedAction, ClaimedObject, SharedAddresses,
@@ -141,7 +141,11 @@ impl Takeover<'_> {
         let value = mark_by_schema(settling.schema, &object.value);
         let object = as_claimed(Object { value, ..object }, &self.in_flight.claim);
         match encode(settling.configured, settling.schema, &object) {
-            Ok(stored) => {
+            Ok(mut stored) => {
+                let mut claimed = self.in_flight.claim.sensitive_paths.iter();
+                stored.set_kept(
+                    claimed.any(|path| path.to_path().is_ok_and(|path| kept::is_mark(&path))),
+                );
                 let mut state = self.in_flight.recorded.clone();
                 super::instance_records::put(
                     &mut state,

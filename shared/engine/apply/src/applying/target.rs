@@ -6,6 +6,7 @@ use super::drift::Intent;
 use super::rebase::Rebase;
 use super::visit_permit::VisitPermit;
 use engine_evaluate::change_rules::{assert_object_compatible, changes_at, same_marks};
+use engine_evaluate::destroy_rules::{Protection, evaluate_protection, protection_expression};
 use engine_evaluate::evaluation::provider_meta::running_at;
 use engine_evaluate::evaluation::{CheckedObject, RepetitionData, Site, check_rules, evaluating};
 use engine_evaluate::graph::vertex::Vertex;
@@ -44,6 +45,8 @@ pub(super) struct Target {
     pub(super) data: RepetitionData,
     /// The object as it was last read before its change.
     pub(super) reading: OnceLock<Object>,
+    /// The value of an expression in `prevent_destroy`, once the configuration is evaluated.
+    protection: OnceLock<bool>,
 }
 
 /// An error occurred, and has already been added to the diagnostics.
@@ -102,6 +105,7 @@ impl Target {
             schema: schema.clone(),
             data: expansion.data(&address.key),
             reading: OnceLock::new(),
+            protection: OnceLock::new(),
         })
     }
 
@@ -174,9 +178,20 @@ impl Target {
             Some(config)
         })
         .await?;
-        let environment = &self.walk.context.environment;
+        let context = &self.walk.context;
+        if let Some(expression) = protection_expression(&context.configuration, &self.address) {
+            let value = evaluate_protection(context, &self.address, &expression, None).await?;
+            self.protection.get_or_init(|| value == Protection::Known(true));
+        }
+        let environment = &context.environment;
         environment.hook(|hook| hook.arguments_known(&mark_by_schema(&self.schema, &config)));
         self.walk.store_impure_inputs().await.then_some(config)
+    }
+
+    /// The `prevent_destroy` to record with the object.
+    pub(super) fn is_protected(&self) -> bool {
+        let constant = self.block().and_then(|block| block.lifecycle.prevent_destroy);
+        self.protection.get().copied().or(constant) == Some(true)
     }
 
     pub(super) async fn postconditions(self: &Arc<Self>, value: Value) -> bool {
@@ -351,6 +366,10 @@ impl Target {
         permit: &VisitPermit,
     ) -> bool {
         let Some(planned) = self.refreshed() else { return true };
+        if change.forgets_replaced() {
+            // The old object is left as it is, whatever has happened to it.
+            return true;
+        }
         if self.walk.records.get(&self.address).current.is_none() {
             // The delete step of this replacement has already checked and deleted the old object.
             return true;

@@ -2,6 +2,7 @@
 
 use super::{Context, Variables};
 use crate::applying::{Settling, complete_adopted};
+use engine_evaluate::destroy_rules::is_marked_after_apply;
 use engine_evaluate::evaluation::Operation;
 use engine_evaluate::evaluation::provider_meta::running_for;
 use engine_evaluate::objects::codec::encode;
@@ -98,9 +99,12 @@ impl Context {
         match self.stored(&plan, address).await {
             Ok(object) => {
                 let block = configuration.resource(&address.config());
-                let prevent_destroy =
-                    block.and_then(|block| block.lifecycle.prevent_destroy) == Some(true);
-                (Some(StoredObject { prevent_destroy, ..object }), diagnostics)
+                // The plan has already set the value of an expression.
+                let constant = block.and_then(|block| block.lifecycle.prevent_destroy);
+                let prevent_destroy = constant.unwrap_or(object.prevent_destroy);
+                let mut object = StoredObject { prevent_destroy, ..object };
+                object.set_kept(is_marked_after_apply(configuration, address, false));
+                (Some(object), diagnostics)
             }
             Err(error) => {
                 diagnostics.push(error.for_address(address.to_string()));

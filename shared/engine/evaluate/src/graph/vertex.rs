@@ -400,6 +400,19 @@ impl ConfigurationEdges<'_> {
             .into_iter()
             .chain(self.depended(&node, &block.depends_on));
         self.wait_for(id, targets.filter(|target| !target.is_value_of(resource)));
+        self.add_protection_edges(id, resource);
+    }
+
+    /// Adds the edges of a resource's `prevent_destroy`, which is evaluated for deletions too.
+    pub fn add_protection_edges(&mut self, id: VertexId, resource: &ConfigResource) {
+        let configuration = self.configuration;
+        let Some(node) = configuration.get(&resource.module) else { return };
+        let Some(block) = node.module.resources.get(&resource.resource) else { return };
+        let Some(expression) = configuration.destroy_rules(block).prevent_destroy else { return };
+        let module_vertex = self.module_vertex(&node.path);
+        self.after(id, module_vertex);
+        let targets = self.targets(node, references_in(&expression).into_iter().flatten());
+        self.wait_for(id, targets.into_iter().filter(|target| !target.is_value_of(resource)));
     }
 
     /// Makes import targets wait for everything that their import blocks reference.

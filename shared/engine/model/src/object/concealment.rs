@@ -4,6 +4,7 @@
 //! The mark only affects display. Equality of values ignores it, and code that tests marks to
 //! decide what to plan or apply must ignore it too.
 
+use super::kept;
 use std::collections::BTreeSet;
 use values::{Marks, Path, PathStep, Value};
 
@@ -38,6 +39,7 @@ pub fn marked_path(stored: &Path) -> (Path, Marks) {
         Some((PathStep::Attribute(name), rest)) if &**name == CONCEALED_STEP => {
             (Path(rest.to_vec()), Marks::CONCEALED)
         }
+        _ if kept::is_mark(stored) => (stored.clone(), Marks::NONE),
         _ => (stored.clone(), Marks::SENSITIVE),
     }
 }

@@ -1,6 +1,7 @@
 //! Objects of resource instances: their stored and their decoded form.
 
 pub mod concealment;
+pub mod kept;
 pub mod terraform_data;
 pub mod undeclared;
 
@@ -24,7 +25,8 @@ pub struct StoredObject {
     pub attributes: Arc<str>,
     /// Paths that are sensitive because of the values they came from, and not because of the
     /// schema. Paths that are only hidden from people, because they came from a sensitive output of
-    /// another state, start with the step `(concealed)`.
+    /// another state, start with the step `(concealed)`. The path `(kept)` names no attribute: it
+    /// marks an object that is forgotten instead of deleted.
     pub sensitive_paths: Vec<Path>,
     /// The remote object's identity, if the provider returns one.
     pub identity: Option<StoredIdentity>,

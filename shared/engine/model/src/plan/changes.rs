@@ -14,6 +14,7 @@ use values::{Path, Value};
 #[serde(rename_all = "snake_case")]
 pub enum Action {
     NoOp,
+    /// Create it. If the change has an object before it, that is forgotten instead of deleted.
     Create,
     /// Read it while applying (data sources).
     Read,
@@ -138,6 +139,19 @@ pub struct ResourceInstanceChange {
     pub create_before_destroy: bool,
 }
 
+impl ResourceInstanceChange {
+    /// Whether this replaces an object that has `destroy = false`. It makes the same calls as any
+    /// other create, so [`Action::is_replace`] is false: nothing is deleted.
+    pub fn forgets_replaced(&self) -> bool {
+        self.action == Action::Create && !self.before.is_null()
+    }
+
+    /// Whether a new object takes the place of another, which is deleted or forgotten.
+    pub fn replaces(&self) -> bool {
+        self.action.is_replace() || self.forgets_replaced()
+    }
+}
+
 /// The planned change of an output value.
 #[derive(Clone, Debug, PartialEq)]
 pub struct OutputChange {
@@ -184,6 +198,7 @@ impl Changes {
     pub fn summary(&self) -> Summary {
         let mut s = Summary { invoke: self.actions.all.len(), ..Summary::default() };
         for change in &self.resources {
+            s.forget += usize::from(change.forgets_replaced());
             match change.action {
                 Action::Create => s.add += 1,
                 Action::Update => s.change += 1,

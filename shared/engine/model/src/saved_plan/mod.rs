@@ -92,13 +92,13 @@ pub struct SavedPlan {
 impl SavedPlan {
     /// Instances whose records are removed without deleting their remote objects.
     pub fn forgotten(&self) -> BTreeSet<&ResourceInstance> {
-        self.plan
-            .changes
-            .resources
-            .iter()
-            .filter(|change| change.action == Action::Forget)
-            .map(|change| &change.address)
-            .collect()
+        let mut forgotten = BTreeSet::new();
+        let mut others = BTreeSet::new();
+        for change in &self.plan.changes.resources {
+            let set = if change.action == Action::Forget { &mut forgotten } else { &mut others };
+            set.insert(&change.address);
+        }
+        &forgotten - &others
     }
 
     /// The managed instances that have a planned change and had no record. A state edit has none.

@@ -105,6 +105,14 @@ impl State {
 }
 
 impl InstanceState {
+    /// Whether the current or a deposed object is [marked as kept](crate::object::kept).
+    pub fn is_kept(&self, deposed: Option<&DeposedKey>) -> bool {
+        let object = match deposed {
+            Some(key) => self.deposed.get(key),
+            None => self.current.as_ref(),
+        };
+        object.is_some_and(StoredObject::is_kept)
+    }
     /// Whether both consist of the same objects, versions and revisions aside.
     pub fn same_objects(&self, other: &InstanceState) -> bool {
         self.current == other.current && self.deposed == other.deposed

@@ -94,6 +94,9 @@ pub(super) struct InstanceForm {
     pub(super) dependencies: Vec<String>,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(super) create_before_destroy: bool,
+    /// OpenTofu's record of `destroy = false`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) skip_destroy: bool,
     #[serde(flatten)]
     pub(super) foreign: Fields,
 }

@@ -271,7 +271,7 @@ fn read_object(
         attributes: identity.0.to_string().into(),
     });
     let paths = form.sensitive_attributes.into_iter().map(read_path);
-    Ok(StoredObject {
+    let mut object = StoredObject {
         provider,
         schema_version: form.schema_version,
         attributes,
@@ -294,7 +294,9 @@ fn read_object(
             "tainted" => ObjectStatus::Tainted,
             _ => return Err(damaged("its status is neither empty nor \"tainted\"")),
         },
-    })
+    };
+    object.set_kept(form.skip_destroy);
+    Ok(object)
 }
 
 fn read_path(steps: Vec<StepForm>) -> Option<Path> {

@@ -162,6 +162,7 @@ fn instance_form(
         private: STANDARD.encode(&object.private),
         dependencies: object.dependencies.iter().map(ToString::to_string).collect(),
         create_before_destroy: object.create_before_destroy,
+        skip_destroy: object.is_kept(),
     })
 }
 

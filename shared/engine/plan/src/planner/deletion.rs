@@ -1,7 +1,7 @@
 //! Plans the deletion of deposed objects and of instances that are no longer declared.
 
 use super::refresh::{self, Refreshed, record_drift, refresh};
-use super::{PlanWalk, needed_reads, removal, type_change};
+use super::{PlanWalk, needed_reads, protection, removal, type_change};
 use crate::planner::removal::provider_of;
 use engine_evaluate::evaluation::declared::{Declared, provider_is_configured};
 use engine_evaluate::evaluation::provider_instances;
@@ -14,7 +14,6 @@ use engine_model::plan::changes::{Action, ActionReason, ResourceInstanceChange};
 use engine_model::plan::{PlanMode, RefreshedInstance, Seen};
 use engine_model::state::InstanceState;
 use language::diagnostics::Diagnostic;
-use language::source::Span;
 use providers::{PlanResourceRequest, Provider, TypedSchema};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -65,8 +64,8 @@ pub(crate) async fn plan(
     }
     let Some(deposed) = plan_deposed(walk, address, &stored, selected).await else { return false };
     let mut now = None;
-    let is_forgotten = removal::action(walk, address) == Action::Forget;
-    let mut seen = if is_forgotten { Seen::Recorded } else { walk.seen() };
+    let is_unread = removal::is_forgotten_unread(walk, address);
+    let mut seen = if is_unread { Seen::Recorded } else { walk.seen() };
     if let Some(object) = &stored.current {
         let Some(target) =
             Target::resolve(walk, provider_of(walk, address, object, selected), address)
@@ -108,7 +107,7 @@ pub(crate) async fn plan(
 /// would forget. It deletes them and runs their provisioners even if they have vanished.
 fn is_destroyed_as_recorded(walk: &PlanWalk, address: &ResourceInstance) -> bool {
     walk.options.mode == PlanMode::Destroy
-        && (!walk.options.targets.is_empty() || walk.forgotten.contains(address))
+        && (!walk.options.targets.is_empty() || walk.removed.forgotten.contains(address))
         && !walk.rehearsed.refreshed.contains_key(address)
 }
 
@@ -244,8 +243,7 @@ impl Target {
         })
     }
 
-    /// Refreshes the object. An object that is only forgotten is not read, because the user may no
-    /// longer have permission to read it.
+    /// Refreshes the object, unless it is forgotten without a read.
     async fn find(
         &self,
         walk: &PlanWalk,
@@ -255,7 +253,7 @@ impl Target {
     ) -> Option<Refreshed> {
         let provider = &*self.provider;
         let schema = &self.schema;
-        if removal::action(walk, address) != Action::Forget {
+        if !removal::is_forgotten_unread(walk, address) {
             return refresh(walk, provider, schema, address, deposed, stored).await;
         }
         let recorded = refresh::recorded(walk, provider, schema, address, stored).await?;
@@ -270,8 +268,7 @@ impl Target {
         object: &Object,
         reason: Option<ActionReason>,
     ) -> bool {
-        let block = walk.context.configuration.resource(&address.config());
-        let action = removal::action(walk, address);
+        let action = removal::action(walk, address, deposed);
         let mut change = ResourceInstanceChange {
             address: address.clone(),
             previous_address: walk.origin(address),
@@ -289,14 +286,7 @@ impl Target {
             },
             create_before_destroy: object.create_before_destroy || deposed.is_some(),
         };
-        // If the block was deleted, the recorded `prevent_destroy` still applies.
-        let prevented = block
-            .map_or(object.prevent_destroy, |block| block.lifecycle.prevent_destroy == Some(true));
-        // A test destroys everything that it created.
-        let is_cleanup =
-            walk.options.mode == PlanMode::Destroy && walk.context.pool.doubles.is_test();
-        if prevented && !is_cleanup && deposed.is_none() && action == Action::Delete {
-            refuse_prevented(walk, change, block.map(|block| block.span));
+        if !protection::allows(walk, &change).await {
             return false;
         }
         walk.context.environment.hook(|hook| hook.pre_diff(&HookObject { address, deposed }));
@@ -333,30 +323,6 @@ impl Target {
         walk.outcome.change(change);
         true
     }
-}
-
-/// Reports that `prevent_destroy` forbids a change. The incomplete plan keeps the change, which
-/// shows why it was planned.
-pub(crate) fn refuse_prevented(
-    walk: &PlanWalk,
-    change: ResourceInstanceChange,
-    span: Option<Span>,
-) {
-    let address = &change.address;
-    let detail = match span {
-        Some(_) => format!(
-            "Resource {address} has lifecycle.prevent_destroy set, but the plan calls for this resource to be destroyed. To avoid this error and continue with the plan, either disable lifecycle.prevent_destroy or reduce the scope of the plan using the -target option."
-        ),
-        None => format!(
-            "Resource {address} had lifecycle.prevent_destroy set when it was last applied, and deleting its block \
-             does not remove that protection. To destroy it, restore the block without prevent_destroy and apply \
-             before deleting it. To keep the object, add a \"removed\" block with destroy = false."
-        ),
-    };
-    let mut diagnostic = Diagnostic::error("Instance cannot be destroyed", detail);
-    diagnostic.subject = span;
-    walk.fail(address, diagnostic);
-    walk.outcome.change(change);
 }
 
 /// The deposed objects of an instance, by key.

@@ -85,6 +85,8 @@ pub fn build(
         // and ephemeral resources, because provider blocks may reference them.
         if !destroying || resource.resource.mode != ResourceMode::Managed {
             edges.add_resource_edges(id, resource);
+        } else {
+            edges.add_protection_edges(id, resource);
         }
         // A missing provider configuration is reported when its resources are planned.
         let provider = configuration.provider_for(resource);

@@ -4,7 +4,10 @@ use super::arguments::{configure as evaluate, validate_configuration};
 use super::ignored::ignored_paths;
 use super::import::{self, ImportedObjects};
 use super::refresh::{self, Refreshed, record_drift, refresh};
-use super::{AbsentInstances, PlanWalk, deletion, needed_reads, replace_triggers, type_change};
+use super::{
+    AbsentInstances, PlanWalk, deletion, needed_reads, protection, removal, replace_triggers,
+    type_change,
+};
 use crate::planner::deletion::DeposedObjects;
 use engine_evaluate::change_rules::{changes_at, same_marks};
 use engine_evaluate::evaluation::declared::Declared;
@@ -18,6 +21,7 @@ use engine_model::environment::hooks::HookObject;
 use engine_model::object::{Object, ObjectStatus};
 use engine_model::plan::changes::{Action, ActionReason, ResourceInstanceChange};
 use engine_model::plan::{PlanMode, RefreshedInstance, Seen};
+use language::Dialect;
 use language::diagnostics::Diagnostic;
 use language::module::{ProvisionerWhen, ResourceBlock};
 use providers::PlanResourceResponse;
@@ -185,6 +189,9 @@ async fn conclude(
     change: ResourceInstanceChange,
     now: Option<Object>,
 ) -> bool {
+    if !protection::allows(walk, &change).await {
+        return false;
+    }
     let after = change.after.clone();
     walk.context.environment.hook(|hook| hook.post_diff(&change));
     walk.context.working.set_instance(address, after.clone());
@@ -322,7 +329,9 @@ async fn plan_change(
     let requested = walk.options.replace.contains(address);
     let unchanged = planned.unmark_deep() == prior.unmark_deep();
     let (mut action, mut reason) = if prior.is_null() {
-        (Action::Create, None)
+        // OpenTofu gives this reason even if there is nothing to replace.
+        let has_reason = triggered && walk.context.configuration.dialect() == Dialect::OpenTofu;
+        (Action::Create, has_reason.then_some(ActionReason::ReplaceByTriggers))
     } else if triggered {
         (replace, Some(ActionReason::ReplaceByTriggers))
     } else if requested {
@@ -354,22 +363,17 @@ async fn plan_change(
     if action == Action::NoOp && !same_marks(&before, &planned) {
         action = Action::Update;
     }
-    let change = ResourceInstanceChange {
+    if action.is_replace() && removal::keeps_replaced(walk, address) {
+        action = Action::Create;
+    }
+    Some(ResourceInstanceChange {
         action,
         reason,
         after: planned,
         requires_replace,
         private: answer.planned_private,
         ..no_change(walk, declared, address, before)
-    };
-    if action.is_replace()
-        && block.lifecycle.prevent_destroy == Some(true)
-        && !super::upstream::warns_of_replacement(walk, &change)
-    {
-        deletion::refuse_prevented(walk, change, Some(block.span));
-        return None;
-    }
-    Some(change)
+    })
 }
 
 /// The change that leaves an object as it is.

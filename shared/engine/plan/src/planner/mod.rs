@@ -25,6 +25,7 @@ mod needed_reads;
 mod neighbours;
 mod outcome;
 mod planned_values;
+mod protection;
 mod read_set;
 mod refresh;
 mod rehearsal;
@@ -79,7 +80,7 @@ pub(crate) use outcome::Outcome;
 pub use planned_values::PlannedValues;
 pub(crate) use read_set::Readers;
 pub use rehearsal::{Rehearsed, rehearse};
-pub(crate) use removal::Forgotten;
+pub(crate) use removal::RemovedBlocks;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use values::address::{ActionInstance, ModuleInstance, ModulePath, ResourceInstance};
@@ -214,7 +215,7 @@ pub struct PlanWalk {
     /// The records, with moves applied.
     pub(crate) prior: Arc<State>,
     pub(crate) moves: Moves,
-    pub(crate) forgotten: Forgotten,
+    pub(crate) removed: RemovedBlocks,
     pub(crate) plan_graph: PlanGraph,
     pub(crate) outcome: Outcome,
     pub(crate) rehearsed: Rehearsed,
@@ -301,9 +302,8 @@ pub async fn plan(
         Some(upstream) => walk_state.influences.report(&plan, upstream),
         None => diagnostics.extend(unmovable),
     }
+    diagnostics.extend(removal::warning(&walk_state, &plan.changes.resources));
     if !errored && !diagnostics.has_errors() {
-        let changes = &plan.changes;
-        diagnostics.extend(removal::warning(&changes.resources, context.configuration.dialect()));
         let (reads, assumptions) = read_set::reads(&walk_state, &plan);
         plan.reads = reads;
         let context = context.clone();
@@ -340,7 +340,7 @@ async fn walked(
         Operation::Validate => Moves::default(),
         _ => Moves::find(&context.configuration, &previous),
     };
-    let forgotten = Forgotten::find(&context.configuration);
+    let removed = RemovedBlocks::find(&context.configuration);
     let prior = moved_state(&previous, &moves.instances);
     context.conditions_warn = rehearsed.is_under_way
         || mode == PlanMode::RefreshOnly
@@ -355,7 +355,7 @@ async fn walked(
         options,
         prior,
         moves,
-        forgotten,
+        removed,
         plan_graph,
         outcome: Outcome::default(),
         rehearsed,

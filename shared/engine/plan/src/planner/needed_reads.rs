@@ -5,7 +5,6 @@ use super::{PlanWalk, removal};
 use engine_evaluate::evaluation::Permit;
 use engine_evaluate::provider::concurrency::is_cloud_provider;
 use engine_model::object::ObjectStatus;
-use engine_model::plan::changes::Action;
 use engine_model::plan::moves::changes_type;
 use engine_model::state::InstanceState;
 use std::sync::Arc;
@@ -61,7 +60,7 @@ fn read_record<'w>(
     let is_read = walk.options.refresh
         && address.resource.mode == ResourceMode::Managed
         && !walk.rehearsed.refreshed.contains_key(address)
-        && removal::action(walk, address) != Action::Forget;
+        && !removal::is_forgotten_unread(walk, address);
     if is_read { walk.prior.instances.get(address) } else { None }
 }
 

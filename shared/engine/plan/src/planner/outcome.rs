@@ -27,6 +27,8 @@ struct Inner {
     changing: HashMap<ConfigResource, BTreeSet<ModuleInstance>>,
     /// Resources with an instance that is updated or replaced.
     altered: HashSet<AbsoluteResource>,
+    /// Resources with a new instance.
+    extended: HashSet<AbsoluteResource>,
     drift: BTreeMap<ResourceInstance, ResourceInstanceChange>,
     refreshed: BTreeMap<ResourceInstance, RefreshedInstance>,
     imports: BTreeMap<ResourceInstance, ImportKey>,
@@ -56,8 +58,10 @@ impl Outcome {
             let address = &change.address;
             inner.changing.entry(address.config()).or_default().insert(address.module.clone());
         }
-        if change.action == Action::Update || change.action.is_replace() {
+        if change.action == Action::Update || change.replaces() {
             inner.altered.insert(change.address.containing());
+        } else if change.action == Action::Create {
+            inner.extended.insert(change.address.containing());
         }
         inner.changes.insert(key, Arc::new(change));
     }
@@ -75,6 +79,23 @@ impl Outcome {
         let ((first, _), _) =
             inner.changes.range((resource.instance(InstanceKey::None), None)..).next()?;
         (first.containing() == *resource).then(|| inner.altered.contains(resource))
+    }
+    /// Whether any instance of a resource is new.
+    pub(super) fn is_extended(&self, resource: &AbsoluteResource) -> bool {
+        self.inner().extended.contains(resource)
+    }
+    /// Whether the instance was found to have a current object.
+    pub(super) fn has_object(&self, address: &ResourceInstance) -> bool {
+        self.inner().refreshed.get(address).is_some_and(|read| read.current.is_some())
+    }
+    /// Sets the `prevent_destroy` that the apply records for a refreshed object.
+    pub(super) fn set_protection(&self, address: &ResourceInstance, is_protected: bool) {
+        let mut inner = self.inner();
+        if let Some(object) =
+            inner.refreshed.get_mut(address).and_then(|read| read.current.as_mut())
+        {
+            object.prevent_destroy = is_protected;
+        }
     }
     pub(crate) fn drifted(&self, change: ResourceInstanceChange) {
         self.inner().drift.insert(change.address.clone(), change);

@@ -53,6 +53,11 @@ impl Rehearsed {
             .collect()
     }
 
+    /// Whether the configuration still has a recorded instance.
+    pub(super) fn is_configured(&self, address: &ResourceInstance) -> bool {
+        self.configured.contains_key(address)
+    }
+
     /// The resources that must be deleted after a current object. Records have only direct
     /// dependencies, so obsolete ones still count if a changed dependent reaches them through it.
     pub(super) fn deleted_after(

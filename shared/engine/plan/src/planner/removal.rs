@@ -1,9 +1,11 @@
-//! `removed` blocks, which decide whether an undeclared object is deleted or only forgotten.
+//! Decides whether an object that is no longer wanted is deleted or only forgotten, from `removed`
+//! blocks, `destroy = false` and the mark of a kept object.
 
 use super::PlanWalk;
+use engine_evaluate::destroy_rules::{is_kept_by_block, is_marked_after_apply};
 use engine_evaluate::removed::subject;
 use engine_model::hashing::HashSet;
-use engine_model::object::StoredObject;
+use engine_model::object::{DeposedKey, StoredObject};
 use engine_model::plan::PlanMode;
 use engine_model::plan::changes::{Action, ResourceInstanceChange};
 use language::Dialect;
@@ -11,27 +13,42 @@ use language::diagnostics::{Diagnostic, Diagnostics};
 use language::module::{Configuration, RemovedSubject};
 use values::address::{ConfigResource, ModulePath, ProviderConfigAddress, ResourceInstance};
 
-/// The resources and modules whose records are removed without deleting their remote objects.
+/// The resources and modules that `removed` blocks name.
 #[derive(Default)]
-pub(crate) struct Forgotten {
+pub(crate) struct RemovedBlocks {
+    /// Those whose records are removed without deleting their remote objects.
+    pub(super) forgotten: Subjects,
+    /// Those with an explicit `destroy = true`, which deletes even objects that are marked as kept.
+    destroyed: Subjects,
+}
+
+#[derive(Default)]
+pub(super) struct Subjects {
     resources: HashSet<ConfigResource>,
     modules: HashSet<ModulePath>,
 }
 
-impl Forgotten {
-    pub(crate) fn find(configuration: &Configuration) -> Forgotten {
-        let mut forgotten = Forgotten::default();
+impl RemovedBlocks {
+    pub(crate) fn find(configuration: &Configuration) -> RemovedBlocks {
+        let mut blocks = RemovedBlocks::default();
         for node in configuration.modules() {
-            for removed in node.module.removed.iter().filter(|removed| !removed.destroy) {
+            for removed in &node.module.removed {
+                let subjects = match (removed.destroy, removed.destroy_is_default) {
+                    (false, _) => &mut blocks.forgotten,
+                    (true, false) => &mut blocks.destroyed,
+                    (true, true) => continue,
+                };
                 match subject(&node.path, &removed.from) {
-                    RemovedSubject::Module(module) => forgotten.modules.insert(module),
-                    RemovedSubject::Resource(resource) => forgotten.resources.insert(resource),
+                    RemovedSubject::Module(module) => subjects.modules.insert(module),
+                    RemovedSubject::Resource(resource) => subjects.resources.insert(resource),
                 };
             }
         }
-        forgotten
+        blocks
     }
+}
 
+impl Subjects {
     pub(super) fn contains(&self, address: &ResourceInstance) -> bool {
         let resource = address.config();
         let path = &resource.module.0;
@@ -40,12 +57,62 @@ impl Forgotten {
     }
 }
 
-/// Whether an object that is no longer wanted is deleted or forgotten.
-pub(crate) fn action(walk: &PlanWalk, address: &ResourceInstance) -> Action {
-    let declared = walk.context.configuration.resource(&address.config()).is_some();
-    // A destroy plan deletes everything, even objects that a `removed` block would forget.
-    let forgets = !declared && walk.options.mode == PlanMode::Normal;
-    if forgets && walk.forgotten.contains(address) { Action::Forget } else { Action::Delete }
+/// Whether a current or deposed object that is no longer wanted is deleted or forgotten.
+pub(super) fn action(
+    walk: &PlanWalk,
+    address: &ResourceInstance,
+    deposed: Option<&DeposedKey>,
+) -> Action {
+    let configuration = &walk.context.configuration;
+    let mut is_marked = is_marked(walk, address, deposed);
+    if follows_removed_blocks(walk, address) {
+        is_marked &= !walk.removed.destroyed.contains(address);
+    } else if configuration.dialect() == Dialect::Terraform
+        || deposed.is_none() && walk.rehearsed.is_configured(address)
+    {
+        // OpenTofu updates the mark only for the instances that a normal plan would keep.
+        is_marked &= is_marked_after_apply(configuration, address, is_marked);
+    }
+    let is_kept = is_marked
+        || is_kept_by_block(configuration, address)
+        || is_forgotten_by_removed_block(walk, address);
+    if is_kept { Action::Forget } else { Action::Delete }
+}
+
+/// Whether a replacement forgets the old object instead of deleting it.
+pub(super) fn keeps_replaced(walk: &PlanWalk, address: &ResourceInstance) -> bool {
+    let configuration = &walk.context.configuration;
+    is_kept_by_block(configuration, address)
+        || is_marked_after_apply(configuration, address, is_marked(walk, address, None))
+}
+
+/// Whether an instance is forgotten without being read, because the user may no longer have
+/// permission to read it. OpenTofu reads the former instances of a block.
+pub(super) fn is_forgotten_unread(walk: &PlanWalk, address: &ResourceInstance) -> bool {
+    let configuration = &walk.context.configuration;
+    let is_declared = || {
+        let expansion = walk.context.working.expansion(&address.containing());
+        expansion.is_some_and(|expansion| expansion.contains(&address.key))
+    };
+    is_forgotten_by_removed_block(walk, address)
+        || configuration.dialect() == Dialect::Terraform
+            && walk.options.mode == PlanMode::Normal
+            && is_kept_by_block(configuration, address)
+            && !is_declared()
+}
+
+fn is_forgotten_by_removed_block(walk: &PlanWalk, address: &ResourceInstance) -> bool {
+    follows_removed_blocks(walk, address) && walk.removed.forgotten.contains(address)
+}
+
+/// A destroy plan ignores `removed` blocks, and deletes even the objects that they would forget.
+fn follows_removed_blocks(walk: &PlanWalk, address: &ResourceInstance) -> bool {
+    walk.options.mode == PlanMode::Normal
+        && walk.context.configuration.resource(&address.config()).is_none()
+}
+
+fn is_marked(walk: &PlanWalk, address: &ResourceInstance, deposed: Option<&DeposedKey>) -> bool {
+    walk.prior.instances.get(address).is_some_and(|instance| instance.is_kept(deposed))
 }
 
 /// Errors for `removed` blocks whose subject is still declared.
@@ -80,10 +147,20 @@ pub(crate) fn still_declared(configuration: &Configuration) -> Diagnostics {
 }
 
 /// The warning that lists the objects that will be forgotten.
-pub(crate) fn warning(changes: &[ResourceInstanceChange], dialect: Dialect) -> Option<Diagnostic> {
+pub(crate) fn warning(walk: &PlanWalk, changes: &[ResourceInstanceChange]) -> Option<Diagnostic> {
+    let dialect = walk.context.configuration.dialect();
+    // OpenTofu does not warn of a replacement or a destroy, whose plan already shows it. A test
+    // shows no plan.
+    let lists_all = dialect == Dialect::Terraform || walk.context.pool.doubles.is_test();
+    let is_listed = |change: &&ResourceInstanceChange| match change.action {
+        Action::Forget => {
+            lists_all || walk.options.mode == PlanMode::Normal || change.deposed.is_some()
+        }
+        _ => lists_all && change.forgets_replaced(),
+    };
     let mut names: Vec<String> = changes
         .iter()
-        .filter(|change| change.action == Action::Forget)
+        .filter(is_listed)
         .map(|change| match &change.deposed {
             None => format!("\n - {}", change.address),
             Some(key) => format!("\n - {} (deposed object {key})", change.address),
@@ -96,7 +173,7 @@ pub(crate) fn warning(changes: &[ResourceInstanceChange], dialect: Dialect) -> O
     Some(Diagnostic::warning(
         match dialect {
             Dialect::Terraform => "Some objects will no longer be managed by Plumbline",
-            Dialect::OpenTofu => "Resource going to be removed from the state",
+            Dialect::OpenTofu => "Resource will be removed from the state",
         },
         format!(
             "If you apply this plan, Plumbline will discard its tracking information for the following objects, but it will not delete them:{}\n\nAfter applying this plan, Plumbline will no longer manage these objects. You will need to import them into Plumbline to manage them again.",

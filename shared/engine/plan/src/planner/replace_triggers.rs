@@ -7,6 +7,7 @@ use engine_evaluate::evaluation::{
     EvalContext, Operation, Reader, RepetitionData, unsupported_attribute,
 };
 use engine_model::plan::changes::{Action, ResourceInstanceChange};
+use language::Dialect;
 use language::diagnostics::Diagnostic;
 use language::reads::{Extent, Read, ReadLog, ReadStep};
 use language::reference::{Reference, Subject};
@@ -106,7 +107,8 @@ fn written(step: &TraversalStep) -> Option<PathStep> {
 }
 
 /// Reports triggers that cannot be evaluated, and returns whether all can. An attribute that the
-/// schema lacks never triggers a replacement, and gets a warning.
+/// schema lacks is an error in OpenTofu's dialect. In Terraform's it gets a warning, and never
+/// triggers a replacement.
 pub(super) fn check(context: &EvalContext, declared: &Declared) -> bool {
     let Some(block) = declared.block() else { return true };
     let unsupported = block.lifecycle.replace_triggered_by.iter().filter_map(|expression| {
@@ -120,9 +122,23 @@ pub(super) fn check(context: &EvalContext, declared: &Declared) -> bool {
             ([], [Step::Computed(_), Step::Written(steps), ..]) => steps,
             (steps, _) => steps,
         };
-        unsupported_attribute(context, &declared.node, resource, steps).map(Diagnostic::as_warning)
+        let error = unsupported_attribute(context, &declared.node, resource, steps)?;
+        Some(match context.configuration.dialect() {
+            Dialect::Terraform => error.as_warning(),
+            Dialect::OpenTofu => error,
+        })
     });
     !context.report(unsupported.collect::<Vec<_>>())
+}
+
+/// The kind of change that an entry refers to.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Referenced {
+    Unchanged,
+    /// An object is updated or replaced.
+    Altered,
+    /// An object is created, which is a trigger only in OpenTofu's dialect.
+    Created,
 }
 
 /// `None` after an error.
@@ -132,12 +148,26 @@ pub(crate) fn triggered(
     data: &RepetitionData,
 ) -> Option<bool> {
     let block = walk.context.configuration.resource(&address.config())?;
+    let mut created = None;
     for expression in &block.lifecycle.replace_triggered_by {
-        if triggered_by(walk, address, data, expression)? {
-            return Some(true);
+        match triggered_by(walk, address, data, expression)? {
+            Referenced::Unchanged => {}
+            Referenced::Altered => return Some(true),
+            Referenced::Created => created = created.or(Some(expression)),
         }
     }
-    Some(false)
+    let Some(expression) = created else { return Some(false) };
+    if walk.context.configuration.dialect() == Dialect::Terraform {
+        return Some(false);
+    }
+    if walk.outcome.has_object(address) {
+        let detail = format!(
+            "{address} is replaced because its replace_triggered_by refers to an object that this plan creates. Before OpenTofu 1.12, only an update or a replacement had that effect. To keep {address}, create that object first, with -target."
+        );
+        let warning = Diagnostic::warning("A new object triggers a replacement", detail);
+        walk.context.report([warning.at(expression.span).for_address(address.to_string())]);
+    }
+    Some(true)
 }
 
 fn triggered_by(
@@ -145,9 +175,11 @@ fn triggered_by(
     address: &ResourceInstance,
     data: &RepetitionData,
     expression: &Expression,
-) -> Option<bool> {
-    let Some(trigger) = Trigger::parse(expression) else { return Some(false) };
-    let Subject::Resource(resource) = &trigger.reference.subject else { return Some(false) };
+) -> Option<Referenced> {
+    let Some(trigger) = Trigger::parse(expression) else { return Some(Referenced::Unchanged) };
+    let Subject::Resource(resource) = &trigger.reference.subject else {
+        return Some(Referenced::Unchanged);
+    };
     let path = trigger.path(walk, address, data)?;
     record_read(walk, address, &trigger.reference, &path);
     let (key, within) = match &*path {
@@ -157,15 +189,23 @@ fn triggered_by(
     };
     let referenced = resource.absolute(&address.module);
     let triggered = if path.is_empty() {
-        walk.outcome.is_altered(&referenced)
+        walk.outcome.is_altered(&referenced).map(|is_altered| {
+            if is_altered {
+                Referenced::Altered
+            } else if walk.outcome.is_extended(&referenced) {
+                Referenced::Created
+            } else {
+                Referenced::Unchanged
+            }
+        })
     } else {
         walk.outcome
             .planned(&referenced.instance(key.clone()))
-            .map(|change| alters(&change, within))
+            .map(|change| change_at(&change, within))
     };
     // A deferred resource has no planned changes yet.
     if triggered.is_some() || walk.context.deferrals.are_allowed() {
-        return triggered.or(Some(false));
+        return triggered.or(Some(Referenced::Unchanged));
     }
     let module = if address.module.is_root() {
         "the root module".to_owned()
@@ -180,11 +220,17 @@ fn triggered_by(
     None
 }
 
-/// Whether a change updates or replaces an object, and alters the value at `path`. Creates and
-/// deletes do not count.
-fn alters(change: &ResourceInstanceChange, path: &[PathStep]) -> bool {
-    (change.action == Action::Update || change.action.is_replace())
-        && (path.is_empty() || part(&change.before, path) != part(&change.after, path))
+/// What a change does to the value at `path`. Deletes do not count.
+fn change_at(change: &ResourceInstanceChange, path: &[PathStep]) -> Referenced {
+    let is_altered = change.action == Action::Update || change.replaces();
+    if is_altered && (path.is_empty() || part(&change.before, path) != part(&change.after, path)) {
+        Referenced::Altered
+    } else if !is_altered && change.action == Action::Create && part(&change.after, path).is_some()
+    {
+        Referenced::Created
+    } else {
+        Referenced::Unchanged
+    }
 }
 
 /// The value at a path. As in Terraform, a dot selects only from objects and brackets only from

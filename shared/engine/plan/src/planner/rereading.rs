@@ -3,7 +3,7 @@
 
 use super::early_reads::{EarlyReads, Refresh, Start};
 use super::refresh::{read_object, refresh};
-use super::{Forgotten, Outcome, PlanOptions, PlanWalk, Rehearsed, data, graph};
+use super::{Outcome, PlanOptions, PlanWalk, Rehearsed, RemovedBlocks, data, graph};
 use crate::input_digests::programs;
 use crate::planner::moves::Moves;
 use engine_evaluate::ephemeral;
@@ -122,7 +122,7 @@ pub async fn with_providers(
         options,
         prior: plan.prior.clone(),
         moves: Moves::default(),
-        forgotten: Forgotten::default(),
+        removed: RemovedBlocks::default(),
         plan_graph,
         outcome: Outcome::default(),
         rehearsed: Rehearsed::default(),
@@ -336,7 +336,7 @@ impl ObjectReader<'_> {
         }
         let mut now = read_object(walk, provider, schema, address, key, seen.clone()).await?.now;
         if let Some((now, stored)) = now.as_mut().zip(stored)
-            && !stored.sensitive_paths.is_empty()
+            && stored.has_hidden_paths()
         {
             now.value = stored.marked(&now.value, &schema.block);
         }

@@ -30,7 +30,7 @@ pub fn check_resources(
     let changes = &plan.plan.changes.resources;
     let deleted: BTreeSet<&ResourceInstance> = changes
         .iter()
-        .filter(|change| change.action == Action::Delete || change.action.is_replace())
+        .filter(|change| change.action == Action::Delete || change.replaces())
         .map(|change| &change.address)
         .collect();
     let destroys_targets = plan.plan.targeted && plan.plan.mode == PlanMode::Destroy;

@@ -363,10 +363,12 @@ fn protected(pushed: &InstanceState, before: Option<&Arc<InstanceState>>) -> Ins
         .iter_mut()
         .filter_map(|(key, object)| Some((object, before.deposed.get(key)?)));
     for (object, before) in current.into_iter().chain(deposed) {
-        object.prevent_destroy |= before.prevent_destroy;
-        let concealed = before.sensitive_paths.iter().filter(|path| !is_sensitive_path(path));
+        let is_kept = object.is_kept();
+        object.prevent_destroy |= before.is_protected();
+        let concealed = before.hidden_paths().filter(|path| !is_sensitive_path(path));
         object.sensitive_paths.retain(is_sensitive_path);
         object.sensitive_paths.extend(concealed.cloned());
+        object.set_kept(is_kept);
     }
     pushed
 }
@@ -432,7 +434,9 @@ fn without_added_marks(pushed: &InstanceState, recorded: &Arc<InstanceState>) ->
     let mut pushed = protected(pushed, Some(recorded));
     let objects = pushed.current.iter_mut().chain(pushed.deposed.values_mut());
     for (object, before) in objects.zip(recorded.current.iter().chain(recorded.deposed.values())) {
+        let is_kept = object.is_kept();
         object.sensitive_paths.retain(|path| before.sensitive_paths.contains(path));
+        object.set_kept(is_kept);
     }
     pushed
 }

@@ -327,23 +327,24 @@ fn new_dependents(
     verdicts.collect()
 }
 
-/// Rejects instances in the write set that have gained `prevent_destroy`. Gaining it does not
-/// change a record's revision.
+/// Rejects instances in the write set that have gained `prevent_destroy`, or the mark of a kept
+/// object. Gaining either does not change a record's revision.
 fn newly_protected(plan: &SavedPlan, reading: &EstateReading) -> Vec<Verdict> {
-    let protected = |instance: &InstanceState| {
-        instance.current.as_ref().is_some_and(|object| object.prevent_destroy)
+    let gained = |then: &InstanceState, now: &InstanceState| {
+        let then = then.current.as_ref()?;
+        let now = now.current.as_ref()?;
+        if now.is_kept() && !then.is_kept() {
+            return Some("now has destroy = false set");
+        }
+        (now.is_protected() && !then.is_protected()).then_some("now has prevent_destroy set")
     };
-    let newly = plan.write_set.keys().filter(|address| {
-        plan.plan
-            .previous
-            .instances
-            .get(*address)
-            .zip(reading.state.instances.get(*address))
-            .is_some_and(|(then, now)| {
-                then.revision == now.revision && !protected(then) && protected(now)
-            })
+    let verdicts = plan.write_set.keys().filter_map(|address| {
+        let then = plan.plan.previous.instances.get(address)?;
+        let now = reading.state.instances.get(address)?;
+        let setting = if then.revision == now.revision { gained(then, now)? } else { return None };
+        Some(written_since(reading, address, setting))
     });
-    newly.map(|address| written_since(reading, address, "now has prevent_destroy set")).collect()
+    verdicts.collect()
 }
 
 /// Rejects deleted resources that a change depends on without reading them, as through

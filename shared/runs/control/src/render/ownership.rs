@@ -110,6 +110,7 @@ impl<'p> Transfer<'p> {
                 Some(Removal::Destroy)
             }
             Action::Forget => Some(Removal::Forget),
+            Action::Create if change.forgets_replaced() => Some(Removal::Forget),
             _ if plan.imports.contains_key(address) => None,
             _ => return None,
         };

@@ -37,6 +37,7 @@ pub fn objections(saved: &SavedPlan) -> Vec<String> {
                 objections.extend(update_objection(change, drift, &source.configuration));
                 continue;
             }
+            Action::Create if change.forgets_replaced() => "replaces",
             Action::Create => "creates",
             Action::Read => "has to read",
             Action::DeleteThenCreate | Action::CreateThenDelete => "replaces",

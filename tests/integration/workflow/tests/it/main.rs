@@ -22,6 +22,7 @@ mod existing_setups;
 mod identities;
 mod installed;
 mod interrupted;
+mod kept;
 mod killed;
 mod leftovers;
 mod long_calls;

@@ -362,10 +362,11 @@ impl Parents {
             identity: read.identity.clone(),
             ..object
         };
-        let Ok(stored) = stored(&provider, &schema, &object) else {
+        let Ok(mut stored) = stored(&provider, &schema, &object) else {
             tracing::warn!(%address, "cannot encode the object with its side effects");
             return Written::LeftBehind;
         };
+        stored.set_kept(self.records.known_object(address).is_some_and(|known| known.is_kept()));
         match self.records.refresh_known(address, stored).await {
             Ok(true) => Written::Value(object.value),
             Ok(false) => Written::LeftBehind,

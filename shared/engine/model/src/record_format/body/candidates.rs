@@ -50,10 +50,7 @@ impl Claim {
     pub fn found_object(&self, current: Option<&StoredObject>) -> Option<Candidate> {
         let found_object = current
             .filter(|object| self.holds_found_object(object.status == ObjectStatus::Tainted))?;
-        Some(Candidate::recorded_by_name(
-            &found_object.attributes,
-            !found_object.sensitive_paths.is_empty(),
-        ))
+        Some(Candidate::recorded_by_name(&found_object.attributes, found_object.has_hidden_paths()))
     }
 }
 

@@ -200,6 +200,9 @@ impl<'a> Search<'a> {
         if change.deposed.is_none() && !matches!(change.action, Action::Delete | Action::Forget) {
             self.visit(Reader::Instance(address.clone()), Steps::new(), Extent::Value);
             self.import(address);
+        } else if change.deposed.is_none() && change.action == Action::Delete {
+            // A deletion reads only what its `prevent_destroy` refers to.
+            self.visit(Reader::Instance(address.clone()), Steps::new(), Extent::Value);
         }
     }
 

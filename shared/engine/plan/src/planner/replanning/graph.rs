@@ -146,4 +146,5 @@ fn add_expansion_edges(
     for expression in block.meta_expressions() {
         edges.refer(id, node, expression);
     }
+    edges.add_protection_edges(id, resource);
 }

@@ -11,7 +11,7 @@ mod unset;
 
 use super::early_reads::EarlyReads;
 use super::read_set::{Readers, readers};
-use super::{Forgotten, Outcome, PlanOptions, PlanWalk, Rehearsed, rereading};
+use super::{Outcome, PlanOptions, PlanWalk, Rehearsed, RemovedBlocks, rereading};
 use crate::input_digests::changes::{digest_changes, digest_outputs};
 use crate::planner::fresh_inputs::FreshInputs;
 use crate::planner::moves::Moves;
@@ -179,7 +179,7 @@ impl Pass {
             options,
             prior: saved.plan.prior.clone(),
             moves: Moves::default(),
-            forgotten: Forgotten::default(),
+            removed: RemovedBlocks::default(),
             plan_graph,
             outcome: Outcome::default(),
             rehearsed: Rehearsed::default(),

@@ -6,7 +6,7 @@ use super::unset::{with_saved_service_values, with_saved_unset_values};
 use super::{Basis, Goal, Walk, Work};
 use crate::planner::refresh::{Refreshed, answered};
 use crate::planner::resource::{all_succeed, is_wanted};
-use crate::planner::{data, import, managed, rereading};
+use crate::planner::{data, import, managed, protection, rereading};
 use engine_evaluate::evaluation::declared::Declared;
 use engine_evaluate::evaluation::{Expansion, Reader, RepetitionData, evaluating};
 use engine_evaluate::graph::Walked;
@@ -223,6 +223,10 @@ impl Walk {
                     Some(key) => instance.and_then(|instance| instance.deposed.get(key)),
                 };
                 let block = self.plan.context.configuration.resource(&address.config());
+                // An expression in `prevent_destroy` may have another value by now.
+                if block.is_some() && self.plan.options.mode == PlanMode::Normal {
+                    ok &= protection::allows(&self.plan, change).await;
+                }
                 let before = object.map_or(&change.before, |object| &object.value);
                 let resource = &address.resource;
                 let schemas = &self.pass.saved.plan.schemas;

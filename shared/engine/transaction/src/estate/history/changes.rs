@@ -139,12 +139,14 @@ fn object_differences(old: &StoredObject, new: &StoredObject) -> Vec<String> {
             differing.push(name.clone());
         }
     }
-    let lifecycle = |object: &StoredObject| (object.create_before_destroy, object.prevent_destroy);
+    let lifecycle = |object: &StoredObject| {
+        (object.create_before_destroy, object.prevent_destroy, object.is_kept())
+    };
     let others = [
         ("(status)", old.status != new.status),
         ("(provider)", old.provider != new.provider),
         ("(dependencies)", old.dependencies != new.dependencies),
-        ("(sensitivity)", old.sensitive_paths != new.sensitive_paths),
+        ("(sensitivity)", old.hidden_paths().ne(new.hidden_paths())),
         ("(lifecycle)", lifecycle(old) != lifecycle(new)),
     ];
     for (name, differs) in others {

@@ -9,6 +9,7 @@ use crate::transaction::{ClaimStatus, MemberProgress, Progress, TransactionError
 use engine_model::environment::identifiers::hexadecimal;
 use engine_model::hashing::{HashMap, HashSet};
 use engine_model::object::concealment::is_sensitive_path;
+use engine_model::object::kept;
 use engine_model::record_format::body::{
     Candidate, Claim, ClaimState, ClaimedAction, Doubt, InstanceBody, JournalOutcome, PathBody,
     ProvisionersStanding, RecordKind, decode, encode,
@@ -103,7 +104,7 @@ impl EstateRecorder {
                 let paths: Result<_, _> = call
                     .sensitive_paths
                     .iter()
-                    .filter(|path| is_sensitive_path(path))
+                    .filter(|path| is_sensitive_path(path) || kept::is_mark(path))
                     .map(PathBody::from_path)
                     .collect();
                 claim.sensitive_paths = paths.map_err(|reason| not_begun(address, &reason))?;

@@ -2,7 +2,7 @@ mod form;
 
 use super::{BodyError, PathBody};
 use crate::hashing::HashMap;
-use crate::object::{ObjectStatus, StoredIdentity, StoredObject};
+use crate::object::{ObjectStatus, StoredIdentity, StoredObject, kept};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use form::ObjectForm;
@@ -203,9 +203,11 @@ impl ObjectBody {
     /// find and delete the object.
     #[must_use]
     pub fn minimal(&self) -> ObjectBody {
+        let mut sensitive_paths = self.sensitive_paths.clone();
+        sensitive_paths.retain(|path| path.to_path().is_ok_and(|path| kept::is_mark(&path)));
         ObjectBody {
             values: RawValue::NULL.to_owned(),
-            sensitive_paths: Vec::new(),
+            sensitive_paths,
             status: ObjectStatusBody::Incomplete,
             ..self.clone()
         }
