@@ -71,6 +71,7 @@ mod secret_variables;
 mod serve;
 mod setup;
 mod snapshot;
+mod state_bucket;
 mod state_history;
 mod state_mirror;
 mod states;

@@ -33,6 +33,9 @@ impl Default for StoreTable {
 #[derive(Clone, Debug, Default, PartialEq, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct BackendStoreTable {
+    /// Whether stores from before 0.1.5 also use their backend's `encrypt`, `kms_key_id` and `acl`.
+    /// Later ones always do.
+    pub encrypt_like_state: bool,
     /// The [requirements on the store](docs/reference/store-messages.md#the-contract) to waive.
     pub allow_insecure: Vec<String>,
 }
@@ -75,6 +78,14 @@ pub struct S3Table {
     /// Tags to set on every object.
     #[serde(default)]
     pub tags: BTreeMap<String, String>,
+    /// Whether every write requests server-side encryption, as in an `s3` backend. Otherwise the
+    /// bucket's default applies.
+    #[serde(default)]
+    pub encrypt: bool,
+    /// The ARN of the KMS key that every write requests. It implies `encrypt`.
+    pub kms_key_id: Option<String>,
+    /// The canned ACL of every write, such as `bucket-owner-full-control`.
+    pub acl: Option<String>,
     /// The [requirements on the store](docs/reference/store-messages.md#the-contract) to waive.
     #[serde(default)]
     pub allow_insecure: Vec<String>,
@@ -105,6 +116,7 @@ pub struct KubernetesTable {
 /// and `artifacts.s3`.
 #[derive(Clone, Debug, PartialEq, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
+#[expect(clippy::large_enum_variant, reason = "a project has only one")]
 pub enum ArtifactsTable {
     /// A directory.
     Dir(DirectoryTable),

@@ -90,7 +90,8 @@ impl TerraformState {
     /// # Errors
     /// If the bucket cannot be read.
     pub async fn records_in_bucket(&self) -> Result<Option<(String, Estate)>, BackendError> {
-        let location = Location::next_to_object(&self.backend, &self.workspace.0, &[]);
+        let location =
+            Location::next_to_object(&self.backend, &self.workspace.0, &Default::default());
         let Ok(Some(location)) = location else { return Ok(None) };
         let place = location.describe(Path::new(""));
         let resolver = (self.new_resolver)();

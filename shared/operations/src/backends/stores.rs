@@ -1,16 +1,18 @@
 //! Opens the stores that `plumb.toml` configures.
 
 pub use backends::StoreEnvironment as StoreSurroundings;
-pub use backends::stores::{StoreDirectories as Places, StoresError, connect, prefix_of};
+pub use backends::stores::{StoreDirectories as Places, StoresError};
 pub use backends::terraform::NEXT_TO_STATE;
 
-use crate::project::Project;
+use crate::project::{Project, S3Table};
 use backends::stores::{self as working, ContractTerms};
 use backends::terraform::S3Backend;
 use engine_model::record_format::key::EstateName;
 use engine_transaction::estate::Journals;
 use futures::future::BoxFuture;
-use records::{ArtifactStore, Opening, RecordStore};
+use project_settings::BackendStoreTable;
+use records::s3::S3Connection;
+use records::{ArtifactStore, Opening, RecordStore, StoreError};
 use std::sync::Arc;
 
 /// The stores of one estate.
@@ -36,7 +38,11 @@ impl Stores {
         workspace: &str,
         allow_insecure: &[String],
     ) -> Result<Stores, StoresError> {
-        working::Stores::next_to_state(backend, workspace, allow_insecure).map(Stores::from)
+        let table = BackendStoreTable {
+            allow_insecure: allow_insecure.to_vec(),
+            encrypt_like_state: false,
+        };
+        working::Stores::next_to_state(backend, workspace, &table).map(Stores::from)
     }
 
     /// Opens the stores of one estate. It may create directories, but sends no request to other
@@ -59,6 +65,24 @@ impl Stores {
                 .map(Stores::from)
         })
     }
+}
+
+/// Connects to the bucket that `table` names. `part` is the folder below the table's prefix, such
+/// as `records`.
+///
+/// # Errors
+/// If the table's settings cannot work for a store.
+pub async fn connect(
+    table: &S3Table,
+    part: &str,
+    environment: &dyn StoreSurroundings,
+) -> Result<S3Connection, StoreError> {
+    working::connect(&table.clone().into(), part, environment).await
+}
+
+/// The key prefix of one part of the store, such as its records.
+pub fn prefix_of(table: &S3Table, part: &str) -> String {
+    working::prefix_of(&table.clone().into(), part)
 }
 
 impl From<working::Stores> for Stores {

@@ -39,7 +39,7 @@ impl ProjectFile {
         Ok(ProjectFile {
             definitions: definitions.collect(),
             matched_paths: project.matched_paths.clone(),
-            project: project.into(),
+            project: project.try_into()?,
         })
     }
 }

@@ -2,17 +2,19 @@
 
 mod file;
 mod settings;
+mod stores;
 pub mod workspace;
 
 pub use backends::terraform::read_backend_file;
 pub use file::{EstateDefinition, ProjectFile};
 pub use project_settings::{
-    Approvals, ArtifactsTable, BackendStoreTable, DirectoryTable, Enforcement, EstateSelection,
-    FILE, KubernetesTable, LanguageTable, MirrorObjectTable, MirrorTable, OVERRIDE_PREFIX,
-    OpaTable, PLACEHOLDER, Plans, PolicyTable, ProjectError, Refresh, S3Table, Seconds, StoreTable,
-    Transactions, check_environment, is_loaded_automatically, unnamed_estate,
+    Approvals, DirectoryTable, Enforcement, EstateSelection, FILE, KubernetesTable, LanguageTable,
+    MirrorObjectTable, MirrorTable, OVERRIDE_PREFIX, OpaTable, PLACEHOLDER, Plans, PolicyTable,
+    ProjectError, Refresh, Seconds, Transactions, check_environment, is_loaded_automatically,
+    unnamed_estate,
 };
 pub use settings::{EstateTable, Project, SelectedEstate};
+pub use stores::{ArtifactsTable, BackendStoreTable, S3Table, StoreTable};
 
 /// Parses durations such as `"90s"` and `"24h"`.
 pub mod duration {

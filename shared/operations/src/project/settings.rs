@@ -93,7 +93,7 @@ impl Project {
         text: &str,
         variables: impl IntoIterator<Item = (&'v str, &'v str)>,
     ) -> Result<Project, ProjectError> {
-        working::Project::parse(text, variables, None).map(Project::from)
+        working::Project::parse(text, variables, None)?.try_into()
     }
 
     /// The transaction settings of this project's estates.
@@ -123,12 +123,14 @@ impl Project {
     }
 }
 
-impl From<working::Project> for Project {
-    fn from(project: working::Project) -> Project {
-        Project {
-            store: project.store,
-            artifacts: project.artifacts,
-            backend_store: project.backend_store,
+impl TryFrom<working::Project> for Project {
+    type Error = ProjectError;
+
+    fn try_from(project: working::Project) -> Result<Project, ProjectError> {
+        Ok(Project {
+            store: project.store.try_into()?,
+            artifacts: project.artifacts.map(TryInto::try_into).transpose()?,
+            backend_store: project.backend_store.try_into()?,
             plans: project.plans,
             approvals: project.approvals.unwrap_or_default(),
             transactions: project.transactions,
@@ -139,7 +141,7 @@ impl From<working::Project> for Project {
                 .into_iter()
                 .map(|(name, table)| (name, table.into()))
                 .collect(),
-        }
+        })
     }
 }
 
@@ -149,9 +151,9 @@ impl From<Project> for working::Project {
             (name.clone(), working::EstateTable { name, ..table.into() })
         };
         working::Project {
-            store: project.store,
-            artifacts: project.artifacts,
-            backend_store: project.backend_store,
+            store: project.store.into(),
+            artifacts: project.artifacts.map(Into::into),
+            backend_store: project.backend_store.into(),
             plans: project.plans,
             approvals: Some(project.approvals)
                 .filter(|approvals| *approvals != Approvals::default()),

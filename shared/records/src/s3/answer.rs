@@ -79,6 +79,11 @@ impl Failure {
             source: Box::new(error),
         }
     }
+
+    /// The failure of a request that could not be prepared.
+    pub(crate) fn not_sent(error: impl StdError + Send + Sync + 'static) -> Self {
+        Self { meaning: Meaning::NotSent, ..Self::unreadable(error) }
+    }
 }
 
 impl<E> From<SdkError<E>> for Failure

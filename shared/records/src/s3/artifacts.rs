@@ -11,7 +11,7 @@ use super::answer::Meaning;
 use super::connection::S3Connection;
 use super::objects::{Condition, Objects};
 use super::payload::Payload;
-use super::{probing, settling};
+use super::{probing, refused_write, settling};
 use crate::{ArtifactEntry, ArtifactStore, FileOperation, Key, PutMode, StoreError};
 
 /// Artifacts in a bucket, one object each. Clones are the same store.
@@ -57,16 +57,22 @@ impl S3Artifacts {
         content: Payload<'_>,
         mode: PutMode,
     ) -> Result<(), StoreError> {
-        match mode {
+        let written = match mode {
             PutMode::Overwrite => self.overwrite(key, content).await,
-            PutMode::Create => {
-                probing::require_conditional_writes(&self.objects).await?;
-                match settling::put(&self.objects, key, content, &Condition::Absent).await {
-                    Ok(_) => Ok(()),
-                    Err(StoreError::Conflict { key, .. }) => Err(StoreError::AlreadyExists { key }),
-                    Err(other) => Err(other),
-                }
-            }
+            PutMode::Create => self.create(key, content).await,
+        };
+        match written {
+            Ok(()) => Ok(()),
+            Err(error) => Err(refused_write::explain(self.connection(), key, error).await),
+        }
+    }
+
+    async fn create(&self, key: &Key, content: Payload<'_>) -> Result<(), StoreError> {
+        probing::require_conditional_writes(&self.objects).await?;
+        match settling::put(&self.objects, key, content, &Condition::Absent).await {
+            Ok(_) => Ok(()),
+            Err(StoreError::Conflict { key, .. }) => Err(StoreError::AlreadyExists { key }),
+            Err(other) => Err(other),
         }
     }
 

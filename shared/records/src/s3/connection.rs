@@ -11,10 +11,12 @@ use aws_sdk_s3::config::{Region, RequestChecksumCalculation, ResponseChecksumVal
 use aws_types::service_config::ServiceConfigKey;
 use tokio::sync::OnceCell;
 
+use super::object_kind::ObjectKind;
 use super::pacing::Pace;
 use super::region::no_region;
 use super::server_clock::ServerClock;
 use super::settings::S3Settings;
+use super::write_options::{WriteOptions, WriteOptionsSource};
 use crate::StoreError;
 
 /// A bucket with the clients to reach it. Clones share connections and everything else.
@@ -25,6 +27,8 @@ use crate::StoreError;
 pub struct S3Connection {
     settings: Arc<S3Settings>,
     probe_passed: Arc<OnceCell<()>>,
+    write_options: Arc<dyn WriteOptionsSource>,
+    kind: Option<ObjectKind>,
     inner: Arc<Inner>,
 }
 
@@ -37,6 +41,7 @@ struct Inner {
     kms: aws_sdk_kms::Client,
     sts: aws_sdk_sts::Client,
     owner_passed: AtomicBool,
+    refuses_tags: AtomicBool,
     clock: ServerClock,
 }
 
@@ -132,11 +137,14 @@ impl S3Connection {
             kms: aws_sdk_kms::Client::from_conf(kms.build()),
             sts: aws_sdk_sts::Client::from_conf(sts.build()),
             owner_passed: AtomicBool::new(false),
+            refuses_tags: AtomicBool::new(false),
             clock,
         };
         Ok(Self {
             settings: Arc::new(settings),
             probe_passed: Arc::default(),
+            write_options: Arc::new(WriteOptions::default()),
+            kind: None,
             inner: Arc::new(inner),
         })
     }
@@ -152,8 +160,40 @@ impl S3Connection {
         Ok(Self {
             settings: Arc::new(settings.checked()?),
             probe_passed: Arc::default(),
-            inner: Arc::clone(&self.inner),
+            ..self.clone()
         })
+    }
+
+    /// Sets the encryption and the ACL of every write.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_write_options(self, write_options: Arc<dyn WriteOptionsSource>) -> Self {
+        Self { write_options, ..self }
+    }
+
+    /// Tags every new object with its kind, unless the server or the identity's permissions refuse
+    /// that.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn tagging_as(self, kind: ObjectKind) -> Self {
+        Self { kind: Some(kind), ..self }
+    }
+
+    pub(super) fn write_options(&self) -> &dyn WriteOptionsSource {
+        &*self.write_options
+    }
+
+    /// The kind to tag a new object with.
+    pub(super) fn kind_to_tag(&self) -> Option<ObjectKind> {
+        if self.inner.refuses_tags.load(Ordering::Relaxed) { None } else { self.kind }
+    }
+
+    /// Notes that a write has succeeded only without its tag.
+    pub(super) fn stop_tagging(&self) {
+        if !self.inner.refuses_tags.swap(true, Ordering::Relaxed) {
+            let store = self.location();
+            tracing::warn!(store, "cannot tag objects, so no lifecycle rule selects them by tag");
+        }
     }
 
     /// The connection's settings. The prefix is normalized: it is empty or ends in `/`.

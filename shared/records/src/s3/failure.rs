@@ -43,8 +43,13 @@ pub(crate) struct Request<'a> {
 pub(crate) fn to_store_error(
     connection: &S3Connection,
     request: Request<'_>,
-    failure: Failure,
+    mut failure: Failure,
 ) -> StoreError {
+    // The read that a write's options depend on has failed.
+    failure.source = match failure.source.downcast::<StoreError>() {
+        Ok(error) => return *error,
+        Err(source) => source,
+    };
     if failure.has_code("NoSuchBucket") {
         let region = connection.region().unwrap_or_else(|| "us-east-1".to_owned());
         let remedy = Commands::for_settings(connection.settings()).create_bucket(&region);
@@ -332,7 +337,7 @@ impl StdError for Answer {
     }
 }
 
-fn remedy(cause: &RefusalCause, commands: &Commands) -> Remedy {
+pub(super) fn remedy(cause: &RefusalCause, commands: &Commands) -> Remedy {
     const WHO: &str = "aws sts get-caller-identity";
     match cause {
         RefusalCause::KeyDenied(denial) => key_remedy(denial, commands),

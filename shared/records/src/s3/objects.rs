@@ -15,9 +15,11 @@ use super::answer::{Failure, Meaning, unquoted};
 use super::connection::S3Connection;
 use super::failure::{self, Request};
 use super::listing::{self, Listed};
+use super::object_kind::ObjectKind;
 use super::pacing::Retries;
 use super::payload::Payload;
 use super::settings::tags_problem;
+use super::write_options::WriteOptions;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
 use crate::artifact_store::slice;
@@ -31,8 +33,8 @@ const MIN_UPLOAD_SPEED: u64 = 128 * 1024;
 #[derive(Clone, Debug)]
 pub(super) struct Objects {
     pub(super) connection: S3Connection,
-    /// The tags in the form of the request header: `a=b&c=d`.
-    tagging: Option<String>,
+    /// Each tag in the form of the request header: `a=b`.
+    tags: Vec<String>,
 }
 
 /// An object that was read.
@@ -73,12 +75,11 @@ impl Objects {
         if let Some(problem) = tags_problem(&tags) {
             return Err(StoreError::Unsuitable { location: connection.location(), problem });
         }
-        let pairs: Vec<_> = tags
+        let tags = tags
             .iter()
             .map(|(key, value)| format!("{}={}", encoded(key), encoded(value)))
             .collect();
-        let tagging = (!pairs.is_empty()).then(|| pairs.join("&"));
-        Ok(Self { connection, tagging })
+        Ok(Self { connection, tags })
     }
 
     /// The object's full key in the bucket, including the prefix.
@@ -146,7 +147,8 @@ impl Objects {
         Ok(Object { body, version })
     }
 
-    /// Sends one PUT, without retries. It is unconditional if `condition` is `None`.
+    /// Makes one attempt at a PUT. It is unconditional if `condition` is `None`. If the object's
+    /// tag may be why it is refused, it is sent again without that.
     pub(super) async fn put_once<'a>(
         &self,
         name: &str,
@@ -154,16 +156,39 @@ impl Objects {
         condition: Option<&Condition>,
     ) -> Result<Version, Failure> {
         let body = body.into();
+        let options = self.connection.write_options().options().await.map_err(Failure::not_sent)?;
+        let Some(kind) = self.connection.kind_to_tag() else {
+            return self.send_put(name, body, condition, &options, None).await;
+        };
+        match self.send_put(name, body, condition, &options, Some(kind)).await {
+            // Some S3-compatible servers have no tags.
+            Err(failure) if failure.meaning == Meaning::Refused || failure.status == Some(501) => {}
+            result => return result,
+        }
+        let version = self.send_put(name, body, condition, &options, None).await?;
+        self.connection.stop_tagging();
+        Ok(version)
+    }
+
+    async fn send_put(
+        &self,
+        name: &str,
+        body: Payload<'_>,
+        condition: Option<&Condition>,
+        options: &WriteOptions,
+        kind: Option<ObjectKind>,
+    ) -> Result<Version, Failure> {
+        let mut tags = self.tags.clone();
+        tags.extend(kind.map(|kind| format!("{}={}", ObjectKind::TAG_KEY, kind.tag_value())));
+        let tagging = (!tags.is_empty()).then(|| tags.join("&"));
         let stream = body.stream().await?;
         let turn = self.connection.pace().turn().await;
-        let mut request = self
-            .connection
-            .s3()
-            .put_object()
+        let mut request = options
+            .apply(self.connection.s3().put_object())
             .bucket(self.connection.bucket())
             .key(name)
             .body(stream)
-            .set_tagging(self.tagging.clone())
+            .set_tagging(tagging)
             .set_expected_bucket_owner(self.connection.expected_bucket_owner());
         match condition {
             None => {}

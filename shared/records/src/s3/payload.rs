@@ -1,13 +1,12 @@
 //! The content of a write: bytes in memory, or a file that is read while it is sent.
 
-use std::io;
 use std::path::Path;
 
 use aws_sdk_s3::primitives::ByteStream;
 use bytes::Bytes;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, BufReader};
 
-use super::answer::{Failure, Meaning};
+use super::answer::Failure;
 
 /// Bytes in one read of a file.
 const BUFFER: usize = 1 << 20;
@@ -41,7 +40,7 @@ impl Payload<'_> {
                 .buffer_size(BUFFER)
                 .build()
                 .await
-                .map_err(|error| unreadable_file(io::Error::other(error))),
+                .map_err(Failure::not_sent),
         }
     }
 
@@ -54,21 +53,17 @@ impl Payload<'_> {
             }
             Self::File { path, .. } => path,
         };
-        let file = tokio::fs::File::open(path).await.map_err(unreadable_file)?;
+        let file = tokio::fs::File::open(path).await.map_err(Failure::not_sent)?;
         let mut file = BufReader::with_capacity(BUFFER, file);
         let mut contents = Vec::new();
         while let Some(piece) = stored.try_next().await.map_err(Failure::unreadable)? {
             contents.clear();
             let mut next = (&mut file).take(piece.len() as u64);
-            next.read_to_end(&mut contents).await.map_err(unreadable_file)?;
+            next.read_to_end(&mut contents).await.map_err(Failure::not_sent)?;
             if contents != piece {
                 return Ok(false);
             }
         }
-        Ok(file.fill_buf().await.map_err(unreadable_file)?.is_empty())
+        Ok(file.fill_buf().await.map_err(Failure::not_sent)?.is_empty())
     }
-}
-
-fn unreadable_file(error: io::Error) -> Failure {
-    Failure { meaning: Meaning::NotSent, ..Failure::unreadable(error) }
 }

@@ -8,7 +8,7 @@ use tokio::task::JoinSet;
 
 use super::connection::S3Connection;
 use super::objects::{Condition, Object, Objects};
-use super::{probing, settling};
+use super::{probing, refused_write, settling};
 use crate::{BulkRead, Entry, Key, Record, RecordStore, StoreError, Version};
 
 /// S3's size limit for a single PUT.
@@ -17,8 +17,7 @@ const MAX_BODY_SIZE: u64 = 5 * 1024 * 1024 * 1024;
 /// Records in a bucket, one object each. Clones are the same store.
 ///
 /// A version is the object's `ETag`, which S3 compares in `If-Match`. It is treated as an opaque
-/// token, because it is the body's MD5 only with S3 managed keys and not with a KMS key. Writes use
-/// the bucket's default encryption.
+/// token, because it is the body's MD5 only with S3 managed keys and not with a KMS key.
 ///
 /// A write is a single request that carries its condition. If it is refused or gets no response,
 /// the object is read back and compared with what was sent, so a retry never conflicts with its own
@@ -56,6 +55,16 @@ impl S3Store {
     pub fn connection(&self) -> &S3Connection {
         &self.objects.connection
     }
+
+    async fn write(
+        &self,
+        key: &Key,
+        body: &Bytes,
+        expected: &Version,
+    ) -> Result<Version, StoreError> {
+        probing::require_conditional_writes(&self.objects).await?;
+        settling::put(&self.objects, key, body, &Condition::from_version(expected)).await
+    }
 }
 
 #[async_trait]
@@ -74,8 +83,10 @@ impl RecordStore for S3Store {
         if size > MAX_BODY_SIZE {
             return Err(StoreError::TooLarge { key: key.clone(), size, limit: MAX_BODY_SIZE });
         }
-        probing::require_conditional_writes(&self.objects).await?;
-        settling::put(&self.objects, key, &body, &Condition::from_version(expected)).await
+        match self.write(key, &body, expected).await {
+            Ok(version) => Ok(version),
+            Err(error) => Err(refused_write::explain(self.connection(), key, error).await),
+        }
     }
 
     async fn put_if_absent(&self, key: &Key, body: Bytes) -> Result<Version, StoreError> {

@@ -63,7 +63,7 @@ pub struct FunctionEnvironment {
 impl FunctionEnvironment {
     /// The stores, the key and the policies that the deployment was created with.
     pub fn project(&self) -> Result<Project, FunctionEnvironmentError> {
-        self.working().project().map(Project::from)
+        self.working().project()?.try_into().map_err(FunctionEnvironmentError::Environment)
     }
 
     /// The states of runs.

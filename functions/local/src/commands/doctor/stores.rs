@@ -8,9 +8,11 @@ use crate::session::Session;
 use crate::survey::EstateSurvey;
 use crate::working_directory::STORE;
 use backends::stores::{StoreDirectories, Stores, StoresError};
-use project_settings::unnamed_estate;
+use backends::terraform::BackendSettings;
+use project_settings::{StoreTable, unnamed_estate};
 use records::contract::{self, Report};
 use records::{Opening, StoreError};
+use run_model::toml_text;
 
 const RUN: &str = "Run the command next to each estate's name.";
 
@@ -39,6 +41,16 @@ pub(super) async fn check_states(
         let dialect = target.project.language.dialect;
         let sources = target.sources.clone();
         let estate = &EstateSurvey::read_into(sources, &target.root, table, dialect);
+        let missing = missing_write_options(&target.project.store, &estate.backend);
+        if !missing.is_empty() {
+            let message = "The records of these estates are in the bucket of their states, but lack the encryption or the ACL that their backends set.";
+            let fix = "Give all readers of the records access to the key, if there is one. Then add the settings next to each estate's name to [store.s3] in plumb.toml.";
+            findings.add_estate(
+                name,
+                Area::Store.cause(Outcome::Warned, message, fix),
+                missing.join(", "),
+            );
+        }
         let project = (target.root.as_path(), &target.project);
         let backend_config = deployed.backend_config.clone();
         let pointer =
@@ -59,6 +71,26 @@ pub(super) async fn check_states(
         );
         findings.add_estate(name, Area::Store.cause(outcome, message, RUN), command);
     }
+}
+
+/// The lines that a store in a backend's bucket lacks to write as that backend does.
+fn missing_write_options(store: &StoreTable, backend: &BackendSettings) -> Vec<String> {
+    let StoreTable::S3(table) = store else { return Vec::new() };
+    if backend.string("bucket") != Some(&table.bucket) {
+        return Vec::new();
+    }
+    let mut missing = Vec::new();
+    for (name, value) in backend.write_option_entries() {
+        let is_set = match name {
+            "encrypt" => table.encrypt || table.kms_key_id.is_some(),
+            "kms_key_id" => table.kms_key_id.is_some(),
+            _ => table.acl.is_some(),
+        };
+        if !is_set {
+            missing.push(format!("{name} = {}", toml_text::value(&value)));
+        }
+    }
+    missing
 }
 
 /// Checks the store's settings. All estates of a deployment share it, so any estate name will do.

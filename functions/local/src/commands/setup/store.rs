@@ -22,17 +22,20 @@ impl Store {
     }
 
     /// The store for `plumb serve`. If all shared states are in one bucket, the records go there,
-    /// under a prefix that `repository` makes unique.
+    /// under a prefix that `repository` makes unique, and are encrypted as the states are.
     pub(super) fn for_server<'a>(
         backends: impl Iterator<Item = &'a BackendSettings>,
         repository: &str,
     ) -> Store {
-        let shared = backends.filter(|backend| backend.kind != BackendSettings::LOCAL);
-        let mut tables = shared.map(BackendSettings::store_table);
+        let shared: Vec<_> =
+            backends.filter(|backend| backend.kind != BackendSettings::LOCAL).collect();
+        let Some(write_options) = common_write_options(&shared) else { return Store::Undecided };
+        let mut tables = shared.iter().map(|backend| backend.store_table());
         match tables.next() {
             None => Store::Clone,
             Some(Some(mut table)) if tables.all(|other| other.as_ref() == Some(&table)) => {
                 table.insert(1, ("prefix", format!("{RECORDS_PREFIX}{repository}").into()));
+                table.extend(write_options);
                 Store::Bucket(table)
             }
             Some(_) => Store::Undecided,
@@ -60,4 +63,17 @@ impl Store {
         let text = "The records go to the bucket of the states. To use another, change [store.s3] in plumb.toml before you migrate.";
         matches!(self, Store::Bucket(_)).then(|| text.to_owned())
     }
+}
+
+/// Every setting for encryption and ACLs that one of the backends has. `None` if two disagree.
+fn common_write_options(backends: &[&BackendSettings]) -> Option<Vec<(&'static str, Json)>> {
+    let mut common: Vec<(&'static str, Json)> = Vec::new();
+    for (name, value) in backends.iter().flat_map(|backend| backend.write_option_entries()) {
+        match common.iter().find(|(known, _)| *known == name) {
+            None => common.push((name, value)),
+            Some((_, known)) if *known == value => {}
+            Some(_) => return None,
+        }
+    }
+    Some(common)
 }

@@ -94,9 +94,9 @@ impl From<StoreError> for CopyError {
 
 /// The contents of the target of a copy.
 enum Target {
-    /// Nothing but what `init`, `plan` and `workspace new` write. The copy replaces the header,
-    /// which has this version.
-    Empty(Version),
+    /// Nothing but what `init`, `plan` and `workspace new` write. The copy replaces this header,
+    /// which need not be stored yet.
+    Empty(Box<EstateHeader>),
     /// The estate that is being copied.
     Same(Box<EstateHeader>),
 }
@@ -305,7 +305,7 @@ impl Estate {
                 let is_of_init =
                     |key: &Key| init_keys.contains(key) || key.as_str().starts_with(&listed);
                 if entries.iter().all(|entry| is_of_init(&entry.key)) {
-                    Ok(Target::Empty(header.map_or_else(Version::absent, |header| header.version)))
+                    Ok(Target::Empty(header.unwrap_or_else(|| target.fresh_header()).into()))
                 } else {
                     Err(occupied())
                 }
@@ -326,12 +326,10 @@ impl Estate {
             Target::Same(header) if header.sealed == seal => Ok(Some(*header)),
             Target::Same(header) => {
                 self.remove_outdated(target, &header).await?;
-                let returning = EstateHeader { version: header.version, ..source.clone() };
-                Ok(Some(target.set_seal(returning, seal).await?))
+                Ok(Some(target.set_seal(source.replacing(&header), seal).await?))
             }
-            Target::Empty(version) => {
-                let fresh = EstateHeader { version, ..source.clone() };
-                Ok(Some(target.set_seal(fresh, seal).await?))
+            Target::Empty(header) => {
+                Ok(Some(target.set_seal(source.replacing(&header), seal).await?))
             }
         }
     }

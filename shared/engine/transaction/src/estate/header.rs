@@ -4,6 +4,7 @@ use engine_model::environment::identifiers::{PlanId, WriteId, hexadecimal};
 use engine_model::plan::dependents::SelfReferringModules;
 use engine_model::record_format::body::fields::{
     APPLIED_COMMITS, AppliedCommits, DURATIONS, OUTPUT_DEFINITIONS, RecordedDefinition,
+    WRITES_LIKE_STATE,
 };
 use engine_model::record_format::body::{EstateBody, FORMAT, Seal, UnknownFields, decode, encode};
 use engine_model::state::Lineage;
@@ -102,6 +103,13 @@ impl EstateHeader {
     ) {
         OUTPUT_DEFINITIONS
             .write(&mut self.unknown, (!definitions.is_empty()).then_some(definitions));
+    }
+
+    /// This header as the replacement of `present`, in another store. The facts about that store stay.
+    pub(super) fn replacing(&self, present: &EstateHeader) -> EstateHeader {
+        let mut header = EstateHeader { version: present.version.clone(), ..self.clone() };
+        WRITES_LIKE_STATE.copy(&present.unknown, &mut header.unknown);
+        header
     }
 
     fn from_body(body: EstateBody, version: Version) -> EstateHeader {
@@ -245,6 +253,7 @@ impl Estate {
         if let Some(owner) = &self.owner {
             owner.write_to(&mut unknown);
         }
+        WRITES_LIKE_STATE.write(&mut unknown, self.writes_like_state.then_some(&true));
         EstateHeader {
             lineage: Lineage(hexadecimal(&*self.random).into()),
             serial: 0,

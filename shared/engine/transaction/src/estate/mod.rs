@@ -152,6 +152,7 @@ pub struct Estate {
     pub(crate) name: EstateName,
     backend: Option<BackendLocation>,
     owner: Option<Arc<Owner>>,
+    writes_like_state: bool,
     on_damage: OnDamage,
     pub(crate) commit: Option<CommitSource>,
     pub(crate) renews_leases: bool,
@@ -184,6 +185,7 @@ impl Estate {
             name,
             backend: None,
             owner: None,
+            writes_like_state: false,
             on_damage: OnDamage::Fail,
             commit: None,
             renews_leases: false,
@@ -214,6 +216,12 @@ impl Estate {
     #[must_use]
     pub fn for_owner(self, owner: Owner) -> Estate {
         Estate { owner: Some(Arc::new(owner)), ..self }
+    }
+    /// Sets whether a new header records that the store uses the encryption of the state next to it.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn writing_like_state(self, writes_like_state: bool) -> Estate {
+        Estate { writes_like_state, ..self }
     }
     /// The estate with a way to name the commit in the history entries that it writes.
     #[must_use]

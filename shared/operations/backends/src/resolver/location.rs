@@ -10,7 +10,7 @@ use engine_model::state::backend_location::BackendLocation;
 use engine_transaction::estate::{Estate, Owner};
 use project_settings::paths::normalize;
 use project_settings::workspace::WorkspaceName;
-use project_settings::{Project, StoreTable, unnamed_estate};
+use project_settings::{BackendStoreTable, Project, StoreTable, unnamed_estate};
 use records::{Opening, StoreError};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -41,7 +41,7 @@ enum Store {
         backend: BackendSettings,
         workspace: WorkspaceName,
         url: String,
-        allow_insecure: Vec<String>,
+        table: BackendStoreTable,
     },
 }
 
@@ -91,14 +91,14 @@ impl Location {
     pub fn next_to_object(
         backend: &BackendSettings,
         workspace: &WorkspaceName,
-        allow_insecure: &[String],
+        table: &BackendStoreTable,
     ) -> Result<Option<Location>, OpenError> {
         let Some(objects) = StateObjects::of(backend) else { return Ok(None) };
         let store = Store::NextToObject {
             backend: backend.clone(),
             workspace: workspace.clone(),
             url: objects.url(workspace.as_str()) + NEXT_TO_STATE,
-            allow_insecure: allow_insecure.to_vec(),
+            table: table.clone(),
         };
         Ok(Some(Location::new(store, unnamed_estate()?)))
     }
@@ -201,9 +201,9 @@ impl Resolver {
                 Box::pin(Stores::open(&Project::default(), name, directories, opening, environment))
                     .await
             }
-            Store::NextToObject { backend, workspace, allow_insecure, .. } => {
+            Store::NextToObject { backend, workspace, table, .. } => {
                 let bucket = self.bucket(backend).await.map_err(OpenError::Bucket)?;
-                Stores::next_to_state(&bucket, workspace.as_str(), allow_insecure)
+                Stores::next_to_state(&bucket, workspace.as_str(), table)
             }
         };
         let Stores { records, artifacts, journals, contract } = match stores {
@@ -219,6 +219,7 @@ impl Resolver {
                 .map_err(StoresError::from)?;
         let estate = estate.with_artifacts(artifacts).with_journals(journals);
         let estate = estate.for_owner(location.owner.clone());
+        let estate = estate.writing_like_state(location.is_next_to_object());
         let estate = match &location.stands_for {
             Some(backend) => estate.for_backend(backend.clone()),
             None => estate,

@@ -51,7 +51,8 @@ impl Owners {
         }
         let workspace = WorkspaceName::new(wanted.workspace).ok();
         if let Some((resolver, workspace)) = bucket.zip(workspace)
-            && let Some(next) = Location::next_to_object(wanted.backend, &workspace, &[])?
+            && let Some(next) =
+                Location::next_to_object(wanted.backend, &workspace, &Default::default())?
         {
             match resolver.find(&next).await {
                 Ok(Some((estate, origin))) if origin.has_history => return Ok(Some(estate)),

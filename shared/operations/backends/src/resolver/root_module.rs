@@ -122,10 +122,10 @@ impl RootModule {
     pub fn next_to_state(&self) -> Result<Option<Location>, OpenError> {
         let is_local = self.backend.kind == BackendSettings::LOCAL;
         let path = if is_local { self.backend.string("path") } else { None };
-        let waived = &self.project.backend_store.allow_insecure;
+        let table = &self.project.backend_store;
         let location = match path {
             Some(path) => Some(Location::next_to_file(self.next_to_file(path), &self.workspace)?),
-            None => Location::next_to_object(&self.backend, &self.workspace, waived)?,
+            None => Location::next_to_object(&self.backend, &self.workspace, table)?,
         };
         location.map(|location| Ok(location.owned_by(self.owner()?))).transpose()
     }
@@ -143,8 +143,8 @@ impl RootModule {
         let mut backend = configured.unwrap_or_else(|| BackendSettings::empty("s3"));
         backend.set("bucket", bucket);
         backend.set("key", key);
-        let waived = &self.project.backend_store.allow_insecure;
-        Location::next_to_object(&backend, &WorkspaceName::default(), waived)
+        let table = &self.project.backend_store;
+        Location::next_to_object(&backend, &WorkspaceName::default(), table)
     }
 
     /// The store next to a local state file. If that is inside Terragrunt's cache, the store goes

@@ -1,18 +1,21 @@
 //! Opens the stores that `plumb.toml` configures.
 
 mod eks;
+mod like_state;
 mod whole_store;
 
 pub use crate::directories::estates_in;
 pub(crate) use whole_store::{WholeStore, name_of_folder};
 
 use crate::StoreEnvironment;
-use crate::terraform::S3Backend;
+use crate::terraform::{NEXT_TO_STATE, S3Backend};
 use engine_model::record_format::key::{EstateKeys, EstateName};
 use engine_transaction::estate::Journals;
 use futures::future::BoxFuture;
+use like_state::{LikeState, LikeStateContract};
 use project_settings::{
-    ArtifactsTable, DirectoryTable, KubernetesTable, Project, S3Table, StoreTable,
+    ArtifactsTable, BackendStoreTable, DirectoryTable, KubernetesTable, Project, S3Table,
+    StoreTable, unnamed_estate,
 };
 use providers::https::Proxies;
 use records::contract::{self, Access, Contracts, Report, StoreContract, WaiverError, Waivers};
@@ -22,7 +25,9 @@ use records::kubernetes::{
     UnknownManagedCluster,
 };
 use records::s3::contract::{BucketContract, Prefixes};
-use records::s3::{S3Artifacts, S3Connection, S3Settings, S3Store};
+use records::s3::{
+    Encryption, ObjectKind, S3Artifacts, S3Connection, S3Settings, S3Store, WriteOptions,
+};
 use records::{ArtifactStore, Key, Opening, RecordStore, StoreError};
 use std::path::Path;
 use std::sync::Arc;
@@ -115,13 +120,29 @@ impl Stores {
     pub fn next_to_state(
         backend: &S3Backend,
         workspace: &str,
-        allow_insecure: &[String],
+        table: &BackendStoreTable,
     ) -> Result<Stores, StoresError> {
         let records = backend.store_part(workspace, RECORDS)?;
         let artifacts = backend.store_part(workspace, ARTIFACTS)?;
-        let prefixes = Prefixes::new([&records.settings().prefix], [&artifacts.settings().prefix]);
-        let contract = BucketContract::new(records.clone(), prefixes);
-        let waivers = Waivers::parse(allow_insecure, &contract.settings())?;
+        let estate = unnamed_estate().map_err(|error| StoreError::Unsuitable {
+            location: records.location(),
+            problem: error.to_string(),
+        })?;
+        let options = Arc::new(LikeState::new(
+            backend.write_options().clone(),
+            S3Store::new(records.clone())?,
+            EstateKeys::new("", &estate)?.estate()?,
+            table.encrypt_like_state,
+        ));
+        // Each state and workspace has prefixes of its own, so lifecycle rules select by tag.
+        let records = records.with_write_options(options.clone()).tagging_as(ObjectKind::Record);
+        let artifacts =
+            artifacts.with_write_options(options.clone()).tagging_as(ObjectKind::Artifact);
+        let prefixes = Prefixes::new([&records.settings().prefix], [&artifacts.settings().prefix])
+            .in_family(format!("*{NEXT_TO_STATE}/{RECORDS}/"));
+        let contract =
+            LikeStateContract { bucket: BucketContract::new(records.clone(), prefixes), options };
+        let waivers = Waivers::parse(&table.allow_insecure, &contract.settings())?;
         Ok(Stores {
             records: Arc::new(S3Store::new(records)?),
             artifacts: Arc::new(S3Artifacts::new(artifacts)?),
@@ -230,7 +251,17 @@ pub async fn connect(
         parallelism: table.parallelism,
         ..S3Settings::new(&*table.bucket)
     };
-    S3Connection::new(settings, &sdk)
+    Ok(S3Connection::new(settings, &sdk)?.with_write_options(Arc::new(write_options(table))))
+}
+
+/// The encryption and the ACL that a table requests.
+fn write_options(table: &S3Table) -> WriteOptions {
+    let encryption = match &table.kms_key_id {
+        Some(key) => Encryption::Kms(key.clone()),
+        None if table.encrypt => Encryption::S3Managed,
+        None => Encryption::BucketDefault,
+    };
+    WriteOptions { encryption, acl: table.acl.clone() }
 }
 
 /// The key prefix of one part of the store, such as its records.

@@ -5,32 +5,9 @@ use serde_json::{Value, json};
 use super::Prefixes;
 use crate::contract::{Finding, Remedy, Setting};
 use crate::s3::commands::{Commands, quote};
-
-/// A bucket's policy. Only its structure is inspected; its effect on particular identities is not
-/// evaluated.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct BucketPolicy {
-    document: Value,
-}
+use crate::s3::policy::{BucketPolicy, list, names, resources_cover};
 
 impl BucketPolicy {
-    /// No policy.
-    #[must_use]
-    pub fn none() -> Self {
-        Self::default()
-    }
-
-    /// Parses a policy document. Returns `None` if the text is not a JSON object.
-    #[must_use]
-    pub fn parse(text: &str) -> Option<Self> {
-        let document: Value = serde_json::from_str(text).ok()?;
-        document.is_object().then_some(Self { document })
-    }
-
-    fn statements(&self) -> &[Value] {
-        list(&self.document["Statement"])
-    }
-
     /// Whether it denies all principals any request without TLS, on the bucket and its objects.
     fn refuses_plain_http(&self, commands: &Commands, prefixes: &Prefixes) -> bool {
         let arn = commands.bucket_arn();
@@ -94,8 +71,11 @@ impl BucketPolicy {
         if !prefixes.artifacts_among_records()
             && !self.refuses_unconditional_writes(commands, prefixes)
         {
-            let resources: Vec<String> =
-                prefixes.records().iter().map(|prefix| format!("{arn}/{prefix}*")).collect();
+            let resources: Vec<String> = prefixes
+                .record_patterns()
+                .iter()
+                .map(|prefix| format!("{arn}/{prefix}*"))
+                .collect();
             missing.push(json!({
                 "Sid": "PlumbConditionalWrites",
                 "Effect": "Deny",
@@ -193,46 +173,10 @@ pub fn judge_conditional_writes(
     )
 }
 
-/// Reads a value as a list. Policies may write a single item without brackets.
-fn list(value: &Value) -> &[Value] {
-    match value {
-        Value::Array(several) => several,
-        Value::Null => &[],
-        single => std::slice::from_ref(single),
-    }
-}
-
 fn denies_everybody(statement: &Value) -> bool {
     let everybody = |principal: &Value| list(principal).iter().any(|principal| principal == "*");
     let principal = &statement["Principal"];
     statement["Effect"] == "Deny" && (everybody(principal) || everybody(&principal["AWS"]))
-}
-
-/// Whether the action patterns cover `action`, which may itself end in a wildcard.
-fn names(actions: &Value, action: &str) -> bool {
-    let action = action.to_ascii_lowercase();
-    list(actions)
-        .iter()
-        .filter_map(Value::as_str)
-        .any(|pattern| covers(&pattern.to_ascii_lowercase(), &action))
-}
-
-fn resources_cover(statement: &Value, resource: &str) -> bool {
-    list(&statement["Resource"])
-        .iter()
-        .filter_map(Value::as_str)
-        .any(|pattern| covers(&any_partition(pattern), &any_partition(resource)))
-}
-
-/// Normalizes an ARN's partition to `aws`, so that ARNs can be compared by bucket name.
-fn any_partition(arn: &str) -> String {
-    let mut parts: Vec<&str> = arn.splitn(3, ':').collect();
-    if let [first, partition, _] = parts.as_mut_slice()
-        && *first == "arn"
-    {
-        *partition = "aws";
-    }
-    parts.join(":")
 }
 
 /// Lists a statement's conditions as (operator, key, value), sorted and in lower case, because
@@ -261,36 +205,4 @@ fn conditions(statement: &Value) -> Vec<(&'static str, &'static str, String)> {
     }
     conditions.sort_unstable();
     conditions
-}
-
-/// Whether `pattern` matches everything that `covered` matches. In `pattern`, `*` matches any text
-/// and `?` one character. In `covered`, only a trailing `*` is a wildcard.
-fn covers(pattern: &str, covered: &str) -> bool {
-    let pattern: Vec<char> = pattern.chars().collect();
-    let covered: Vec<char> = covered.chars().collect();
-    // The usual greedy wildcard match, which only needs to backtrack to the last `*`.
-    let mut p = 0;
-    let mut c = 0;
-    let mut back: Option<(usize, usize)> = None;
-    while c < covered.len() {
-        let ends_open = c + 1 == covered.len() && covered[c] == '*';
-        match pattern.get(p) {
-            Some('*') => {
-                back = Some((p, c));
-                p += 1;
-            }
-            // `?` matches one character, so it cannot cover a trailing `*`.
-            Some('?') if !ends_open => (p, c) = (p + 1, c + 1),
-            Some(letter) if *letter == covered[c] && !ends_open => (p, c) = (p + 1, c + 1),
-            _ => match back {
-                Some((star, at)) => {
-                    back = Some((star, at + 1));
-                    p = star + 1;
-                    c = at + 1;
-                }
-                None => return false,
-            },
-        }
-    }
-    pattern[p..].iter().all(|letter| *letter == '*')
 }

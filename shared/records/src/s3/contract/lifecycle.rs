@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 use super::Prefixes;
 use crate::contract::{Finding, Remedy, Setting};
 use crate::s3::commands::{Commands, quote};
+use crate::s3::object_kind::ObjectKind;
 
 /// The retention periods that remedies suggest for old versions and for artifacts.
 const DAYS_OF_OLD_VERSIONS: u32 = 30;
@@ -65,14 +66,6 @@ impl Rule {
         }
     }
 
-    /// Whether it removes old versions of everything under the prefix.
-    fn removes_old_versions_under(&self, prefix: &str) -> bool {
-        self.enabled
-            && !self.narrowed
-            && self.noncurrent_days.is_some_and(|days| days > 0)
-            && prefix.starts_with(&self.prefix)
-    }
-
     /// Whether it may remove a current object under the prefix. Tag and size filters are ignored,
     /// because a record's tags or size could change to match them.
     fn may_expire_under(&self, prefix: &str) -> bool {
@@ -80,14 +73,53 @@ impl Rule {
             && self.expires.is_some()
             && (prefix.starts_with(&self.prefix) || self.prefix.starts_with(prefix))
     }
+}
+
+/// A rule with the tag that it selects, for which the released [`Rule`] has no field.
+#[derive(Clone, PartialEq)]
+pub(super) struct TaggedRule {
+    rule: Rule,
+    /// Set if the rule's only filter, apart from a prefix, is the tag of this kind.
+    pub(super) kind: Option<ObjectKind>,
+}
+
+impl TaggedRule {
+    pub(super) fn read(rule: &LifecycleRule) -> Self {
+        Self { rule: Rule::read(rule), kind: rule.filter.as_ref().and_then(selected_kind) }
+    }
+
+    /// Whether it applies to every object of this kind under one of a store's prefixes.
+    fn selects_all(&self, kind: ObjectKind, prefix: &str, prefixes: &Prefixes) -> bool {
+        let has_tag = prefixes.are_tagged() && self.kind == Some(kind);
+        self.rule.enabled
+            && (!self.rule.narrowed || has_tag)
+            && prefix.starts_with(&self.rule.prefix)
+    }
+
+    fn removes_old_records_under(&self, prefix: &str, prefixes: &Prefixes) -> bool {
+        self.selects_all(ObjectKind::Record, prefix, prefixes)
+            && self.rule.noncurrent_days.is_some_and(|days| days > 0)
+    }
 
     /// Whether it removes every artifact under the prefix some days after it was written. Expiry by
     /// date does not count: after that date, a plan would be removed on the day it is made.
-    fn expires_artifacts_under(&self, prefix: &str) -> bool {
-        self.enabled
-            && !self.narrowed
-            && matches!(self.expires, Some(Expiry::Days(days)) if days > 0)
-            && prefix.starts_with(&self.prefix)
+    fn expires_artifacts_under(&self, prefix: &str, prefixes: &Prefixes) -> bool {
+        self.selects_all(ObjectKind::Artifact, prefix, prefixes)
+            && matches!(self.rule.expires, Some(Expiry::Days(days)) if days > 0)
+    }
+}
+
+fn selected_kind(filter: &LifecycleRuleFilter) -> Option<ObjectKind> {
+    let (tags, sizes) = match &filter.and {
+        Some(and) => (and.tags(), [and.object_size_greater_than, and.object_size_less_than]),
+        None => {
+            (filter.tag.as_slice(), [filter.object_size_greater_than, filter.object_size_less_than])
+        }
+    };
+    match (tags, sizes) {
+        // Terraform's provider writes a minimum size of 0 if none is configured.
+        ([tag], [None | Some(0), None]) => ObjectKind::from_tag(&tag.key, &tag.value),
+        _ => None,
     }
 }
 
@@ -116,8 +148,28 @@ fn expiry(expiration: &LifecycleExpiration) -> Option<Expiry> {
 /// The finding for the rules of a bucket.
 #[must_use]
 pub fn judge(rules: &[Rule], prefixes: &Prefixes, commands: &Commands) -> Finding {
+    let rules: Vec<_> =
+        rules.iter().map(|rule| TaggedRule { rule: rule.clone(), kind: None }).collect();
+    judge_tagged(&rules, prefixes, commands)
+}
+
+/// The finding if only rules with tags cover a store, and its objects cannot be tagged.
+pub(super) fn untagged_warning(commands: &Commands) -> Finding {
+    let message = format!(
+        "The lifecycle rules of bucket {} select objects by tag, but this identity cannot tag them, so the artifacts and old versions that it writes never expire.",
+        commands.bucket
+    );
+    let remedy = Remedy::advice("Grant it s3:PutObjectTagging wherever it has s3:PutObject.");
+    Finding::warned(Setting::Lifecycle, message, remedy)
+}
+
+pub(super) fn judge_tagged(
+    rules: &[TaggedRule],
+    prefixes: &Prefixes,
+    commands: &Commands,
+) -> Finding {
     let bucket = &commands.bucket;
-    let expiring: Vec<&Rule> =
+    let expiring: Vec<&TaggedRule> =
         rules.iter().filter(|rule| expires_records(rule, prefixes)).collect();
     let uncovered = uncovered_prefixes(prefixes, rules.iter());
     // A rule that also expires records does not count, because it must be removed.
@@ -126,14 +178,14 @@ pub fn judge(rules: &[Rule], prefixes: &Prefixes, commands: &Commands) -> Findin
         .iter()
         .filter(|prefix| {
             !rules.iter().any(|rule| {
-                rule.expires_artifacts_under(prefix) && !expires_records(rule, prefixes)
+                rule.expires_artifacts_under(prefix, prefixes) && !expires_records(rule, prefixes)
             })
         })
         .map(String::as_str)
         .collect();
 
     let mut problems = Vec::new();
-    for rule in &expiring {
+    for TaggedRule { rule, .. } in &expiring {
         problems.push(format!(
             "The lifecycle rule {:?} of the bucket {bucket} {}, and may match records{}.",
             rule.id,
@@ -159,13 +211,15 @@ pub fn judge(rules: &[Rule], prefixes: &Prefixes, commands: &Commands) -> Findin
         ));
     }
 
-    let cleans = rules.iter().any(|rule| rule.enabled && rule.cleans_delete_markers);
+    let cleans =
+        rules.iter().any(|tagged| tagged.rule.enabled && tagged.rule.cleans_delete_markers);
     if problems.is_empty() {
         let passed = Finding::passed(
             Setting::Lifecycle,
             format!("The lifecycle rules of bucket {bucket} remove {}.", removed(prefixes)),
         );
-        return if cleans || prefixes.records().is_empty() {
+        // Delete markers have no tags, so each store of a family would need a rule of its own.
+        return if cleans || prefixes.records().is_empty() || prefixes.are_tagged() {
             passed
         } else {
             passed.with_remedy(Remedy::command(
@@ -181,15 +235,26 @@ pub fn judge(rules: &[Rule], prefixes: &Prefixes, commands: &Commands) -> Findin
         );
     }
     if !uncovered.is_empty() {
-        advice.push("Add a rule that removes old versions, filtered only by prefix.");
+        advice.push(if prefixes.are_tagged() {
+            "Add a rule that removes old versions of records."
+        } else {
+            "Add a rule that removes old versions, filtered only by prefix."
+        });
     }
     if !kept.is_empty() {
         advice.push("Add a rule that expires artifacts after a number of days.");
     }
+    if prefixes.are_tagged() {
+        advice.push("This command's rules select Plumbline's objects by their tag, so they also serve the bucket's other states and workspaces.");
+    }
     // A rule that the remedy removes may also have been the one that expired old versions.
     let uncovered_after_fix =
         uncovered_prefixes(prefixes, rules.iter().filter(|rule| !expiring.contains(rule)));
-    let additions = additions(&uncovered_after_fix, &kept);
+    let additions = if prefixes.are_tagged() {
+        rules_by_tag()
+    } else {
+        rules_by_prefix(&uncovered_after_fix, &kept)
+    };
     let finding = Finding::failed(
         Setting::Lifecycle,
         problems.join(" "),
@@ -201,19 +266,25 @@ pub fn judge(rules: &[Rule], prefixes: &Prefixes, commands: &Commands) -> Findin
 /// The prefixes of records that no rule removes old versions of.
 fn uncovered_prefixes<'a, 'r>(
     prefixes: &'a Prefixes,
-    rules: impl Iterator<Item = &'r Rule> + Clone,
+    rules: impl Iterator<Item = &'r TaggedRule> + Clone,
 ) -> Vec<&'a str> {
     prefixes
         .records()
         .iter()
         .map(String::as_str)
-        .filter(|prefix| !rules.clone().any(|rule| rule.removes_old_versions_under(prefix)))
+        .filter(|prefix| {
+            !rules.clone().any(|rule| rule.removes_old_records_under(prefix, prefixes))
+        })
         .collect()
 }
 
 /// Whether a rule may remove a current record. A rule that is confined to an artifact prefix
-/// cannot, even if that prefix lies inside a prefix of records.
-fn expires_records(rule: &Rule, prefixes: &Prefixes) -> bool {
+/// cannot, even if that prefix lies inside a prefix of records. Neither can one that selects the
+/// tag of artifacts.
+fn expires_records(TaggedRule { rule, kind }: &TaggedRule, prefixes: &Prefixes) -> bool {
+    if *kind == Some(ObjectKind::Artifact) {
+        return false;
+    }
     let confined = prefixes.artifacts().iter().any(|artifacts| {
         !artifacts.is_empty()
             && rule.prefix.starts_with(artifacts.as_str())
@@ -237,7 +308,25 @@ fn removed(prefixes: &Prefixes) -> &'static str {
     }
 }
 
-fn additions(uncovered: &[&str], kept: &[&str]) -> Vec<Value> {
+fn rules_by_tag() -> Vec<Value> {
+    let filter = |kind: ObjectKind| json!({ "Tag": { "Key": ObjectKind::TAG_KEY, "Value": kind.tag_value() } });
+    let records = json!({
+        "ID": "plumb-tagged-records",
+        "Status": "Enabled",
+        "Filter": filter(ObjectKind::Record),
+        "NoncurrentVersionExpiration": { "NoncurrentDays": DAYS_OF_OLD_VERSIONS },
+    });
+    let artifacts = json!({
+        "ID": "plumb-tagged-artifacts",
+        "Status": "Enabled",
+        "Filter": filter(ObjectKind::Artifact),
+        "Expiration": { "Days": DAYS_OF_ARTIFACTS },
+        "NoncurrentVersionExpiration": { "NoncurrentDays": 1 },
+    });
+    vec![records, artifacts]
+}
+
+fn rules_by_prefix(uncovered: &[&str], kept: &[&str]) -> Vec<Value> {
     let records = uncovered.iter().map(|prefix| {
         json!({
             "ID": rule_id("plumb-records", prefix),
@@ -283,10 +372,17 @@ fn rule_id(purpose: &str, prefix: &str) -> String {
 
 /// Builds one command that removes some rules and adds others. S3 can only replace the whole
 /// configuration, so the command reads the rules when it runs and keeps the rest.
-fn change(rules: &[Rule], remove: &[&Rule], add: &[Value], commands: &Commands) -> String {
+fn change(
+    rules: &[TaggedRule],
+    remove: &[&TaggedRule],
+    add: &[Value],
+    commands: &Commands,
+) -> String {
     let added_ids: Vec<&str> = add.iter().filter_map(|rule| rule["ID"].as_str()).collect();
-    let stays = |rule: &&Rule| !remove.contains(rule) && !added_ids.contains(&rule.id.as_str());
-    if !rules.iter().any(|rule| stays(&rule)) {
+    let stays = |tagged: &TaggedRule| {
+        !remove.contains(&tagged) && !added_ids.contains(&tagged.rule.id.as_str())
+    };
+    if !rules.iter().any(stays) {
         return if add.is_empty() {
             commands.s3api("delete-bucket-lifecycle", "")
         } else {
@@ -296,7 +392,7 @@ fn change(rules: &[Rule], remove: &[&Rule], add: &[Value], commands: &Commands) 
     // JMESPath: raw strings in single quotes, JSON in backticks.
     let kept: Vec<String> = remove
         .iter()
-        .map(|rule| rule.id.as_str())
+        .map(|tagged| tagged.rule.id.as_str())
         .chain(added_ids.iter().copied())
         .map(|id| format!("ID!='{}'", raw_string(id)))
         .collect();

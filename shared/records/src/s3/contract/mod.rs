@@ -14,15 +14,18 @@ mod reading;
 use async_trait::async_trait;
 use aws_sdk_s3::types::{BucketVersioningStatus, PublicAccessBlockConfiguration};
 
-pub use bucket_policy::{BucketPolicy, judge_conditional_writes, judge_tls_only};
+pub use super::policy::BucketPolicy;
+pub use bucket_policy::{judge_conditional_writes, judge_tls_only};
 pub use encryption_key::{Rotation, judge as judge_key};
 pub use lifecycle::{Expiry, Rule, judge as judge_lifecycle};
 pub use prefixes::Prefixes;
 
+use self::lifecycle::TaggedRule;
 use self::reading::{KeyReading, Reader, Unread};
 use super::commands::Commands;
 use super::connection::S3Connection;
-use crate::contract::{Access, Finding, Remedy, Setting, StoreContract, StoreKind};
+use super::object_kind::ObjectKind;
+use crate::contract::{Access, Finding, Outcome, Remedy, Setting, StoreContract, StoreKind};
 
 /// Checks one bucket for what it holds: records, artifacts or both.
 #[derive(Clone, Debug)]
@@ -74,11 +77,25 @@ impl BucketContract {
         )
     }
 
-    fn lifecycle(&self, read: Result<Vec<Rule>, Unread>) -> Finding {
-        match read {
-            Ok(rules) => judge_lifecycle(&rules, &self.prefixes, &self.commands),
-            Err(unread) => unread.finding(Setting::Lifecycle),
+    fn lifecycle(&self, read: Result<Vec<TaggedRule>, Unread>) -> Finding {
+        let mut rules = match read {
+            Ok(rules) => rules,
+            Err(unread) => return unread.finding(Setting::Lifecycle),
+        };
+        // If the user sets this tag, it no longer tells records from artifacts.
+        if self.connection.settings().tags.contains_key(ObjectKind::TAG_KEY) {
+            rules.iter_mut().for_each(|rule| rule.kind = None);
         }
+        let finding = lifecycle::judge_tagged(&rules, &self.prefixes, &self.commands);
+        let cannot_tag = self.prefixes.are_tagged() && self.connection.kind_to_tag().is_none();
+        if cannot_tag && finding.outcome == Outcome::Passed {
+            let untagged =
+                lifecycle::judge_tagged(&rules, &self.prefixes.untagged(), &self.commands);
+            if untagged.outcome != Outcome::Passed {
+                return lifecycle::untagged_warning(&self.commands);
+            }
+        }
+        finding
     }
 
     fn public_access_block(
@@ -141,6 +158,11 @@ impl BucketContract {
             }
             Ok(KeyReading::Unusable { key, problem }) => {
                 encryption_key::unusable(&key, &problem, &self.commands)
+            }
+            Ok(KeyReading::Misnamed { key, remedy }) => {
+                let message =
+                    format!("The store's settings name the KMS key {key}, which does not exist.");
+                Finding::failed(Setting::EncryptionKey, message, remedy).never_waived()
             }
             Ok(KeyReading::Elsewhere { key }) => Finding::not_checked(
                 Setting::EncryptionKey,

@@ -5,6 +5,8 @@
 pub struct Prefixes {
     records: Vec<String>,
     artifacts: Vec<String>,
+    /// Set if the store is one of many whose objects are tagged: the pattern of their records' prefixes.
+    family: Option<String>,
 }
 
 impl Prefixes {
@@ -16,7 +18,29 @@ impl Prefixes {
         records: impl IntoIterator<Item = impl Into<String>>,
         artifacts: impl IntoIterator<Item = impl Into<String>>,
     ) -> Self {
-        Self { records: outermost(records), artifacts: outermost(artifacts) }
+        Self { records: outermost(records), artifacts: outermost(artifacts), family: None }
+    }
+
+    /// Marks the store as one of many in the bucket, which tag their objects and whose records'
+    /// prefixes match `pattern`. A remedy then prepares the bucket for all of them.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn in_family(self, pattern: String) -> Self {
+        Self { family: Some(pattern), ..self }
+    }
+
+    /// The same prefixes for a store that does not tag its objects.
+    pub(super) fn untagged(&self) -> Self {
+        Self { family: None, ..self.clone() }
+    }
+
+    pub(super) fn are_tagged(&self) -> bool {
+        self.family.is_some()
+    }
+
+    /// The prefixes of records for a policy statement, which may have wildcards.
+    pub(super) fn record_patterns(&self) -> &[String] {
+        if self.are_tagged() { self.family.as_slice() } else { &self.records }
     }
 
     /// The prefixes of records, sorted.

@@ -6,15 +6,16 @@ use aws_sdk_s3::config::http::HttpResponse;
 use aws_sdk_s3::config::retry::RetryConfig;
 use aws_sdk_s3::types::{BucketVersioningStatus, PublicAccessBlockConfiguration};
 
-use super::bucket_policy::BucketPolicy;
 use super::encryption_key::{Rotation, is_rotated_by_kms};
-use super::lifecycle::Rule;
+use super::lifecycle::TaggedRule;
 use crate::StoreError;
 use crate::contract::{Finding, Remedy, Setting};
 use crate::s3::answer::Failure;
 use crate::s3::commands::{self, Commands};
 use crate::s3::connection::S3Connection;
 use crate::s3::failure::{self, Request};
+use crate::s3::policy::BucketPolicy;
+use crate::s3::refused_write::missing_key_remedy;
 use crate::service_refusal::{KeyProblem, RefusalCause, ServiceRefusal};
 
 /// Attempts at a read before it counts as unreadable.
@@ -35,6 +36,8 @@ pub(super) enum KeyReading {
     Elsewhere { key: String },
     /// The key does not exist in KMS.
     Unusable { key: String, problem: KeyProblem },
+    /// The key that the store's own settings name does not exist.
+    Misnamed { key: String, remedy: Remedy },
     /// The key exists in KMS.
     Read { key: String, metadata: Box<KeyMetadata>, rotation: Rotation },
 }
@@ -117,7 +120,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    pub(super) async fn lifecycle(&self) -> Result<Vec<Rule>, Unread> {
+    pub(super) async fn lifecycle(&self) -> Result<Vec<TaggedRule>, Unread> {
         let answer = self
             .s3
             .get_bucket_lifecycle_configuration()
@@ -126,7 +129,7 @@ impl<'a> Reader<'a> {
             .send()
             .await;
         match answer {
-            Ok(answer) => Ok(answer.rules().iter().map(Rule::read).collect()),
+            Ok(answer) => Ok(answer.rules().iter().map(TaggedRule::read).collect()),
             Err(error) => {
                 let operation = ("GetBucketLifecycleConfiguration", "s3:GetLifecycleConfiguration");
                 self.not_set("NoSuchLifecycleConfiguration", operation, error.into())?;
@@ -185,7 +188,25 @@ impl<'a> Reader<'a> {
         }
     }
 
+    /// Reads the key that new objects are encrypted with.
     pub(super) async fn encryption_key(&self) -> Result<KeyReading, Unread> {
+        let options = match self.connection.write_options().options().await {
+            Ok(options) => options,
+            Err(error) => {
+                let remedy = Remedy::advice("Correct that, then try again.");
+                return Err(Unread::Failed { problem: error.to_string(), remedy });
+            }
+        };
+        let Some(key) = options.kms_key() else { return self.default_key().await };
+        Ok(match self.key(key.to_owned()).await? {
+            KeyReading::Unusable { key, .. } => {
+                KeyReading::Misnamed { key, remedy: missing_key_remedy(self.connection).await }
+            }
+            reading => reading,
+        })
+    }
+
+    async fn default_key(&self) -> Result<KeyReading, Unread> {
         let answer = self
             .s3
             .get_bucket_encryption()

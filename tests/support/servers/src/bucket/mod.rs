@@ -119,6 +119,11 @@ impl BucketServer {
         self.state().objects.keys().cloned().collect()
     }
 
+    /// Replaces the document of a bucket setting, which is named as in [`BucketServer::unset`].
+    pub fn set(&self, part: &'static str, document: &str) {
+        self.state().settings.insert(part, document.to_owned());
+    }
+
     /// Removes a bucket setting: `versioning`, `lifecycle`, `publicAccessBlock`, `encryption` or
     /// `policy`.
     pub fn unset(&self, part: &str) {

@@ -20,13 +20,16 @@ use crate::terraform::{Held, NEXT_TO_STATE};
 use async_trait::async_trait;
 use aws_config::SdkConfig;
 use engine_model::state::existing_state::DEFAULT_WORKSPACE;
-use records::s3::{S3Connection, S3Settings, S3Store};
+use records::s3::{S3Connection, S3Settings, S3Store, WriteOptions};
 use records::{RecordStore, StoreError};
 use retries::Retries;
 use std::collections::BTreeSet;
 use std::path::Path;
 
-const USED: [&str; 10] = [
+const USED: [&str; 13] = [
+    "acl",
+    "encrypt",
+    "kms_key_id",
     "bucket",
     "key",
     "region",
@@ -38,11 +41,8 @@ const USED: [&str; 10] = [
     "allowed_account_ids",
     "forbidden_account_ids",
 ];
-/// Settings that only writing and locking use, and checks that are not made here.
-const IGNORED: [&str; 14] = [
-    "acl",
-    "encrypt",
-    "kms_key_id",
+/// Settings that only locking uses, and checks that are not made here.
+const IGNORED: [&str; 11] = [
     "dynamodb_table",
     "dynamodb_endpoint",
     "use_lockfile",
@@ -182,6 +182,7 @@ pub struct S3Backend {
     connection: S3Connection,
     objects: StateObjects,
     sdk: SdkConfig,
+    write_options: WriteOptions,
 }
 
 impl S3Backend {
@@ -226,7 +227,13 @@ impl S3Backend {
             Some(_) => sdk.to_builder().use_fips(false).use_dual_stack(false).build(),
             None => sdk.clone(),
         };
-        Ok(S3Backend { connection: S3Connection::new(s3, &bucket_sdk)?, objects, sdk })
+        let connection = S3Connection::new(s3, &bucket_sdk)?;
+        Ok(S3Backend { connection, objects, sdk, write_options: settings.write_options()? })
+    }
+
+    /// The encryption and the ACL of the backend's states.
+    pub(crate) fn write_options(&self) -> &WriteOptions {
+        &self.write_options
     }
 
     pub(crate) async fn read(&self, workspace: &str) -> Result<BackendState, BackendError> {

@@ -1,7 +1,8 @@
 //! Turns the settings of an `s3` backend into those of a store in the same bucket.
 
 use super::credentials;
-use crate::terraform::BackendSettings;
+use crate::terraform::{BackendError, BackendSettings};
+use records::s3::{Encryption, WriteOptions};
 
 impl BackendSettings {
     /// The entries of a `[store.s3]` table that reach this backend's bucket, as names and
@@ -24,5 +25,31 @@ impl BackendSettings {
         let path_style =
             self.switch("use_path_style").ok()? || self.switch("force_path_style").ok()?;
         Some(texts.chain(path_style.then(|| ("path_style", true.into()))).collect())
+    }
+
+    /// The entries of a `[store.s3]` table that give records the encryption and the ACL of this
+    /// backend's state. Empty if the backend is not `s3`, or those settings are invalid.
+    #[doc(hidden)]
+    pub fn write_option_entries(&self) -> Vec<(&'static str, serde_json::Value)> {
+        let mut entries = Vec::new();
+        let ("s3", Ok(options)) = (self.kind.as_str(), self.write_options()) else {
+            return entries;
+        };
+        if options.encryption != Encryption::BucketDefault {
+            entries.push(("encrypt", true.into()));
+        }
+        entries.extend(options.kms_key().map(|key| ("kms_key_id", key.into())));
+        entries.extend(options.acl.map(|acl| ("acl", acl.into())));
+        entries
+    }
+
+    /// As in Terraform, `kms_key_id` has no effect without `encrypt`.
+    pub(super) fn write_options(&self) -> Result<WriteOptions, BackendError> {
+        let encryption = match self.text("kms_key_id")? {
+            _ if !self.switch("encrypt")? => Encryption::BucketDefault,
+            Some(key) => Encryption::Kms(key.to_owned()),
+            None => Encryption::S3Managed,
+        };
+        Ok(WriteOptions { encryption, acl: self.text("acl")?.map(str::to_owned) })
     }
 }

@@ -20,9 +20,6 @@ pub struct S3State {
     info: String,
     /// The info of a lock with this holder's id that was already in the table.
     found_info: OnceLock<String>,
-    encryption: Option<&'static str>,
-    kms_key: Option<String>,
-    acl: Option<String>,
 }
 
 impl S3State {
@@ -35,17 +32,11 @@ impl S3State {
     ) -> Result<S3State, BackendError> {
         let key = bucket.objects.key(workspace);
         let path = format!("{}/{key}", bucket.objects.bucket);
-        let encrypt = settings.switch("encrypt")?;
-        let kms_key_id = settings.text("kms_key_id")?;
-        let kms_key = if encrypt { kms_key_id.map(str::to_owned) } else { None };
         Ok(S3State {
             lock_file: settings.switch("use_lockfile")?.then(|| format!("{key}.tflock")),
             info: holder.to_json(&path),
             found_info: OnceLock::new(),
             table: LockTable::from_settings(settings, path, &bucket.sdk, reader)?,
-            encryption: encrypt.then_some(if kms_key.is_some() { "aws:kms" } else { "AES256" }),
-            acl: settings.text("acl")?.map(str::to_owned),
-            kms_key,
             holder,
             bucket,
             key,
@@ -75,7 +66,7 @@ impl S3State {
     /// false if that condition fails.
     async fn put(&self, key: &str, content: Bytes, over: Option<String>) -> Result<bool, String> {
         let written = retrying::send(Retries::for_write(), || async {
-            let request = self.bucket.connection.s3().put_object();
+            let request = self.bucket.write_options.apply(self.bucket.connection.s3().put_object());
             let request = match &over {
                 Some(tag) => request.if_match(tag),
                 None => request.if_none_match("*"),
@@ -83,10 +74,7 @@ impl S3State {
             let request = request
                 .bucket(&self.bucket.objects.bucket)
                 .key(key)
-                .content_type("application/json")
-                .set_server_side_encryption(self.encryption.map(Into::into))
-                .set_ssekms_key_id(self.kms_key.clone())
-                .set_acl(self.acl.as_deref().map(Into::into));
+                .content_type("application/json");
             request.body(content.clone().into()).send().await?;
             Ok(())
         });

@@ -66,6 +66,9 @@ fields! { unreadable_in_estate:
     /// `true` once that pointer is known to have reached Terraform's state.
     POINTER_WRITTEN: bool = "pointer_written", Essential,
         "a Terraform state that has lost its pointer may go unnoticed";
+    /// `true` if the store is next to a state in S3, and uses that backend's encryption and ACL.
+    WRITES_LIKE_STATE: bool = "writes_like_state", Essential,
+        "records get the bucket's default encryption, unless plumb.toml sets encrypt_like_state";
     /// The version of Terraform that wrote the migrated state.
     TERRAFORM_VERSION: String = "migrated_terraform_version", Optional,
         "Terraform before 1.6 may refuse a state that is written from these records";

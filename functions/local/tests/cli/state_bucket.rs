@@ -1,0 +1,246 @@
+//! Records in the bucket of Terraform's states: their encryption, ACL and lifecycle rules.
+
+use crate::handover::team::{NEXT_TO_STATE, Team, apply, output};
+use crate::scene::{Scene, flat};
+use crate::setup::{ada, as_ada, repository};
+use serde_json::{Value, json};
+use test_servers::{Answer, BucketServer, Received};
+
+const KEY: &str = "arn:aws:kms:us-east-1:111122223333:key/states";
+const ENCRYPTED: &str = "encrypt = true\nkms_key_id = \"arn:aws:kms:us-east-1:111122223333:key/states\"\nacl = \"bucket-owner-full-control\"";
+const KEY_HEADER: &str = "x-amz-server-side-encryption-aws-kms-key-id";
+const WAIVERS: &str =
+    "allow_insecure = [\"lifecycle\", \"conditional_writes\", \"encryption_key\"]\n";
+const HEADER_RECORD: &str = "net.plumb/records/default/estate";
+
+fn header<'a>(request: &'a Received, name: &str) -> Option<&'a str> {
+    request.headers.get(name).map(String::as_str)
+}
+
+/// The uploads since the last call, apart from those of Terraform's state.
+fn uploads(bucket: &BucketServer) -> Vec<Received> {
+    let mut received = bucket.take_received();
+    received.retain(|request| request.method == "PUT" && request.key.contains("/"));
+    assert!(!received.is_empty());
+    received
+}
+
+fn assert_encrypted(bucket: &BucketServer) {
+    for upload in uploads(bucket) {
+        assert_eq!(header(&upload, "x-amz-server-side-encryption"), Some("aws:kms"), "{upload:?}");
+        assert_eq!(header(&upload, KEY_HEADER), Some(KEY));
+        assert_eq!(header(&upload, "x-amz-acl"), Some("bucket-owner-full-control"));
+    }
+}
+
+fn explicit_deny() -> Answer {
+    let message = "User: arn:aws:iam::111122223333:user/ada is not authorized to perform: s3:PutObject on resource: \"arn:aws:s3:::records/x\" with an explicit deny in a resource-based policy";
+    Answer::s3_error(403, "AccessDenied", message)
+}
+
+fn require_key(bucket: &BucketServer) {
+    let policy = json!({ "Statement": [{
+        "Effect": "Deny", "Principal": "*", "Action": "s3:PutObject", "Resource": "arn:aws:s3:::records/*",
+        "Condition": { "StringNotEquals": { format!("s3:{KEY_HEADER}"): KEY } },
+    }]});
+    bucket.set("policy", &policy.to_string());
+    bucket.intercept(|request| {
+        (request.method == "PUT" && header(request, KEY_HEADER) != Some(KEY)).then(explicit_deny)
+    });
+}
+
+/// A migrated checkout whose header is that of an earlier release.
+fn released_store(team: &Team) -> Scene {
+    let scene = team.checkout(&format!("[backend_store]\n{WAIVERS}"));
+    scene.succeed(&["migrate"]);
+    let mut record: Value =
+        serde_json::from_slice(&team.bucket().get(HEADER_RECORD).unwrap()).unwrap();
+    record.as_object_mut().unwrap().remove("writes_like_state").unwrap();
+    team.bucket().put(HEADER_RECORD, record.to_string());
+    team.bucket().take_received();
+    scene
+}
+
+#[test]
+fn migrated_records_are_encrypted_like_the_state() {
+    let team = Team::s3("default", ENCRYPTED);
+    require_key(team.bucket());
+    let project = format!("[backend_store]\n{WAIVERS}");
+    team.checkout(&project).succeed(&["migrate"]);
+    assert_encrypted(team.bucket());
+
+    let colleague = team.checkout(&project);
+    apply(&colleague, "1");
+    colleague.succeed(&["workspace", "new", "pr-1"]);
+    apply(&colleague, "2");
+    assert_encrypted(team.bucket());
+}
+
+#[test]
+fn records_that_move_next_to_the_state_are_encrypted() {
+    let team = Team::s3("default", ENCRYPTED);
+    let scene = team.checkout("[store.dir]\n");
+    scene.succeed(&["migrate"]);
+    scene.write("plumb.toml", format!("[backend_store]\n{WAIVERS}").as_bytes());
+    scene.succeed(&["migrate-store", "-from=.plumb"]);
+    apply(&scene, "1");
+    assert_encrypted(team.bucket());
+}
+
+#[test]
+fn a_key_without_encrypt_has_no_effect() {
+    let team =
+        Team::s3("default", "kms_key_id = \"arn:aws:kms:us-east-1:111122223333:key/unused\"");
+    team.checkout(NEXT_TO_STATE).succeed(&["migrate"]);
+    assert!(uploads(team.bucket()).iter().all(|upload| header(upload, KEY_HEADER).is_none()));
+}
+
+#[test]
+fn a_released_store_keeps_its_encryption_until_told() {
+    let team = Team::s3("default", ENCRYPTED);
+    let scene = released_store(&team);
+    apply(&scene, "1");
+    assert!(uploads(team.bucket()).iter().all(|upload| header(upload, KEY_HEADER).is_none()));
+    let report = flat(&scene.run(&["contract", "check"]).stdout);
+    assert!(report.contains("encrypt_like_state = true"), "{report}");
+
+    require_key(team.bucket());
+    let denied = scene.run(&["apply", "-auto-approve", "-var=v=2"]);
+    denied.assert_refused(&format!("requires the header {KEY_HEADER} with the value {KEY}"));
+    denied.assert_refused("encrypt_like_state = true");
+
+    let project = format!("[backend_store]\nencrypt_like_state = true\n{WAIVERS}");
+    scene.write("plumb.toml", project.as_bytes());
+    team.bucket().take_received();
+    apply(&scene, "2");
+    assert_encrypted(team.bucket());
+}
+
+#[test]
+fn a_denial_without_a_readable_policy_names_the_header() {
+    let team = Team::s3("default", "");
+    team.bucket().intercept(|request| {
+        let is_denied = request.method == "PUT" || request.setting() == Some("policy");
+        is_denied.then(explicit_deny)
+    });
+    let scene = team.checkout(
+        "[backend_store]\nallow_insecure = [\"lifecycle\", \"conditional_writes\", \"tls_only\"]\n",
+    );
+    scene.run(&["migrate"]).assert_refused("may require the header x-amz-server-side-encryption");
+}
+
+#[test]
+fn a_denial_on_the_key_names_the_key() {
+    let team = Team::s3("default", ENCRYPTED);
+    team.bucket().intercept(|request| {
+        let is_record = request.method == "PUT" && request.key != "net";
+        is_record.then(|| Answer::s3_error(403, "KMS.AccessDeniedException", "No"))
+    });
+    team.checkout(&format!("[backend_store]\n{WAIVERS}")).run(&["migrate"]).assert_refused(KEY);
+}
+
+#[test]
+fn init_names_a_customer_provided_key() {
+    let team = Team::s3("default", "encrypt = true\nsse_customer_key = \"canary\"");
+    let init = team.checkout(NEXT_TO_STATE).run(&["init"]);
+    let printed = flat(&(init.stdout + &init.stderr));
+    assert!(printed.contains("sse_customer_key") && !printed.contains("canary"), "{printed}");
+}
+
+#[test]
+fn setup_writes_the_backends_encryption() {
+    let team = Team::s3("default", ENCRYPTED);
+    require_key(team.bucket());
+    let scene = repository(&[("net/main.tf", &team.main_tf())]);
+    as_ada(&scene, &["setup"]);
+    let project = String::from_utf8(scene.read("plumb.toml")).unwrap();
+    let project = project.replacen("bucket =", &format!("{WAIVERS}bucket ="), 1);
+    scene.write("plumb.toml", project.as_bytes());
+    as_ada(&scene, &["-chdir=net", "migrate"]);
+    assert_encrypted(team.bucket());
+
+    let doctor = || flat(&scene.run_with(&["doctor"], &ada(), "").stdout);
+    assert!(!doctor().contains("lack the encryption"));
+    scene.write("plumb.toml", project.replace(ENCRYPTED, "encrypt = true").as_bytes());
+    let printed = doctor();
+    assert!(printed.contains("lack the encryption") && printed.contains(KEY), "{printed}");
+}
+
+/// Gives the bucket the lifecycle rules of the command in a refusal.
+fn follow_lifecycle_advice(bucket: &BucketServer, refusal: &str) {
+    let (_, configuration) = refusal.split_once("--lifecycle-configuration '").expect(refusal);
+    let (configuration, _) = configuration.split_once('\'').unwrap();
+    let configuration: Value = serde_json::from_str(configuration).unwrap();
+    let rules = configuration["Rules"].as_array().unwrap();
+    assert!(rules.iter().all(|rule| rule["Filter"]["Tag"].is_object()), "{configuration}");
+    let rules: String = rules.iter().map(|rule| element("Rule", rule)).collect();
+    bucket.set("lifecycle", &format!("<LifecycleConfiguration>{rules}</LifecycleConfiguration>"));
+}
+
+fn element(name: &str, value: &Value) -> String {
+    let content = match value {
+        Value::Object(fields) => fields.iter().map(|(name, field)| element(name, field)).collect(),
+        Value::String(text) => text.clone(),
+        other => other.to_string(),
+    };
+    format!("<{name}>{content}</{name}>")
+}
+
+fn prepared_bucket() -> Team {
+    let team = Team::s3("default", "");
+    team.bucket().unset("lifecycle");
+    let refused = team.checkout("").run(&["migrate"]);
+    follow_lifecycle_advice(team.bucket(), &refused.stderr);
+    team.bucket().take_received();
+    team
+}
+
+#[test]
+fn one_set_of_rules_serves_every_workspace() {
+    let team = prepared_bucket();
+    let scene = team.checkout("");
+    scene.succeed(&["migrate"]);
+    scene.succeed(&["workspace", "new", "pr-1"]);
+    apply(&scene, "1");
+    for upload in team.bucket().take_received().iter().filter(|request| request.method == "PUT") {
+        let expected = match upload.key.split_once(".plumb/") {
+            None => None,
+            Some((_, key)) if key.starts_with("records/") => Some("plumbline-object=record"),
+            Some(_) => Some("plumbline-object=artifact"),
+        };
+        assert_eq!(header(upload, "x-amz-tagging"), expected, "{}", upload.key);
+    }
+}
+
+#[test]
+fn rules_by_tag_neither_serve_nor_block_an_untagged_store() {
+    let team = prepared_bucket();
+    let endpoint = team.bucket().endpoint();
+    let store =
+        format!("[store.s3]\nbucket = \"records\"\nendpoint = {endpoint:?}\npath_style = true\n");
+    let estate = "[estates.net]\ndirectory = \".\"\n";
+    team.checkout(&format!("{store}{estate}"))
+        .run(&["migrate"])
+        .assert_refused("removes old versions");
+    team.checkout(&format!("{store}{WAIVERS}{estate}")).succeed(&["migrate"]);
+}
+
+#[test]
+fn writes_succeed_if_tags_are_refused() {
+    for (status, code) in [(403, "AccessDenied"), (501, "NotImplemented"), (400, "InvalidArgument")]
+    {
+        let team = prepared_bucket();
+        team.bucket().intercept(move |request| {
+            header(request, "x-amz-tagging").map(|_| Answer::s3_error(status, code, "No"))
+        });
+        let scene = team.checkout("");
+        scene.succeed(&["migrate"]);
+        let created = scene.succeed(&["workspace", "new", "pr-1"]);
+        let applied = scene.succeed(&["apply", "-auto-approve"]);
+        let printed =
+            flat(&[created.stdout, created.stderr, applied.stdout, applied.stderr].concat());
+        assert!(printed.contains("s3:PutObjectTagging"), "{printed}");
+        apply(&scene, "1");
+        assert_eq!(output(&scene), "1");
+    }
+}

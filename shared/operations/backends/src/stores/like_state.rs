@@ -1,0 +1,105 @@
+//! Gives the records next to a state the encryption and the ACL of that state.
+//!
+//! A store that an earlier release created has the bucket's defaults, and its readers may lack the
+//! backend's key. It therefore keeps those defaults until `plumb.toml` says otherwise. The estate's
+//! header tells the two kinds of store apart.
+
+use async_trait::async_trait;
+use engine_model::record_format::body::fields::WRITES_LIKE_STATE;
+use engine_model::record_format::body::{EstateBody, decode};
+use records::contract::{Access, Finding, Outcome, Remedy, Setting, StoreContract};
+use records::s3::contract::BucketContract;
+use records::s3::{S3Store, WriteOptions, WriteOptionsSource};
+use records::{Key, RecordStore, StoreError};
+use std::sync::Arc;
+use tokio::sync::OnceCell;
+
+const OPT_IN: &str = "To use the backend's encrypt, kms_key_id and acl for these records too, set encrypt_like_state = true under [backend_store] in plumb.toml. All readers of the records then need access to that key.";
+const EDIT_BACKEND: &str = "Set encrypt, kms_key_id or acl in the backend's settings.";
+
+/// The write options of a store next to a state.
+pub(super) struct LikeState {
+    backend_options: WriteOptions,
+    records: S3Store,
+    header_key: Key,
+    /// Whether the store uses the backend's options. Read before the first write.
+    follows_backend: OnceCell<bool>,
+}
+
+impl LikeState {
+    /// `is_opted_in` is the setting `encrypt_like_state`.
+    pub(super) fn new(
+        backend_options: WriteOptions,
+        records: S3Store,
+        header_key: Key,
+        is_opted_in: bool,
+    ) -> LikeState {
+        let is_decided = is_opted_in || backend_options == WriteOptions::default();
+        let follows_backend = OnceCell::new_with(is_decided.then_some(true));
+        LikeState { backend_options, records, header_key, follows_backend }
+    }
+
+    async fn follows_backend(&self) -> Result<bool, StoreError> {
+        self.follows_backend.get_or_try_init(|| self.read_header()).await.copied()
+    }
+
+    async fn read_header(&self) -> Result<bool, StoreError> {
+        let Some(record) = self.records.get(&self.header_key).await? else { return Ok(true) };
+        Ok(match decode::<EstateBody>(&self.header_key, &record.body) {
+            Ok(header) => WRITES_LIKE_STATE.read(&header.unknown) == Some(true),
+            // The write may be the one that repairs the header.
+            Err(error) => {
+                tracing::warn!(%error, "cannot read the header, so writes use the backend's options");
+                true
+            }
+        })
+    }
+
+    /// Whether the store is known to ignore options that the backend has.
+    async fn ignores_backend(&self) -> bool {
+        matches!(self.follows_backend().await, Ok(false))
+    }
+}
+
+#[async_trait]
+impl WriteOptionsSource for LikeState {
+    async fn options(&self) -> Result<WriteOptions, StoreError> {
+        let follows_backend = self.follows_backend().await?;
+        Ok(if follows_backend { self.backend_options.clone() } else { WriteOptions::default() })
+    }
+
+    async fn advice(&self) -> &'static str {
+        if self.ignores_backend().await { OPT_IN } else { EDIT_BACKEND }
+    }
+}
+
+/// The bucket's contract, with a warning if the store ignores the backend's options.
+pub(super) struct LikeStateContract {
+    pub(super) bucket: BucketContract,
+    pub(super) options: Arc<LikeState>,
+}
+
+#[async_trait]
+impl StoreContract for LikeStateContract {
+    fn location(&self) -> String {
+        self.bucket.location()
+    }
+
+    fn settings(&self) -> Vec<Setting> {
+        self.bucket.settings()
+    }
+
+    async fn check(&self, access: Access) -> Vec<Finding> {
+        let mut findings = self.bucket.check(access).await;
+        if !self.options.ignores_backend().await {
+            return findings;
+        }
+        for finding in &mut findings {
+            if finding.setting == Setting::EncryptionKey && finding.outcome == Outcome::Passed {
+                let message = "The records have the bucket's default encryption and ACL, but the backend sets others for its state.";
+                *finding = Finding::warned(Setting::EncryptionKey, message, Remedy::advice(OPT_IN));
+            }
+        }
+        findings
+    }
+}
