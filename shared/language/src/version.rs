@@ -267,10 +267,3 @@ impl VersionConstraint {
         !self.version.prerelease.is_empty() && version.compare_segments(&self.version).is_eq()
     }
 }
-
-/// The sentence that says why `feature` is refused.
-pub(crate) fn needs_newer_terraform(feature: &str) -> String {
-    format!(
-        "{feature} requires Terraform 1.16, and Plumbline implements Terraform {COMPATIBLE_TERRAFORM_VERSION}."
-    )
-}

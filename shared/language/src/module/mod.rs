@@ -23,7 +23,6 @@ mod load;
 mod load_inputs;
 mod manifest;
 mod module_call;
-mod newer_syntax;
 mod output;
 mod parsing;
 mod provider;

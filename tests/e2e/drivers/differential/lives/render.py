@@ -5,7 +5,19 @@ import json
 import shlex
 import textwrap
 
-from .model import VARIABLE, Instances, Kind, Life, Module, Node, Step, Trait, Use, all_nodes, kinds
+from .model import (
+    VARIABLE,
+    Instances,
+    Kind,
+    Life,
+    Module,
+    Node,
+    Step,
+    Trait,
+    Use,
+    all_nodes,
+    kinds,
+)
 
 PROVIDER = 'variable "world" {}\nprovider "test" { world = var.world }'
 # The attribute that a reference reads if it does not read `id`.
