@@ -10,6 +10,7 @@ mod first_run;
 mod from_ci;
 mod in_order;
 mod interruptions;
+mod kept;
 mod look_ups;
 mod programs;
 mod released;

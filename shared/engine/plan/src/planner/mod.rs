@@ -81,6 +81,7 @@ pub use planned_values::PlannedValues;
 pub(crate) use read_set::Readers;
 pub use rehearsal::{Rehearsed, rehearse};
 pub(crate) use removal::RemovedBlocks;
+pub use removal::newly_kept;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use values::address::{ActionInstance, ModuleInstance, ModulePath, ResourceInstance};
