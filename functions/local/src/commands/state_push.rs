@@ -42,7 +42,8 @@ async fn push(session: &Session, flags: &Flags) -> Result<u8, Failure> {
         principal: session.principal(),
     };
     let rules = if flags.switch("force", false) { PushRules::Forced } else { PushRules::Checked };
-    handlers::state_edits::push::push(&editor, name, &file, rules).await?;
+    let pushed = handlers::state_edits::push::push(&editor, name, &file, rules).await?;
+    session.reporter.report(pushed.warnings);
     session.register(&session.workspace, Occasion::Migration).await?;
     Ok(0)
 }

@@ -137,7 +137,8 @@ async fn new(session: &Session, flags: &Flags) -> Result<u8, Failure> {
             terms: session.project()?.project.terms(),
             principal: session.principal(),
         };
-        push::push(&editor, name, &file, PushRules::Checked).await?;
+        let pushed = push::push(&editor, name, &file, PushRules::Checked).await?;
+        session.reporter.report(pushed.warnings);
         session.register(&workspace, Occasion::Migration).await?;
     }
     Ok(0)
