@@ -213,6 +213,33 @@ fn one_set_of_rules_serves_every_workspace() {
 }
 
 #[test]
+fn the_advice_keeps_a_longer_retention() {
+    let team = Team::s3("default", "");
+    let rule = json!({ "ID": "year", "Status": "Enabled", "Filter": { "Prefix": "" }, "NoncurrentVersionExpiration": { "NoncurrentDays": 365 } });
+    team.bucket().set("lifecycle", &element("LifecycleConfiguration", &json!({ "Rule": rule })));
+    let refusal = team.checkout("").run(&["migrate"]).stderr;
+    assert!(
+        refusal.contains("plumb-tagged-artifacts") && !refusal.contains("plumb-tagged-records"),
+        "{refusal}"
+    );
+    assert!(flat(&refusal).contains("First upgrade everything"), "{refusal}");
+}
+
+#[test]
+fn setup_chooses_no_encryption_that_only_some_states_have() {
+    let team = Team::s3("default", "");
+    let plain = team.main_tf();
+    for (settings, has_store) in [("encrypt = true", true), (ENCRYPTED, false)] {
+        let other = plain.replace("key = \"net\"", &format!("key = \"app\"\n{settings}"));
+        let scene = repository(&[("net/main.tf", &plain), ("app/main.tf", &other)]);
+        as_ada(&scene, &["setup"]);
+        let project = String::from_utf8(scene.read("plumb.toml")).unwrap();
+        assert_eq!(project.starts_with("[store.s3]"), has_store, "{project}");
+        assert!(!project.contains("encrypt"), "{project}");
+    }
+}
+
+#[test]
 fn rules_by_tag_neither_serve_nor_block_an_untagged_store() {
     let team = prepared_bucket();
     let endpoint = team.bucket().endpoint();

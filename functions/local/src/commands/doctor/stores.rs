@@ -44,7 +44,7 @@ pub(super) async fn check_states(
         let missing = missing_write_options(&target.project.store, &estate.backend);
         if !missing.is_empty() {
             let message = "The records of these estates are in the bucket of their states, but lack the encryption or the ACL that their backends set.";
-            let fix = "Give all readers of the records access to the key, if there is one. Then add the settings next to each estate's name to [store.s3] in plumb.toml.";
+            let fix = "Give all readers of the records access to the key, if there is one. Then add the settings next to each estate's name to [store.s3] in plumb.toml. A store has one key, so choose one if they differ.";
             findings.add_estate(
                 name,
                 Area::Store.cause(Outcome::Warned, message, fix),
@@ -82,9 +82,10 @@ fn missing_write_options(store: &StoreTable, backend: &BackendSettings) -> Vec<S
     let mut missing = Vec::new();
     for (name, value) in backend.write_option_entries() {
         let is_set = match name {
-            "encrypt" => table.encrypt || table.kms_key_id.is_some(),
             "kms_key_id" => table.kms_key_id.is_some(),
-            _ => table.acl.is_some(),
+            "acl" => table.acl.is_some(),
+            // `encrypt` alone adds nothing to a bucket's default, and would replace its KMS key.
+            _ => true,
         };
         if !is_set {
             missing.push(format!("{name} = {}", toml_text::value(&value)));

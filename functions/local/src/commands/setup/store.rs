@@ -65,15 +65,13 @@ impl Store {
     }
 }
 
-/// Every setting for encryption and ACLs that one of the backends has. `None` if two disagree.
+/// The settings for encryption and ACLs that all backends have. `None` if they disagree on a key or
+/// an ACL.
 fn common_write_options(backends: &[&BackendSettings]) -> Option<Vec<(&'static str, Json)>> {
-    let mut common: Vec<(&'static str, Json)> = Vec::new();
-    for (name, value) in backends.iter().flat_map(|backend| backend.write_option_entries()) {
-        match common.iter().find(|(known, _)| *known == name) {
-            None => common.push((name, value)),
-            Some((_, known)) if *known == value => {}
-            Some(_) => return None,
-        }
+    let all: Vec<_> = backends.iter().map(|backend| backend.write_option_entries()).collect();
+    if all.windows(2).all(|pair| pair[0] == pair[1]) {
+        return Some(all.into_iter().next().unwrap_or_default());
     }
-    Some(common)
+    // The bucket's default is at least as strong as `encrypt` alone.
+    all.iter().flatten().all(|(name, _)| *name == "encrypt").then(Vec::new)
 }

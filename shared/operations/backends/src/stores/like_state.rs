@@ -91,11 +91,15 @@ impl StoreContract for LikeStateContract {
 
     async fn check(&self, access: Access) -> Vec<Finding> {
         let mut findings = self.bucket.check(access).await;
-        if !self.options.ignores_backend().await {
+        // `encrypt` alone adds nothing to a bucket's default, and would replace its KMS key.
+        let wanted = &self.options.backend_options;
+        let adds_something = wanted.kms_key().is_some() || wanted.acl.is_some();
+        if !adds_something || !self.options.ignores_backend().await {
             return findings;
         }
         for finding in &mut findings {
-            if finding.setting == Setting::EncryptionKey && finding.outcome == Outcome::Passed {
+            let is_failure = matches!(finding.outcome, Outcome::Failed | Outcome::Unreadable);
+            if finding.setting == Setting::EncryptionKey && !is_failure {
                 let message = "The records have the bucket's default encryption and ACL, but the backend sets others for its state.";
                 *finding = Finding::warned(Setting::EncryptionKey, message, Remedy::advice(OPT_IN));
             }

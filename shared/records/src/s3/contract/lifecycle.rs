@@ -244,14 +244,17 @@ pub(super) fn judge_tagged(
     if !kept.is_empty() {
         advice.push("Add a rule that expires artifacts after a number of days.");
     }
-    if prefixes.are_tagged() {
-        advice.push("This command's rules select Plumbline's objects by their tag, so they also serve the bucket's other states and workspaces.");
+    if prefixes.are_tagged() && !(uncovered.is_empty() && kept.is_empty()) {
+        advice.push("This command selects Plumbline's objects by their tag, so it also serves the bucket's other states and workspaces.");
+    }
+    if prefixes.are_tagged() && !kept.is_empty() {
+        advice.push("First upgrade everything that keeps records in this bucket: releases before 0.1.5 refuse a bucket with such a rule for artifacts.");
     }
     // A rule that the remedy removes may also have been the one that expired old versions.
     let uncovered_after_fix =
         uncovered_prefixes(prefixes, rules.iter().filter(|rule| !expiring.contains(rule)));
     let additions = if prefixes.are_tagged() {
-        rules_by_tag()
+        rules_by_tag(&uncovered_after_fix, &kept)
     } else {
         rules_by_prefix(&uncovered_after_fix, &kept)
     };
@@ -308,7 +311,8 @@ fn removed(prefixes: &Prefixes) -> &'static str {
     }
 }
 
-fn rules_by_tag() -> Vec<Value> {
+/// Only the missing rules. S3 applies the shorter of two periods, so another could cut one short.
+fn rules_by_tag(uncovered: &[&str], kept: &[&str]) -> Vec<Value> {
     let filter = |kind: ObjectKind| json!({ "Tag": { "Key": ObjectKind::TAG_KEY, "Value": kind.tag_value() } });
     let records = json!({
         "ID": "plumb-tagged-records",
@@ -323,7 +327,14 @@ fn rules_by_tag() -> Vec<Value> {
         "Expiration": { "Days": DAYS_OF_ARTIFACTS },
         "NoncurrentVersionExpiration": { "NoncurrentDays": 1 },
     });
-    vec![records, artifacts]
+    let mut rules = Vec::new();
+    if !uncovered.is_empty() {
+        rules.push(records);
+    }
+    if !kept.is_empty() {
+        rules.push(artifacts);
+    }
+    rules
 }
 
 fn rules_by_prefix(uncovered: &[&str], kept: &[&str]) -> Vec<Value> {

@@ -156,6 +156,10 @@ impl BucketContract {
             Ok(KeyReading::NoneNamed { algorithm }) => {
                 encryption_key::judge_default_encryption(bucket, algorithm.as_deref())
             }
+            Ok(KeyReading::NoneRequested) => Finding::passed(
+                Setting::EncryptionKey,
+                "The store sets encrypt without kms_key_id, so its objects are encrypted with S3 managed keys.",
+            ),
             Ok(KeyReading::Unusable { key, problem }) => {
                 encryption_key::unusable(&key, &problem, &self.commands)
             }

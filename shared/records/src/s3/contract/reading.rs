@@ -16,6 +16,7 @@ use crate::s3::connection::S3Connection;
 use crate::s3::failure::{self, Request};
 use crate::s3::policy::BucketPolicy;
 use crate::s3::refused_write::missing_key_remedy;
+use crate::s3::write_options::Encryption;
 use crate::service_refusal::{KeyProblem, RefusalCause, ServiceRefusal};
 
 /// Attempts at a read before it counts as unreadable.
@@ -32,6 +33,8 @@ pub(super) struct Reader<'a> {
 pub(super) enum KeyReading {
     /// The bucket specifies no key.
     NoneNamed { algorithm: Option<String> },
+    /// Writes request S3's own keys, whatever the bucket specifies.
+    NoneRequested,
     /// The key belongs to an S3-compatible server, and there is no KMS endpoint to query.
     Elsewhere { key: String },
     /// The key does not exist in KMS.
@@ -197,8 +200,12 @@ impl<'a> Reader<'a> {
                 return Err(Unread::Failed { problem: error.to_string(), remedy });
             }
         };
-        let Some(key) = options.kms_key() else { return self.default_key().await };
-        Ok(match self.key(key.to_owned()).await? {
+        let key = match options.encryption {
+            Encryption::BucketDefault => return self.default_key().await,
+            Encryption::S3Managed => return Ok(KeyReading::NoneRequested),
+            Encryption::Kms(key) => key,
+        };
+        Ok(match self.key(key).await? {
             KeyReading::Unusable { key, .. } => {
                 KeyReading::Misnamed { key, remedy: missing_key_remedy(self.connection).await }
             }
