@@ -11,7 +11,7 @@ from .case import Case, quoted
 
 SEPARATOR = "next case of the search"
 LONGEST_LITERAL = 2000
-EXPECTED_WARNINGS = {"Warning: Caught error depends on the dialect"}
+EXPECTED_WARNINGS = {"Warning: Caught error depends on the dialect", "Warning: Result depends on the release"}
 
 
 @dataclass(frozen=True)

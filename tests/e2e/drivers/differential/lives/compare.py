@@ -68,4 +68,7 @@ def aspects(theirs: Observation, ours: Observation) -> Iterator[tuple[str, set[s
     tolerated = order.violations(theirs.graph, theirs.events)
     yield "order", set(), order.violations(theirs.graph, ours.events) - tolerated
     yield from map(of, [facts.recorded_objects, facts.sensitive_paths, facts.recorded_outputs])
-    yield from map(of, [facts.kept_objects, facts.message_keys])
+    yield of(facts.kept_objects)
+    # In some lives, only plumb saves its plans.
+    if bool(theirs.plan) == bool(ours.plan):
+        yield of(facts.message_keys)

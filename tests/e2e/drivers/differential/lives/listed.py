@@ -10,10 +10,14 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from typing import NamedTuple
 
+from .. import settings
 from . import facts
 from .model import Step, Trait
 from .observe import Json, Observation, instance_address
 from .order import reachable
+
+
+ACTIONS_OF_EVENTS = {"BeforeCreate": "create", "BeforeUpdate": "update", "BeforeDestroy": "delete"}
 
 
 class Call(NamedTuple):
@@ -81,6 +85,15 @@ class Listed:
         if pair.ours.apply_code and "-destroy" in self.step.flags:
             drop_extra_data(pair.theirs, pair.ours)
         self.hide_ignored_secrets(pair)
+        self.hide_actions_after_provisioners(pair)
+        hide_unstarted_changes(pair)
+        align_forgetting_changes(pair)
+        for seen in pair:
+            seen.message_keys = [key for key in seen.message_keys if self.compares_key(key, pair)]
+            # Only Terraform 1.16 and plumb have this attribute.
+            for change in seen.plan.get("resource_changes", []):
+                if (change["change"]["after"] or {}).get("store", True) is None:
+                    del change["change"]["after"]["store"]
         if drift := pair.ours.plan.get("resource_drift"):
             drift[:] = [it for it in drift if not self.repeats_unaccepted(it)]
         lines = pair.theirs.graph.splitlines()
@@ -104,6 +117,31 @@ class Listed:
             shown, hidden = theirs[address].get(name), ours[address].get(name)
             if set(facts.marked(shown)) < set(facts.marked(hidden)):
                 theirs[address][name] = hidden
+
+    def compares_key(self, key: str, masked: Pair) -> bool:
+        command, path = key.split(" ")
+        if path.startswith("diagnostic"):
+            # The programs have different warnings.
+            return all(f"{command} diagnostic" in seen.message_keys for seen in self.now)
+        if path.startswith("planned_change.change.previous_resource"):
+            return any("previous_resource" in change for change in masked.theirs.changes)
+        if path.startswith("refresh_") and self.targets and "-destroy" in self.step.flags:
+            # `destroy -target` reads nothing for a target that does not exist.
+            return bool(masked.theirs.changes)
+        return is_shared_key(key)
+
+    def hide_actions_after_provisioners(self, pair: Pair) -> None:
+        """Drops the actions that only Terraform invokes after a provisioner has failed."""
+        if not self.step.failing.startswith("create"):
+            return
+        tainted = {address for address, it in pair.ours.objects() if it.get("status") == "tainted"}
+        for seen in pair:
+            seen.message_keys = [key for key in seen.message_keys if " action_" not in key]
+            seen.invocations = [
+                line
+                for line in seen.invocations
+                if not any(f" AfterCreate {address} " in line for address in tainted)
+            ]
 
     def obsolete_afterwards(self) -> set[tuple[str, str]]:
         """The value of `obsolete` for the next step."""
@@ -169,6 +207,12 @@ class Listed:
         """Names a listed difference after which the two sides have different objects."""
         if aspect == "planned actions" and not only_plumb and self.spares_former_dependents():
             return "destroy -target spares a former dependent"
+        if self.keeps_replaced_objects():
+            return "destroy = false keeps the old object of every replacement"
+        if self.deletes_replaced_objects():
+            return "Terraform 1.16.0 can leave a replaced object deposed"
+        if aspect == "plan result" and self.remembers_protection():
+            return "prevent_destroy is remembered"
         if aspect in ("apply result", "calls") and self.finishes_replacements():
             return "-target finishes a replacement that it starts"
         if aspect == "recorded objects" and not only_plumb and self.drops_vanished_deposed():
@@ -180,6 +224,35 @@ class Listed:
         if aspect == "calls" and self.holds_back_related():
             return "a failure holds back more of the related changes"
         return None
+
+    def keeps_replaced_objects(self) -> bool:
+        """Whether only Terraform deletes the old object of a block with `destroy = false`."""
+        theirs, ours = (set(calls_with(seen, "apply_start")) for seen in self.now)
+        kept = {node.address for node in self.step.root.all_nodes() if Trait.KEPT in node.traits}
+        # With create_before_destroy, Terraform calls the deletion "remove", and then fails.
+        replaced = {
+            Call(it["resource"]["addr"], action)
+            for it, action in itertools.product(self.now.theirs.changes, ("delete", "remove"))
+            if it["action"] == "replace" and without_keys(it["resource"]["resource"]) in kept
+        }
+        deposed = {address for address, it in self.now.theirs.objects() if "deposed" in it}
+        is_left = any(call.address in deposed for call in replaced)
+        return not settings.reference().is_opentofu and bool((replaced & theirs) - ours or is_left)
+
+    def deletes_replaced_objects(self) -> bool:
+        """Whether only plumb tries to delete the old object of a replacement that both have made."""
+        reference = settings.reference()
+        if reference.is_opentofu or reference.version != (1, 16):
+            return False
+        theirs, ours = (calls_with(seen, "apply_start") for seen in self.now)
+        replaced = {it["resource"]["addr"] for it in self.now.theirs.changes if it["action"] == "replace"}
+        deposed = {address for address, it in self.now.theirs.objects() if "deposed" in it}
+        deletions = (Call(address, "delete") for address in replaced & deposed)
+        return any(ours.count(call) > theirs.count(call) for call in deletions)
+
+    def remembers_protection(self) -> bool:
+        """Whether plumb refuses to delete an object that was protected when it was last applied."""
+        return "had lifecycle.prevent_destroy set when it was last applied" in self.now.ours.errors
 
     def spares_former_dependents(self) -> bool:
         """Whether only Terraform deletes objects that no block or record ties to a deleted one."""
@@ -276,6 +349,43 @@ class Listed:
                 for dependency in record.get("dependencies", []):
                     found[name] |= {dependency, *names[dependency]}
         return found
+
+
+def hide_unstarted_changes(pair: Pair) -> None:
+    """Drops the changes that only Terraform announces before an action that then fails."""
+    failures = [line.split(" ") for line in pair.ours.invocations if line.startswith("action_errored")]
+    stopped = {Call(words[3], ACTIONS_OF_EVENTS.get(words[2], "")) for words in failures}
+    stopped -= set(calls_with(pair.ours, "apply_start"))
+    pair.theirs.events = [it for it in pair.theirs.events if Call(it[1], it[2]) not in stopped]
+
+
+def align_forgetting_changes(pair: Pair) -> None:
+    """Hides OpenTofu's reasons for forgetting, and its names for a replacement that forgets."""
+    forgotten = set()
+    # Before a migration, OpenTofu runs on both sides.
+    for change in pair.theirs.changes + pair.ours.changes:
+        reason = change.get("reason", "")
+        if reason.startswith("forgot_because_"):
+            forgotten.add(change["resource"]["addr"])
+        elif reason and change["action"] in ("noop", "move", "import") and settings.reference().is_opentofu:
+            change["action"] = "replace"
+    for seen in pair:
+        for change in seen.changes:
+            if change["action"] == "remove" and change["resource"]["addr"] in forgotten:
+                change.pop("reason", None)
+        if forgotten:
+            seen.message_keys = [key for key in seen.message_keys if not key.endswith("change.reason")]
+
+
+def is_shared_key(message_key: str) -> bool:
+    """Whether both programs are expected to have a key of a message."""
+    own = ["version.plumbline"]
+    reference = settings.reference()
+    if reference.is_opentofu:
+        own += ["version.tofu", "version.terraform", "changes.forget", "changes.action_invocation"]
+    if reference.is_opentofu or reference.version < (1, 16):
+        own.append("changes.action_fail")
+    return not message_key.endswith(tuple(own))
 
 
 def calls_with(seen: Observation, event: str) -> list[Call]:
