@@ -53,7 +53,7 @@ pub trait FileSystem: Send + Sync {
     /// Receives the names that a call of `fileset` or `fileexists` has found. Returns those of the
     /// plan, if this is the file system of an apply and they differ.
     #[doc(hidden)]
-    fn compare_with_plan(&self, _query: &FileQuery, _found: &[String]) -> Option<PlannedNames<'_>> {
+    fn compare_with_plan(&self, _query: &FileQuery, _found: &[String]) -> Option<&[String]> {
         None
     }
 }
@@ -65,16 +65,6 @@ pub trait FileSystem: Send + Sync {
 pub enum FileQuery {
     Exists { path: String },
     Matches { base: String, pattern: String },
-}
-
-/// The names that a call found while planning, and does not find during the apply.
-#[doc(hidden)]
-#[derive(Debug)]
-pub struct PlannedNames<'a> {
-    /// In the order of the function's result.
-    pub names: &'a [String],
-    /// Whether the apply may have made the same call before, when the files were still as planned.
-    pub may_be_repeated: bool,
 }
 
 /// The directories of a command that can differ from the working directory of its expressions.

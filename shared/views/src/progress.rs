@@ -328,9 +328,6 @@ fn truncated(id: &str) -> String {
 
 /// The summary line at the end of an apply.
 pub fn completion(done: Summary, destroying: bool) -> String {
-    if destroying {
-        return format!("Destroy complete! Resources: {} destroyed.", done.destroy);
-    }
     let imported = match done.import {
         0 => String::new(),
         n => format!("{n} imported, "),
@@ -339,6 +336,9 @@ pub fn completion(done: Summary, destroying: bool) -> String {
         0 => String::new(),
         n => format!(" Actions: {n} invoked."),
     };
+    if destroying {
+        return format!("Destroy complete! Resources: {} destroyed.{invoked}", done.destroy);
+    }
     format!(
         "Apply complete! Resources: {imported}{} added, {} changed, {} destroyed.{invoked}",
         done.add, done.change, done.destroy

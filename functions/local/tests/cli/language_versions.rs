@@ -103,3 +103,17 @@ fn a_module_source_cannot_be_null_sensitive_or_circular() {
         Scene::new(&[("main.tf", &main)]).run(&["init"]).assert_refused(says);
     }
 }
+
+#[test]
+fn a_null_in_contains_warns_only_inside_try() {
+    for (value, warns) in
+        [("try(contains([\"a\"], var.x), true)", true), ("contains([\"a\"], var.x)", false)]
+    {
+        let main = format!(
+            "variable \"x\" {{\ntype = string\ndefault = null\n}}\noutput \"o\" {{ value = {value} }}"
+        );
+        let plan = Scene::new(&[("main.tf", &main)]).succeed(&["plan"]);
+        let printed = plan.stdout + &plan.stderr;
+        assert_eq!(printed.contains("Result depends on the release"), warns, "{printed}");
+    }
+}

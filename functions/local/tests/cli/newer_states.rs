@@ -219,3 +219,11 @@ resource "terraform_data" "ephemeral" {
         assert_eq!(printed(&scene, &["show", "-json"]).matches(value).count(), 3);
     }
 }
+
+#[test]
+fn a_whole_terraform_data_has_no_store_unless_configured() {
+    let main = "resource \"terraform_data\" \"a\" {}\noutput \"o\" { value = join(\" \", keys(terraform_data.a)) }";
+    let scene = Scene::new(&[("main.tf", main)]);
+    scene.succeed(&["apply", "-auto-approve"]);
+    assert_eq!(scene.succeed(&["output", "-raw", "o"]).stdout, "id input output triggers_replace");
+}

@@ -350,6 +350,9 @@ impl Evaluator<'_> {
                 FunctionContext { files: files.as_deref().unwrap_or(context.files), ..context };
             return self.file_call(&context, site, function, arguments, marks);
         }
+        if function.name == "contains" && arguments.get(1).is_some_and(Value::is_null) {
+            self.warn_of_lost_fallback(scope, site);
+        }
         let result = function.invoke(&context, arguments);
         result.map_err(|failure| {
             let other = functions::lookup_in(other_dialect(scope.dialect()), function.name);

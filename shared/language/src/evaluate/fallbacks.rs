@@ -11,6 +11,7 @@ use super::Evaluator;
 use crate::Dialect;
 use crate::diagnostics::Diagnostic;
 use crate::dialect::HOW_TO_SELECT_OPENTOFU;
+use crate::scope::Scope;
 use crate::source::Span;
 use crate::syntax::ast::FunctionCall;
 
@@ -111,6 +112,18 @@ impl Evaluator<'_> {
                 site,
             });
         }
+    }
+
+    /// Warns if `contains` looks for null inside `try` or `can`, whose result depends on the release.
+    pub(super) fn warn_of_lost_fallback(&self, scope: &dyn Scope, call: Span) {
+        if self.attempts <= self.template_depth {
+            return;
+        }
+        let detail = "\"contains\" looks for null here. Before Terraform 1.16, OpenTofu 1.13 and \
+                      Plumbline 0.1.5, that was an error, which \"try\" or \"can\" caught. Check \
+                      the plan for unexpected changes, and test for null explicitly.";
+        let warning = Diagnostic::warning("Result depends on the release", detail);
+        scope.warn(warning.at(self.site_of_warning(call)));
     }
 
     /// A warning quotes its line, and a template may be sensitive. So a warning from inside one is

@@ -47,6 +47,7 @@ impl Stream {
                     inner.raw("trigger_index", trigger.block);
                     inner.raw("actions_index", trigger.position);
                     inner.string("trigger_event", trigger.event.as_json());
+                    inner.string("on_failure", trigger.on_failure.as_json());
                     inner.end();
                 }
             }

@@ -372,8 +372,7 @@ fn moved(walk: &ApplyWalk, now: &State) -> Moved {
 /// Evaluates the outputs again, with other runs' changes in place of the plan's values. Errors are
 /// dropped: they were either reported already, or concern work that another run has yet to do.
 async fn evaluate(apply: &Arc<ApplyWalk>, moved: Moved) -> Working {
-    let mut context = apply.context.without_results();
-    context.inputs.follows_changes = true;
+    let context = apply.context.without_results();
     let again = Arc::new(Again { context, moved, walk: apply.clone() });
     let graph = graph(apply);
     walk(graph, &again, again.context.width(), Again::visit, Vertex::role).await;

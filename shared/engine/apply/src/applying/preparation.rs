@@ -80,7 +80,6 @@ impl Preparation {
     ) -> Preparation {
         let impure = invocation.impure.as_ref().map(|impure| impure.values.clone());
         context.impure = Some(impure.unwrap_or_default());
-        context.inputs.follows_changes = options.resumed.is_some();
         let ApplyGraph { mut graph, deposed, skipped } =
             graph::build(&context, &plan, &invocation.targets, options.resumed.as_ref());
         let fresh_inputs = if inputs == ProviderInputs::Fresh {

@@ -242,14 +242,7 @@ impl EvalContext {
             Operation::Apply => {
                 let planned = &self.inputs.planned.as_ref()?.files;
                 let exempt = &self.inputs.changed_files;
-                let follows_changes = self.inputs.follows_changes;
-                Some(Box::new(GuardedFiles {
-                    files,
-                    planned,
-                    exempt,
-                    site: site(),
-                    follows_changes,
-                }))
+                Some(Box::new(GuardedFiles { files, planned, exempt, site: site() }))
             }
             Operation::Validate | Operation::Inspect => None,
         }

@@ -25,9 +25,6 @@ pub struct InputTracking {
     /// Set for the checks that an apply makes before its first change. They see
     /// `terraform.applying` as true.
     pub is_within_apply: bool,
-    /// Set for a walk that evaluates expressions again after the apply has made changes, as a
-    /// resumed apply does. Those changes may have written files.
-    pub follows_changes: bool,
 }
 
 #[derive(Default)]

@@ -5,7 +5,6 @@ use super::expansion::{Expansion, RepetitionData};
 use engine_model::hashing::HashMap;
 use engine_model::locking::{read, write};
 use engine_model::object::terraform_data::{self, configures_store, without_null_store};
-use language::Dialect;
 use language::module::Configuration;
 use std::collections::BTreeMap;
 use std::sync::{Arc, RwLock};
@@ -59,12 +58,12 @@ impl Working {
         working
     }
 
-    /// In OpenTofu's dialect, a `terraform_data` has the attribute `store` only if it configures
-    /// one. Otherwise an expression that uses the whole object would not have OpenTofu's value.
+    /// A `terraform_data` has the attribute `store` only if it configures one. Otherwise a hash of
+    /// the whole object would differ from that of OpenTofu, Terraform 1.15 and earlier releases, and
+    /// could replace the objects that use it.
     fn hides_store(&self, resource: &AbsoluteResource) -> bool {
         let Some(configuration) = &self.configuration else { return false };
         &*resource.resource.ty == terraform_data::TYPE
-            && configuration.root.module.dialect == Dialect::OpenTofu
             && !configuration.resource(&resource.config()).is_some_and(configures_store)
     }
 

@@ -11,6 +11,8 @@ use engine_model::plan::changes::{Action, ResourceInstanceChange};
 use language::Dialect;
 use language::diagnostics::Diagnostic;
 use values::address::ResourceInstance;
+use values::quote::shell_quoted;
+use values::remedy::PLUMB;
 
 /// Whether a change may be planned. If not, reports why. The incomplete plan then keeps a forbidden
 /// change, which shows why it was planned.
@@ -30,9 +32,12 @@ pub(super) async fn allows(walk: &PlanWalk, change: &ResourceInstanceChange) -> 
     };
     let mut is_protected = block.lifecycle.prevent_destroy == Some(true);
     if let Some(expression) = protection_expression(configuration, address) {
-        // A module instance that is gone has no values.
+        // The record cannot decide this: after a migration or an import, it has no value yet.
         if !walk.context.working.has_module(&address.module) {
-            return !destroys || allows_as_recorded(walk, change);
+            if destroys {
+                refuse(walk, change, unknown_without_module(address).at(expression.span));
+            }
+            return !destroys;
         }
         // The validation of a saved destroy plan evaluates no block, so it could not use the reads.
         let is_input = destroys && walk.options.mode != PlanMode::Destroy;
@@ -68,6 +73,17 @@ pub(super) async fn allows(walk: &PlanWalk, change: &ResourceInstanceChange) -> 
     );
     refuse(walk, change, Diagnostic::error(summary(walk), detail).at(block.span));
     false
+}
+
+fn unknown_without_module(address: &ResourceInstance) -> Diagnostic {
+    let module = &address.module;
+    let detail = format!(
+        "The plan would destroy {address}, but its prevent_destroy has no value, because {module} is no longer \
+         declared. Declare it again with values that make prevent_destroy false, and run `{PLUMB} destroy -target={}` \
+         before you remove it.",
+        shell_quoted(module)
+    );
+    Diagnostic::error(INVALID_PROTECTION, detail)
 }
 
 /// Applies the `prevent_destroy` that the object had when it was last applied.

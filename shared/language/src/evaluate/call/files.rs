@@ -25,7 +25,7 @@ impl Evaluator<'_> {
         let watched = WatchedFiles::new(context.files);
         let result = function.invoke(&FunctionContext { files: &watched, ..*context }, arguments);
         let left_out = match watched.into_refusal() {
-            None => return self.check_against_plan(context, site, function, arguments, result?),
+            None => return Ok(self.check_against_plan(context, site, function, arguments, result?)),
             Some(RefusedAccess::LeftOut(left_out)) => left_out,
             Some(RefusedAccess::Other(reason)) => {
                 let failure = result.err().unwrap_or_else(|| Failure::other(reason));
@@ -52,16 +52,16 @@ impl Evaluator<'_> {
         function: &Function,
         arguments: &[Value],
         result: Value,
-    ) -> Result<Value, Failure> {
+    ) -> Value {
         let Some(scope) = self.scope.filter(|scope| scope.dialect() == Dialect::Terraform) else {
-            return Ok(result);
+            return result;
         };
         let Some(query) = FileQuery::from_call(function.name, context, arguments) else {
-            return Ok(result);
+            return result;
         };
         let Some(planned) = context.files.compare_with_plan(&query, &query.names_in(&result))
         else {
-            return Ok(result);
+            return result;
         };
         let warn = |detail: String| {
             let warning = Diagnostic::warning("Files have changed since the plan", detail);
@@ -73,21 +73,18 @@ impl Evaluator<'_> {
                     "\"fileexists\" has another result than in the plan, and the apply uses the \
                      new one. Run `{PLUMB} plan` to check the effect."
                 ));
-                Ok(result)
+                result
             }
-            // The apply's own changes may have written the files after it first made this call.
-            FileQuery::Matches { .. } if planned.may_be_repeated => {
+            // An error would fail outputs that Terraform does not evaluate again, and `try` would
+            // turn it into a value that no plan had.
+            FileQuery::Matches { .. } => {
                 warn(format!(
-                    "\"fileset\" finds other files than in the plan. The resumed apply uses the \
+                    "\"fileset\" finds other files than in the plan. The apply uses the \
                      planned list. Run `{PLUMB} plan` to use the new one."
                 ));
-                let names = planned.names.iter().map(Value::string).collect();
-                Ok(Value::set(Type::String, names).with_marks(result.marks()))
+                let names = planned.iter().map(Value::string).collect();
+                Value::set(Type::String, names).with_marks(result.marks())
             }
-            FileQuery::Matches { .. } => Err(Failure::other(format!(
-                "the list of matching files has changed since the plan was made; run \
-                 `{PLUMB} plan` again to use the new list"
-            ))),
         }
     }
 }

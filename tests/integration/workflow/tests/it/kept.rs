@@ -216,6 +216,27 @@ fn the_last_value_of_prevent_destroy_is_remembered() {
 }
 
 #[test]
+fn a_guarded_module_instance_is_destroyed_only_while_declared() {
+    let call = |count: u32| {
+        format!("module \"m\" {{\nsource = \"./m\"\ncount = {count}\nguard = false\n}}\n")
+    };
+    let estate = opentofu("");
+    estate.write(
+        "m/main.tf",
+        &format!("resource \"terraform_data\" \"a\" {{\n{GUARDED}\n}}\n{GUARD}"),
+    );
+    estate.configure(&call(1));
+    estate.succeed(&["get"]);
+    estate.succeed(APPLY);
+    estate.configure(&call(0));
+    estate.run(&["plan"]).assert_failed(&["Invalid value for prevent_destroy", "-target="]);
+    estate.configure(&call(1));
+    estate.succeed(&["destroy", "-auto-approve", "-target=module.m[0]"]);
+    estate.configure(&call(0));
+    estate.succeed(APPLY);
+}
+
+#[test]
 fn a_saved_deletion_is_refused_once_its_guard_is_true() {
     let configuration = |size: u32, count: u32| {
         let guard =

@@ -2,7 +2,7 @@
 
 use crate::locking::write;
 use crate::saved_plan::input_digest::{InputDigest, Parts};
-use language::files::{DirectoryEntry, FileKind, FileQuery, FileSystem, PlannedNames};
+use language::files::{DirectoryEntry, FileKind, FileQuery, FileSystem};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use std::collections::{BTreeMap, BTreeSet};
@@ -176,7 +176,7 @@ impl FileSystem for RecordedFiles<'_> {
         self.keep(|digests| &mut digests.kinds, path, self.files.kind(path), digest_kind)
     }
 
-    fn compare_with_plan(&self, query: &FileQuery, found: &[String]) -> Option<PlannedNames<'_>> {
+    fn compare_with_plan(&self, query: &FileQuery, found: &[String]) -> Option<&[String]> {
         let key = query_key(query);
         let mut digests = write(self.digests);
         digests.calls.insert(call_key(&self.site, &key));
@@ -194,8 +194,6 @@ pub struct GuardedFiles<'a> {
     /// The paths and queries in which validation has found a change that does not matter.
     pub exempt: &'a BTreeSet<String>,
     pub site: String,
-    /// Whether an earlier walk of the apply may have made this call.
-    pub follows_changes: bool,
 }
 
 impl FileSystem for GuardedFiles<'_> {
@@ -224,12 +222,11 @@ impl FileSystem for GuardedFiles<'_> {
         self.files.kind(path)
     }
 
-    fn compare_with_plan(&self, query: &FileQuery, found: &[String]) -> Option<PlannedNames<'_>> {
+    fn compare_with_plan(&self, query: &FileQuery, found: &[String]) -> Option<&[String]> {
         let key = query_key(query);
         let names = &self.planned.queries.get(&key)?.names;
         let is_guarded =
             self.planned.calls.contains(&call_key(&self.site, &key)) && !self.exempt.contains(&key);
-        let planned = PlannedNames { names, may_be_repeated: self.follows_changes };
-        (is_guarded && names != found).then_some(planned)
+        (is_guarded && names != found).then_some(names.as_slice())
     }
 }

@@ -21,6 +21,7 @@ fn difference(group: &str, common: &Case, case: &Case, variables: &str) -> Optio
                 let mut actual_lines = scene.step(&format!("{variables}{command}"));
                 // Only `plumb` knows both dialects.
                 actual_lines.retain(|line| line != "warning: Caught error depends on the dialect");
+                actual_lines.retain(|line| line != "warning: Result depends on the release");
                 if group.starts_with("opentofu") {
                     // OpenTofu's plans do not have these fields.
                     actual_lines

@@ -31,10 +31,13 @@ resource "test_thing" "user" {{
 }
 
 #[test]
-fn a_changed_list_fails_the_apply() {
-    let estate = planned(": > extra.py", LISTED, "tf");
-    estate.run(APPLY).assert_failed(&["the list of matching files has changed"]);
-    assert_eq!(estate.names(), ["build"]);
+fn the_apply_uses_the_planned_list_and_warns() {
+    for value in [LISTED.to_owned(), format!(r#"try({LISTED}, "fallback")"#)] {
+        let estate = planned(": > extra.py", &value, "tf");
+        let applied = estate.succeed(APPLY).flat();
+        assert!(applied.contains("The apply uses the planned list"), "{applied}");
+        assert_eq!(estate.thing("user")["kind"], "app.py");
+    }
 }
 
 #[test]
@@ -48,7 +51,8 @@ fn other_files_in_the_directory_may_change() {
 fn an_unrelated_earlier_change_keeps_the_guard() {
     let estate = planned(": > extra.py", LISTED, "tf");
     estate.write("notes.txt", "");
-    estate.run(APPLY).assert_failed(&["the list of matching files has changed"]);
+    estate.succeed(APPLY);
+    assert_eq!(estate.thing("user")["kind"], "app.py");
 }
 
 #[test]
@@ -102,6 +106,6 @@ resource "test_thing" "user" {{
     let resumed = estate.run_with(APPLY, &TOKENS);
     let applied = resumed.flat();
     assert!(resumed.status.success(), "{applied}");
-    assert!(applied.contains("The resumed apply uses the planned list"), "{applied}");
+    assert!(applied.contains("The apply uses the planned list"), "{applied}");
     assert_eq!(estate.thing("user")["kind"], "app.py");
 }
