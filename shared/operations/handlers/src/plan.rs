@@ -51,6 +51,16 @@ pub struct PlanRequest {
     pub commit: Option<PlannedCommit>,
 }
 
+/// What a plan is made for.
+pub enum PlanKind {
+    /// A plan that may be applied.
+    Ordinary,
+    /// A preview in which remote states may return these planned outputs. It must not be applied.
+    Downstream(Arc<PlannedUpstream>),
+    /// A drift check, which plans the resources of other providers if a provider block is invalid.
+    DriftCheck,
+}
+
 /// A plan with its diagnostics and verdicts.
 #[derive(Clone, Debug)]
 pub struct PlanOutcome {
@@ -78,17 +88,16 @@ pub async fn plan(
     context: &OperationContext,
     request: PlanRequest,
 ) -> Result<PlanOutcome, RunError> {
-    plan_with_upstream(context, request, None).await
+    plan_of_kind(context, request, PlanKind::Ordinary).await
 }
 
-/// Like [`plan`]. With `upstream`, remote states may return planned outputs, and the plan must not
-/// be applied.
-pub async fn plan_with_upstream(
+/// Like [`plan`], for any kind of plan.
+pub async fn plan_of_kind(
     context: &OperationContext,
     request: PlanRequest,
-    upstream: Option<Arc<PlannedUpstream>>,
+    kind: PlanKind,
 ) -> Result<PlanOutcome, RunError> {
-    let outcome = Box::pin(make_plan(context, request, upstream)).await;
+    let outcome = Box::pin(make_plan(context, request, kind)).await;
     context.environment.providers.close_unused().await;
     outcome
 }
@@ -115,7 +124,7 @@ async fn start_providers(context: &OperationContext, configuration: &Configurati
 async fn make_plan(
     context: &OperationContext,
     request: PlanRequest,
-    upstream: Option<Arc<PlannedUpstream>>,
+    kind: PlanKind,
 ) -> Result<PlanOutcome, RunError> {
     let PlanRequest {
         source,
@@ -148,8 +157,12 @@ async fn make_plan(
         written_files_digest: None,
     };
     let configured = Arc::new(ConfiguredCollector::default());
-    let engine =
-        context.observed_by(configured.clone()).recording_inputs().with_planned_upstream(upstream);
+    let engine = context.observed_by(configured.clone()).recording_inputs();
+    let engine = match kind {
+        PlanKind::Ordinary => engine,
+        PlanKind::Downstream(upstream) => engine.with_planned_upstream(upstream),
+        PlanKind::DriftCheck => engine.postponing_provider_validation(),
+    };
     let (mut plan, mut diagnostics, skipped) = refresh
         .plan((context, &engine), configuration, variables, &reading, options, &suspected_drift)
         .await;

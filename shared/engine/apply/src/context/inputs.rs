@@ -16,8 +16,8 @@ impl Context {
 
     /// Lets plans use the planned outputs of other estates. Such a plan must not be applied.
     #[must_use]
-    pub fn with_planned_upstream(self, upstream: Option<Arc<PlannedUpstream>>) -> Context {
-        Context { upstream, ..self }
+    pub fn with_planned_upstream(self, upstream: Arc<PlannedUpstream>) -> Context {
+        Context { upstream: Some(upstream), ..self }
     }
 
     /// The inputs of the last complete plan.

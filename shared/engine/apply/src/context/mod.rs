@@ -43,6 +43,7 @@ pub struct Context {
     provider_inputs: ProviderInputs,
     inputs: InputTracking,
     upstream: Option<Arc<PlannedUpstream>>,
+    postpones_provider_validation: bool,
     validated: Arc<ValidatedUpdates>,
     with_files: Option<Arc<SavedPlan>>,
     targets: Arc<[Target]>,
@@ -60,6 +61,7 @@ impl Context {
             provider_inputs: ProviderInputs::default(),
             inputs: InputTracking::default(),
             upstream: None,
+            postpones_provider_validation: false,
             validated: Arc::default(),
             with_files: None,
             targets: Arc::default(),
@@ -84,6 +86,14 @@ impl Context {
     #[must_use]
     pub fn with_targets(self, targets: impl IntoIterator<Item = Target>) -> Context {
         Context { targets: targets.into_iter().collect(), ..self }
+    }
+
+    /// Makes plans validate a provider block only when they configure it. An error in the block
+    /// then stops its own resources and their dependents, and not the whole plan.
+    #[must_use]
+    #[doc(hidden)]
+    pub fn postponing_provider_validation(self) -> Context {
+        Context { postpones_provider_validation: true, ..self }
     }
 
     /// The same context for work that changes remote objects, which the first interrupt does not
@@ -165,6 +175,7 @@ impl Context {
         context.deferrals.upstream =
             if operation == Operation::Plan { self.upstream.clone() } else { None };
         context.inputs.clone_from(&self.inputs);
+        context.postpones_provider_validation = self.postpones_provider_validation;
         context
     }
 }

@@ -62,6 +62,8 @@ pub struct EvalContext {
     /// Whether failed preconditions and postconditions are only warnings, because the walk changes
     /// nothing.
     pub conditions_warn: bool,
+    /// Whether validation leaves the arguments of provider blocks to the plan that follows it.
+    pub postpones_provider_validation: bool,
     /// Set if the walk may skip instances that an earlier plan found without drift or change.
     pub provider_fingerprints: Option<ProviderFingerprints>,
     /// Whether impure functions, such as `timestamp()`, return unknown values.
@@ -104,6 +106,7 @@ impl EvalContext {
             variables,
             plan_timestamp,
             conditions_warn: false,
+            postpones_provider_validation: false,
             provider_fingerprints: None,
             pure_only: matches!(operation, Operation::Validate | Operation::Plan),
             kept_outputs: KeptOutputs::default(),

@@ -84,7 +84,9 @@ pub(super) async fn configure_provider(
     // An empty block may only say that a module expects a configuration from its caller.
     let is_empty = block
         .is_none_or(|block| block.config.attributes.is_empty() && block.config.blocks.is_empty());
-    if context.operation == Operation::Validate && is_empty {
+    if context.operation == Operation::Validate
+        && (is_empty || context.postpones_provider_validation)
+    {
         return Walked::Done;
     }
     let config = match block {

@@ -13,7 +13,7 @@ use engine_model::saved_plan::{PlannedCommit, SavedPlan};
 use engine_model::source_commit::{Branch, SourceCommit};
 use engine_model::verdict::Verdict;
 use engine_plan::planner::{AbsentInstances, PlanOptions};
-use handlers::plan::PlanRequest;
+use handlers::plan::{PlanKind, PlanRequest};
 use handlers::refresh::{IndexAccess, RefreshSettings, SuspectedDrift};
 use handlers::unused_settings::PlanSettings;
 use language::diagnostics::Diagnostics;
@@ -62,8 +62,12 @@ pub(super) async fn plan(
     let observer = Observer::attach(&checkout.bundle, &mut context.environment);
     observer.add(checkout.preparation.unit.as_ref().map_or(&[], |unit| &unit.sources));
     let log = LiveLog::attach(step, StepName::Plan, context);
-    let upstream = inputs.overlay.as_ref().map(|overlay| overlay.upstream.clone());
-    let planning = handlers::plan::plan_with_upstream(context, request, upstream);
+    let plan_kind = match &inputs.overlay {
+        Some(overlay) => PlanKind::Downstream(overlay.upstream.clone()),
+        None if purpose == Purpose::Check => PlanKind::DriftCheck,
+        None => PlanKind::Ordinary,
+    };
+    let planning = handlers::plan::plan_of_kind(context, request, plan_kind);
     let (outcome, cancelled_by) = log.record(step, inputs, Box::pin(planning)).await;
     step.redact(inputs);
     if let Some(by) = cancelled_by {

@@ -133,3 +133,32 @@ resource "terraform_data" "dependent" {
     assert_eq!(report["estates"][0]["looks"][0]["outcome"], "not_checked");
     assert_eq!(report["estates"][0]["findings"].as_array().unwrap().len(), 2);
 }
+
+#[test]
+fn an_invalid_provider_block_leaves_the_other_findings() {
+    let others = r#"
+provider "test" {
+  alias = "other"
+  world = file("credentials")
+}
+
+resource "test_thing" "other" {
+  provider = test.other
+  name     = "other"
+}
+"#;
+    let estate = Estate::with_facts(&format!("{SERVER}{others}"));
+    estate.write("credentials", "world");
+    estate.succeed(&["apply", "-auto-approve"]);
+    estate.drift("server", "size", json!(2));
+    std::fs::remove_file(estate.path().join("credentials")).unwrap();
+    let output = estate.run(&["drift", "-detailed-exitcode"]);
+    assert_eq!(output.status.code(), Some(1));
+    for part in ["no file exists", "vault_thing.server: size", "Not checked: test_thing.other."] {
+        assert!(output.printed().contains(part), "{}", output.printed());
+    }
+    // As in Terraform, any other plan ends before it reads an object.
+    let reads = estate.started("read");
+    assert_eq!(estate.run(&["plan"]).status.code(), Some(1));
+    assert_eq!(estate.started("read"), reads);
+}
