@@ -1,5 +1,6 @@
 //! Compares two values of an object, ignoring what no apply would act on.
 
+use engine_model::unset::is_blank;
 use std::collections::BTreeSet;
 use values::{Kind, Path, PathStep, Value};
 
@@ -47,14 +48,6 @@ pub fn changed_paths(before: &Value, after: &Value) -> Vec<Path> {
 pub fn overlaps(paths: &BTreeSet<Path>, path: &Path) -> bool {
     (0..path.0.len()).any(|length| paths.contains(&Path(path.0[..length].to_vec())))
         || paths.range(path..).next().is_some_and(|next| next.starts_with(path))
-}
-
-/// Whether a value is null, or an empty string or collection.
-fn is_blank(value: &Value) -> bool {
-    value.is_null()
-        || value.as_str().is_some_and(str::is_empty)
-        || value.as_slice().is_some_and(<[Value]>::is_empty)
-        || matches!(value.kind(), Kind::Map(_, members) if members.is_empty())
 }
 
 /// The elements of a set, each in a form in which null equals an empty value.

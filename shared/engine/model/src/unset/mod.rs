@@ -18,6 +18,7 @@ use paths::{PathSet, field_steps};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use values::schema::Block;
 use values::{Kind, Path, PathStep, Value};
 
 /// Who decides the value at a path.
@@ -40,6 +41,16 @@ impl Setting {
     pub fn is_left_to_others(self) -> bool {
         !matches!(self, Setting::Configured | Setting::Partial)
     }
+}
+
+/// When an argument that was not evaluated counts as set.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum SetIf {
+    /// The resource's block names it.
+    Named,
+    /// It is a constant. This is the rule without facts about the provider, because modules often
+    /// pass null.
+    Constant,
 }
 
 /// The paths that the configuration of one instance sets, without their values. By default, none.
@@ -67,13 +78,13 @@ impl Arguments {
         arguments
     }
 
-    /// The arguments of a `recorded` object that is deleted. A deletion evaluates none, so one
-    /// counts as set if the resource's `body` still exists and names it. Without facts about the
-    /// provider it must also be a constant, because modules often pass null.
+    /// The arguments of a `recorded` object that is deleted. A deletion evaluates none, so only the
+    /// resource's `body` says which are set, if it still exists.
     pub fn for_deleted(ty: &str, body: Option<&Body>, recorded: &Value) -> Arguments {
         let mut arguments = Arguments { is_deleted: true, ..Arguments::default() };
         if let Some(body) = body {
-            arguments.add_body(ty, &Path::root(), body, recorded);
+            let rule = if lists_service_values(ty) { SetIf::Named } else { SetIf::Constant };
+            arguments.add_body(rule, &Path::root(), body, recorded);
         }
         arguments.add_manifest(ty, recorded);
         arguments
@@ -136,6 +147,20 @@ impl Arguments {
         true
     }
 
+    /// Like [`Arguments::is_changed_by_service`]. Without facts about the provider, its service may
+    /// also set any unset, computed value.
+    pub fn may_be_changed_by_service(
+        &self,
+        ty: &str,
+        schema: &Block,
+        path: &Path,
+        old: &Value,
+        new: &Value,
+    ) -> bool {
+        self.is_changed_by_service(ty, path, old, new)
+            || !lists_service_values(ty) && is_computed_change(schema, self, path, old, new)
+    }
+
     fn add_value(&mut self, path: Path, value: &Value) {
         let mut open = vec![(path, value.clone(), false)];
         while let Some((path, value, is_in_set)) = open.pop() {
@@ -162,13 +187,13 @@ impl Arguments {
         }
     }
 
-    fn add_body(&mut self, ty: &str, path: &Path, body: &Body, recorded: &Value) {
+    fn add_body(&mut self, rule: SetIf, path: &Path, body: &Body, recorded: &Value) {
         self.blocks.insert(&path.0);
         for (name, value) in recorded.as_map().into_iter().flatten() {
             let path = path.child(PathStep::Attribute(name.clone()));
             if let Some(attribute) = body.attribute(name) {
                 let (configured, diagnostics) = constant(&attribute.expression);
-                if lists_service_values(ty) {
+                if rule == SetIf::Named {
                     self.set.insert(&path.0);
                 } else if !diagnostics.has_errors() {
                     self.add_value(path, &configured);
@@ -177,26 +202,26 @@ impl Arguments {
             }
             let mut dynamic = body.blocks.iter().filter(|block| &*block.type_name == "dynamic");
             if dynamic.any(|block| block.labels.iter().any(|label| label.text == *name)) {
-                self.add_unevaluated_blocks(ty, &path);
+                self.add_unevaluated_blocks(rule, &path);
                 continue;
             }
             for (index, block) in
                 body.blocks.iter().filter(|block| block.type_name == *name).enumerate()
             {
                 match value.kind() {
-                    Kind::Object(_) => self.add_body(ty, &path, &block.body, value),
+                    Kind::Object(_) => self.add_body(rule, &path, &block.body, value),
                     Kind::List(_, items) if index < items.len() => {
                         let path = path.child(PathStep::Index(index));
-                        self.add_body(ty, &path, &block.body, &items[index]);
+                        self.add_body(rule, &path, &block.body, &items[index]);
                     }
-                    _ => self.add_unevaluated_blocks(ty, &path),
+                    _ => self.add_unevaluated_blocks(rule, &path),
                 }
             }
         }
     }
 
-    fn add_unevaluated_blocks(&mut self, ty: &str, path: &Path) {
-        let paths = if lists_service_values(ty) { &mut self.set } else { &mut self.blocks };
+    fn add_unevaluated_blocks(&mut self, rule: SetIf, path: &Path) {
+        let paths = if rule == SetIf::Named { &mut self.set } else { &mut self.blocks };
         paths.insert(&path.0);
     }
 
@@ -225,7 +250,8 @@ pub fn is_empty(value: &Value) -> bool {
         || value.as_map().is_some_and(|members| members.is_empty())
 }
 
-/// Whether a value is [empty](is_empty) or the empty string.
+/// Whether a value is [empty](is_empty) or the empty string. An object never is, because even one
+/// without members has a meaning: `namespaceSelector: {}` selects all namespaces.
 pub fn is_blank(value: &Value) -> bool {
-    is_empty(value) || value.as_str() == Some("")
+    !matches!(value.kind(), Kind::Object(_)) && (is_empty(value) || value.as_str() == Some(""))
 }

@@ -5,10 +5,10 @@ use std::collections::BTreeSet;
 use values::address::ResourceMode;
 use views::findings::Finding;
 
-/// The most unchecked instances that a message names.
+/// The maximum number of unchecked instances that a message names.
 const MAX_NAMED: usize = 10;
 
-/// What an incomplete check knows.
+/// The instances that an incomplete check has checked, and those that it has not.
 pub struct Coverage {
     /// The instances and outputs that were planned. A read alone does not show whether a change
     /// needs attention.
@@ -52,7 +52,7 @@ impl Coverage {
         findings.retain(|finding| self.checked.contains(&finding.address));
     }
 
-    /// Says that the check is incomplete, and what it lacks.
+    /// The message for an incomplete check, which names the unchecked instances.
     pub fn message(&self) -> String {
         let mut message =
             "This drift check is incomplete. Fix its errors, and check again.".to_owned();

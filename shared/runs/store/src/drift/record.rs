@@ -27,7 +27,7 @@ pub struct Check {
     pub findings: Vec<Finding>,
     /// The addresses that the check has covered. `None` for all.
     pub scope: Option<BTreeSet<String>>,
-    /// Whether errors have kept it from covering all that it was asked to.
+    /// Whether errors kept the check from covering all requested addresses.
     #[serde(default)]
     pub is_incomplete: bool,
     /// Whether a run was about to apply the branch. That run reports the unapplied changes, so the

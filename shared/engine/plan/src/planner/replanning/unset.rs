@@ -2,8 +2,7 @@
 
 use engine_evaluate::change_rules::{Untouched, changed_unset_paths};
 use engine_model::plan::changes::{Action, ResourceInstanceChange};
-use engine_model::provider_facts::lists_service_values;
-use engine_model::unset::{Arguments, is_computed_change};
+use engine_model::unset::Arguments;
 use engine_model::value_paths::{changed_paths, restore_path};
 use language::module::ResourceBlock;
 use values::Value;
@@ -67,11 +66,8 @@ fn restore_service_values(
     let ty = &saved.address.resource.ty;
     let [old, new] = [&saved.before, fresh].map(Value::unmark_deep);
     let mut paths = changed_paths(None, &old, &new);
-    // Without facts, the service may set any value that is computed.
     paths.retain(|path| {
-        let is_computed =
-            !lists_service_values(ty) && is_computed_change(schema, arguments, path, &old, &new);
-        !path.is_root() && (is_computed || arguments.is_changed_by_service(ty, path, &old, &new))
+        !path.is_root() && arguments.may_be_changed_by_service(ty, schema, path, &old, &new)
     });
     paths.iter().fold(fresh.clone(), |value, path| restore_path(&value, &saved.before, path))
 }

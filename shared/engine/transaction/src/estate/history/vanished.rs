@@ -12,7 +12,7 @@ use values::address::ResourceInstance;
 
 /// Whether a record says nothing about the fate of an object. A doubt is reported by itself, and
 /// has its own commands.
-fn is_blank(kind: RecordKind, doubt: Option<&Doubt>) -> bool {
+fn is_empty_shell(kind: RecordKind, doubt: Option<&Doubt>) -> bool {
     kind == RecordKind::Shell && doubt.is_none()
 }
 
@@ -47,7 +47,7 @@ impl Estate {
             let key = self.keys.instance(&address)?;
             let record = self.store.get(&key).await?;
             let body = record.and_then(|record| decode::<InstanceBody>(&key, &record.body).ok());
-            if body.is_none_or(|body| is_blank(body.kind, body.doubt.as_ref())) {
+            if body.is_none_or(|body| is_empty_shell(body.kind, body.doubt.as_ref())) {
                 vanished.insert(address);
             }
         }
@@ -76,7 +76,7 @@ impl Estate {
         let indexed = index.keys().filter_map(Subject::managed);
         let is_absent = |address: &&ResourceInstance| {
             let facts = reading.records.get(*address);
-            facts.is_none_or(|facts| is_blank(facts.kind, facts.doubt.as_ref()))
+            facts.is_none_or(|facts| is_empty_shell(facts.kind, facts.doubt.as_ref()))
         };
         let mut absent: BTreeSet<ResourceInstance> = indexed.filter(is_absent).cloned().collect();
         if absent.is_empty() {
