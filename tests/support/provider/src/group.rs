@@ -143,6 +143,11 @@ pub(crate) fn read(world: &World, prior: &Value) -> Result<Value, Failure> {
 }
 
 pub(crate) fn write(world: &World, prior: &Value, planned: &Value) -> Result<Value, Failure> {
+    // A real provider does this if only an argument such as `force_destroy` changes.
+    if !prior.is_null() && std::env::var_os("TEST_PROVIDER_LOCAL_UPDATES").is_some() {
+        let kept = ["etag", "member_count"].map(|name| Some((name, prior.attribute(name)?)));
+        return Ok(with(planned, kept.into_iter().flatten()));
+    }
     let id = text(planned, "id").unwrap_or_else(|| uuid::Uuid::new_v4().to_string().into());
     let mut group = with(&with_defaults(planned), [("id", Value::string(&*id))]);
     world.write(TYPE, &id, &group, &OBJECT)?;

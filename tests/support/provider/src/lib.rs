@@ -19,6 +19,8 @@
 //!   types.
 //! - `TEST_PROVIDER_GROUPS`: offers `test_group`, which has conditional reads, and `test_member`.
 //! - `TEST_PROVIDER_COMPUTED`: offers `test_computed`, which needs protocol 6.11.
+//! - `TEST_PROVIDER_LOCAL_UPDATES`: updates a `test_group` only in the state.
+//! - `TEST_PROVIDER_LATE_ZONE`: leaves the `zone` that it chooses empty in the result of a create.
 //! - `TEST_PROVIDER_READ_MS`: makes every read of a resource take this long.
 
 #![allow(missing_docs, reason = "internal: items have a comment if it adds something")]

@@ -240,7 +240,11 @@ pub(crate) async fn create(
     if is_repeated && !fails(&object, "create") {
         return Ok(object);
     }
-    settle(world, &object, "create", stop).await
+    let object = settle(world, &object, "create", stop).await?;
+    if std::env::var_os("TEST_PROVIDER_LATE_ZONE").is_some() && text(planned, "zone").is_none() {
+        return Ok(with(&object, [("zone", Value::string(""))]));
+    }
+    Ok(object)
 }
 
 /// If `TEST_PROVIDER_CANNOT_READ_KIND` is set, simulates a provider that cannot read `kind`, and

@@ -3,6 +3,7 @@
 use super::adoption::PlannedObject;
 use super::lookup::{NewObject, Search};
 use super::members::{Part, StepProgress};
+use super::parents::new_objects;
 use super::settling::Settling;
 use super::target::{FinalPlan, Target};
 use super::visit_permit::VisitPermit;
@@ -277,7 +278,7 @@ impl Target {
                 let done = self.call(change, &config, plan, token, &call).await;
                 parents.after_call(child);
                 if done && change.action.creates() {
-                    Box::pin(parents.after_create(&self.walk, &self.address)).await;
+                    Box::pin(new_objects::read(parents, &self.walk, &self.address)).await;
                 }
                 done
             }

@@ -1,7 +1,8 @@
 //! The end of an apply: writes the refreshed values of unchanged instances, the side effects on
-//! parents, and the outputs.
+//! parents, the first reads of new objects, and the outputs.
 
 use super::instance_records::{copy_kept_marks, stored};
+use super::parents::new_objects;
 use super::{ApplyWalk, outputs};
 use crate::applying::resource::schema;
 use engine_evaluate::destroy_rules::protection_expression;
@@ -28,11 +29,12 @@ pub(crate) async fn commit(
     records.extend(records_after_moves(walk));
     add_heirs(walk, &mut records);
     write_all(walk, records).await;
-    let parents = match &walk.parents {
-        Some(parents) => Box::pin(parents.commit(walk)).await,
-        None => Vec::new(),
-    };
-    outputs::write(walk, ending, &parents).await
+    let mut new_values = Vec::new();
+    if let Some(parents) = &walk.parents {
+        new_values = Box::pin(parents.commit(walk)).await;
+        new_values.extend(Box::pin(new_objects::commit(parents, walk)).await);
+    }
+    outputs::write(walk, ending, &new_values).await
 }
 
 /// A provider upgrade can change every record, so the writes do not wait for each other.

@@ -2,9 +2,9 @@
 //! right place.
 
 use super::adoption::PlannedObject;
-use super::blank::is_blank;
 use super::lookup::{aws, text};
 use super::settling::Settling;
+use super::zero_values::is_zero_value;
 use engine_evaluate::account::{AccountLookup, LookupFailure, digest};
 use engine_evaluate::evaluation::EvalContext;
 use engine_evaluate::objects::codec::mark_by_schema;
@@ -235,7 +235,7 @@ fn leaves(
     is_left_out: &dyn Fn(&Path, &Value) -> bool,
     texts: &mut Vec<String>,
 ) {
-    if is_blank(value) || is_left_out(path, value) {
+    if is_zero_value(value) || is_left_out(path, value) {
         return;
     }
     match value.kind() {

@@ -3,7 +3,6 @@
 mod actions;
 mod adoption;
 mod answer;
-mod blank;
 mod call_groups;
 mod change;
 mod check_results;
@@ -51,6 +50,7 @@ mod turns;
 mod validated_updates;
 mod visit_permit;
 mod visiting;
+mod zero_values;
 
 pub(crate) use adoption::complete_adopted;
 use engine_evaluate::destroy_rules::is_marked_after_apply;
@@ -373,7 +373,13 @@ pub(crate) async fn apply(
 
     make_changes(&walk, graph).await;
     let ending = walk.ending();
-    if walk.is_followed_by_recovery(ending) {
+    let is_followed_by_recovery = walk.is_followed_by_recovery(ending);
+    if let Some(parents) = &walk.parents
+        && (is_followed_by_recovery || ending == Ending::Continue)
+    {
+        Box::pin(parents::new_objects::accept(parents, &walk)).await;
+    }
+    if is_followed_by_recovery {
         return (None, walk.context.take_diagnostics());
     }
 

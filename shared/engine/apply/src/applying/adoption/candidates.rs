@@ -7,10 +7,10 @@
 use super::key_match::KeyMatch;
 use super::labels::tag_objection;
 use super::{CreationTime, Objection, PlannedObject};
-use crate::applying::blank::is_blank;
 use crate::applying::listing::NewObjects;
 use crate::applying::lookup::{MatchedObject, aws, in_region, text};
 use crate::applying::settling::Settling;
+use crate::applying::zero_values::is_zero_value;
 use engine_model::hashing::HashSet;
 use engine_model::object::Object;
 use engine_model::provider_facts::ProviderFacts;
@@ -155,7 +155,7 @@ impl Settling<'_> {
         let ignored = self.ignored_paths(&value);
         for name in &differing {
             let argument = Path::attribute(name.clone());
-            let is_set = create.config.attribute(name).is_some_and(|set| !is_blank(&set));
+            let is_set = create.config.attribute(name).is_some_and(|set| !is_zero_value(&set));
             let is_ignored = ignored.iter().any(|path| path.starts_with(&argument));
             let is_fixed = update.requires_replace.iter().any(|path| path.starts_with(&argument));
             if is_set && is_fixed && !is_ignored {

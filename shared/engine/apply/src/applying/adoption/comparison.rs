@@ -6,8 +6,8 @@
 
 use super::PlannedObject;
 use super::unreadable::Reread;
-use crate::applying::blank::is_blank;
 use crate::applying::settling::Settling;
+use crate::applying::zero_values::is_zero_value;
 use engine_model::provider_facts::argument_at;
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -21,7 +21,7 @@ const FIRST_LABELS: [(&str, &str); 2] = [("tags_all", "tags"), ("metadata.labels
 pub(crate) fn contradicts(actual_value: &Value, planned: &Value) -> bool {
     if !actual_value.is_known()
         || !planned.is_known()
-        || is_blank(actual_value)
+        || is_zero_value(actual_value)
         || actual_value == planned
     {
         return false;
@@ -76,7 +76,7 @@ pub(super) fn unconfirmed(
 fn label_keys(object: &Value, path: &str) -> BTreeSet<Arc<str>> {
     let labels = argument_at(object, path).map(|labels| labels.unmark_deep());
     let labels = labels.as_ref().and_then(Value::as_map).into_iter().flatten();
-    labels.filter(|(_, value)| !is_blank(value)).map(|(key, _)| key.clone()).collect()
+    labels.filter(|(_, value)| !is_zero_value(value)).map(|(key, _)| key.clone()).collect()
 }
 
 /// The code of a Lambda function cannot be read back, but its checksum can.
@@ -108,12 +108,12 @@ impl Settling<'_> {
             let actual_value = self.without_initial(name, actual_attribute);
             let updated = updated.attribute(name)?;
             let is_computed = self.schema.block.attributes.get(name).is_some_and(|a| a.computed);
-            Some(if is_blank(&config) && self.starts_empty(name) {
-                !is_blank(&actual_value)
+            Some(if is_zero_value(&config) && self.starts_empty(name) {
+                !is_zero_value(&actual_value)
             } else if config.is_null() && is_computed {
                 // The provider chose the value, as it does for default tags. In a takeover, the
                 // provider may be configured differently.
-                !is_blank(&planned)
+                !is_zero_value(&planned)
                     && (contradicts(&actual_value, &planned) || contradicts(&updated, &planned))
             } else {
                 contradicts(&actual_value, &planned)

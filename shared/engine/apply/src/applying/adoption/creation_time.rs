@@ -1,6 +1,6 @@
 //! The creation time that an object reports.
 
-use crate::applying::blank::is_blank;
+use crate::applying::zero_values::is_zero_value;
 use engine_model::environment::clock::moment;
 use jiff::Timestamp;
 use providers::TypedSchema;
@@ -31,10 +31,10 @@ impl CreationTime {
             .iter()
             .filter(|(name, a)| a.computed && !a.optional && is_creation_time(name))
             .filter_map(|(name, _)| object.attribute(name))
-            .find(|value| !is_blank(value));
+            .find(|value| !is_zero_value(value));
         // The key was free before the call, so an object that was last modified during the call was
         // also created then.
-        let modified = || object.attribute("last_modified").filter(|value| !is_blank(value));
+        let modified = || object.attribute("last_modified").filter(|value| !is_zero_value(value));
         match reported.or_else(modified) {
             Some(value) => seconds(&value).map_or(CreationTime::Unreadable, CreationTime::At),
             None => CreationTime::NotReported,

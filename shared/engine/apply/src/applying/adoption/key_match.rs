@@ -2,9 +2,9 @@
 
 use super::unreadable::Seeding;
 use super::{Objection, PlannedObject};
-use crate::applying::blank::is_blank;
 use crate::applying::lookup::text;
 use crate::applying::settling::Settling;
+use crate::applying::zero_values::is_zero_value;
 use engine_model::object::Object;
 
 pub(super) enum KeyMatch {
@@ -39,7 +39,7 @@ impl Settling<'_> {
             let Some(actual) = listed.attribute(name) else { continue };
             let Some(planned) = create.config.attribute(name) else { continue };
             let is_equivalent = reread.value.attribute(name) == update.planned.attribute(name);
-            if is_equivalent || is_blank(&actual) && is_blank(&planned) {
+            if is_equivalent || is_zero_value(&actual) && is_zero_value(&planned) {
                 continue;
             }
             if !actual.is_null() && actual.as_str() != Some("") {

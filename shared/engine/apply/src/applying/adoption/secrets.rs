@@ -1,8 +1,8 @@
 //! Recognises a secret that only the response to a create has, such as that of an access key.
 
 use super::PlannedObject;
-use crate::applying::blank::is_blank;
 use crate::applying::settling::Settling;
+use crate::applying::zero_values::is_zero_value;
 use engine_model::provider_facts::ProviderFacts;
 use std::sync::Arc;
 use values::Value;
@@ -21,7 +21,7 @@ impl Settling<'_> {
             let is_listed = unmarked.into_iter().flatten().any(|listed| **listed == **name);
             if (is_marked || is_listed)
                 && create.planned.attribute(name).is_some_and(|planned| !planned.is_known())
-                && imported.attribute(name).is_some_and(|value| is_blank(&value.unmark_deep()))
+                && imported.attribute(name).is_some_and(|value| is_zero_value(&value.unmark_deep()))
             {
                 names.push(name.clone());
             }

@@ -5,9 +5,9 @@
 //! planned values in place: the provider overwrites all that it can read.
 
 use super::{PlannedObject, write_only};
-use crate::applying::blank::is_blank;
 use crate::applying::lookup::with_attributes;
 use crate::applying::settling::Settling;
+use crate::applying::zero_values::is_zero_value;
 use engine_evaluate::change_rules::without_unknowns;
 use engine_model::object::Object;
 use language::diagnostics::Diagnostic;
@@ -63,7 +63,7 @@ impl Settling<'_> {
             .into_iter()
             .filter(|(name, read, seed)| {
                 let is_kept = object.value.attribute(name).as_ref() == Some(seed);
-                is_kept && is_blank(read) && !is_blank(seed) && &***name != "timeouts"
+                is_kept && is_zero_value(read) && !is_zero_value(seed) && &***name != "timeouts"
             })
             .map(|(name, read, _)| (name.clone(), read.clone()))
             .collect();
@@ -83,9 +83,9 @@ impl Settling<'_> {
         let attribute = self.schema.block.attributes.get(name);
         let is_left_to_provider =
             attribute.is_some_and(|a| a.computed && (!a.optional || planned.is_null()));
-        let is_replaceable = is_blank(read)
+        let is_replaceable = is_zero_value(read)
             || matches!(read.kind(), Kind::Bool(_) | Kind::Number(_))
-            || seeding == Seeding::Everything && !is_blank(&planned);
+            || seeding == Seeding::Everything && !is_zero_value(&planned);
         let is_usable = config.is_wholly_known() && planned.is_known() && !is_left_to_provider;
         let seed = without_unknowns(&planned);
         (is_usable && is_replaceable && seed != *read).then_some(seed)

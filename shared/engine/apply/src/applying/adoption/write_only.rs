@@ -4,7 +4,7 @@
 //! attribute. By convention, `NAME_wo` is read back into `NAME`, unless the object's `has_NAME_wo`
 //! is set.
 
-use crate::applying::blank::is_blank;
+use crate::applying::zero_values::is_zero_value;
 use providers::TypedSchema;
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -62,7 +62,7 @@ pub(super) fn contradictions(
         .into_iter()
         .filter(|(path, value)| {
             let read_back = plain_twin(path).and_then(|twin| twin.get(&actual));
-            read_back.is_some_and(|read_back| !is_blank(&read_back) && read_back != *value)
+            read_back.is_some_and(|read_back| !is_zero_value(&read_back) && read_back != *value)
         })
         .filter_map(|(path, _)| top_level_name(&path))
         .collect()

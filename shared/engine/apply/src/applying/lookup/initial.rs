@@ -1,7 +1,7 @@
 //! The values of a new object of hashicorp/aws in attributes that its plan leaves unknown.
 
-use crate::applying::blank::is_blank;
 use crate::applying::settling::Settling;
+use crate::applying::zero_values::is_zero_value;
 use engine_model::provider_facts::ProviderFacts;
 use values::Value;
 
@@ -14,7 +14,7 @@ fn is_default_rule(rule: &Value) -> bool {
         "protocol" => value.as_str() == Some("-1"),
         "cidr_blocks" => is_only(value, "0.0.0.0/0"),
         "ipv6_cidr_blocks" => is_only(value, "::/0"),
-        _ => is_blank(value),
+        _ => is_zero_value(value),
     })
 }
 

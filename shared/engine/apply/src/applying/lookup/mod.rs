@@ -15,9 +15,9 @@ pub(super) use found::{Lookup, MatchedObject};
 
 pub(super) use shared_keys::SharedKeys;
 
-use super::blank::is_blank;
 use super::request_token;
 use super::settling::Settling;
+use super::zero_values::is_zero_value;
 use engine_evaluate::objects::codec;
 use engine_evaluate::provider::diagnostics::{CallFailure, accepted, not_deferred};
 use engine_model::hashing::HashMap;
@@ -106,7 +106,7 @@ impl Settling<'_> {
         let names = self.rule().map(|rule| rule.method.alternatives().concat()).unwrap_or_default();
         names.into_iter().all(|name| {
             let [first, second] = [first, second].map(|object| {
-                argument_at(object, name).filter(|value| value.is_known() && !is_blank(value))
+                argument_at(object, name).filter(|value| value.is_known() && !is_zero_value(value))
             });
             first == second
         })

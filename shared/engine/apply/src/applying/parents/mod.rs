@@ -11,6 +11,7 @@
 
 mod comparison;
 mod index;
+pub(super) mod new_objects;
 
 use super::ApplyWalk;
 use super::drift_log::{DriftLog, ObjectChange, decode_record};
@@ -25,13 +26,13 @@ use engine_model::environment::stop::StopLevel;
 use engine_model::hashing::HashSet;
 use engine_model::object::Object;
 use engine_model::plan::changes::{Action, ResourceInstanceChange};
-use engine_model::provider_facts::needs_read_after_create;
 use engine_model::saved_plan::configurable_attributes;
 use engine_transaction::recorder::RecordError;
 use engine_transaction::transaction::EstateRecorder;
 use futures::stream::{self, StreamExt};
 use index::{Child, Index};
 use language::diagnostics::Diagnostic;
+use new_objects::FirstReads;
 use providers::TypedSchema;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -46,6 +47,7 @@ pub(crate) struct Parents {
     log: Arc<dyn DriftLog>,
     records: Arc<EstateRecorder>,
     state: Mutex<State>,
+    first_reads: FirstReads,
 }
 
 #[derive(Default)]
@@ -91,7 +93,7 @@ impl Recorded {
 
 impl Parents {
     pub(crate) fn new(log: Arc<dyn DriftLog>, records: Arc<EstateRecorder>) -> Parents {
-        Parents { log, records, state: Mutex::default() }
+        Parents { log, records, state: Mutex::default(), first_reads: FirstReads::default() }
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
@@ -134,18 +136,6 @@ impl Parents {
     /// Notes that a call has ended, whatever its result.
     pub(super) fn after_call(&self, child: Option<Child>) {
         self.state().ended.extend(child);
-    }
-
-    /// Reads a new object at once, and accepts the values that its create left empty. A later read
-    /// could not distinguish them from outside changes.
-    pub(super) async fn after_create(&self, walk: &ApplyWalk, address: &ResourceInstance) {
-        if !needs_read_after_create(&address.resource.ty) {
-            return;
-        }
-        let Some(created) = self.recorded_now(walk, address) else { return };
-        let Some(read) = self.read(walk, address).await else { return };
-        let filled_in = created.change(address, &created.object.value, &read.value);
-        warn(walk, self.log.left_unrecorded(&[filled_in]).await);
     }
 
     /// Notes that the record of an instance has a new object, or new values.
@@ -193,7 +183,9 @@ impl Parents {
         let read_and_log = || async {
             let Some(value) = reading.await else { return Ok::<_, RecordError>(None) };
             let Some(recorded) = self.recorded_or_planned(walk, address) else { return Ok(None) };
-            let change = recorded.change(address, &recorded.object.value, &value);
+            let first_read = self.first_reads.value(address);
+            let known = first_read.as_ref().unwrap_or(&recorded.object.value);
+            let change = recorded.change(address, known, &value);
             self.log.changed_outside(&[change]).await?;
             Ok(Some(value))
         };
