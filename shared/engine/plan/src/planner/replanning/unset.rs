@@ -5,8 +5,8 @@ use engine_model::plan::changes::{Action, ResourceInstanceChange};
 use engine_model::unset::Arguments;
 use engine_model::value_paths::{changed_paths, restore_path};
 use language::module::ResourceBlock;
-use values::Value;
 use values::schema::Block;
+use values::{Path, Value};
 
 /// The `fresh` change with the `saved` one's values at the unset paths that both leave untouched.
 /// The apply takes these values from the fresh read. Other changes still see the fresh values, so
@@ -33,16 +33,31 @@ pub(super) fn with_saved_unset_values(
     for path in changed_unset_paths(ty, schema, config, &saved.before, &fresh.before) {
         let [in_saved, in_fresh] =
             [saved, &fresh].map(|change| Untouched::at(&path, &change.before, &change.after));
-        if in_saved != in_fresh {
+        let Some((in_saved, in_fresh)) = in_saved.zip(in_fresh) else { continue };
+        // A provider may keep a value that exists, and plan a missing one as unknown.
+        if in_saved != in_fresh && !is_left_to_service(schema, config, saved, &fresh, &path) {
             continue;
         }
-        let Some(untouched) = in_saved else { continue };
         before = restore_path(&before, &saved.before, &path);
-        if untouched == Untouched::Kept {
+        if in_saved == Untouched::Kept || in_fresh == Untouched::Kept {
             after = restore_path(&after, &saved.after, &path);
         }
     }
     ResourceInstanceChange { before, after, ..fresh }
+}
+
+/// Whether the service may have made the change at a path between the reads of two plans.
+fn is_left_to_service(
+    schema: &Block,
+    config: &Value,
+    saved: &ResourceInstanceChange,
+    fresh: &ResourceInstanceChange,
+    path: &Path,
+) -> bool {
+    let ty = &saved.address.resource.ty;
+    let old = saved.before.unmark_deep();
+    let new = fresh.before.unmark_deep();
+    Arguments::from_config(ty, config).may_be_changed_by_service(ty, schema, path, &old, &new)
 }
 
 /// The `fresh` object of a deletion, with the saved values at the paths that its service sets.
