@@ -207,7 +207,8 @@ class Session:
         done = self.run(*APPLY, "-auto-approve", *step.flags, failing=step.failing)
         seen = Observation()
         seen.add(done, plans=True)
-        if any(action != "read" for _, _, action in seen.events):
+        # Forgetting an object has no messages.
+        if any(action != "read" for _, _, action in seen.events) or "Destroy was successful" in seen.errors:
             seen.apply_code = done.returncode
         else:
             seen.plan_code = done.returncode
