@@ -54,12 +54,12 @@ fn the_last_line_of_a_pipe_is_answered() {
     assert_eq!(answer("1\nexit\n2\n"), "");
 }
 
-/// The expected texts are those of Terraform 1.15.5.
+/// The expected texts are those of Terraform 1.16.
 #[test]
 fn a_resource_that_was_never_applied_is_an_object_with_unknown_attributes() {
     let scene = scene();
     let answer = |lines| console(&scene, lines).stdout;
-    let attributes = ["id", "input", "output", "triggers_replace"]
+    let attributes = ["id", "input", "output", "store", "triggers_replace"]
         .map(|name| format!("  \"{name}\" = (known after apply)\n"));
     assert_eq!(answer("terraform_data.one"), format!("{{\n{}}}\n", attributes.concat()));
     assert_eq!(answer("type(local.both[1])"), "string\n");

@@ -266,7 +266,7 @@ fn writes_succeed_if_tags_are_refused() {
         let applied = scene.succeed(&["apply", "-auto-approve"]);
         let printed =
             flat(&[created.stdout, created.stderr, applied.stdout, applied.stderr].concat());
-        assert!(printed.contains("s3:PutObjectTagging"), "{printed}");
+        assert!(printed.contains("cannot tag them"), "{printed}");
         apply(&scene, "1");
         assert_eq!(output(&scene), "1");
     }

@@ -114,7 +114,8 @@ impl Evaluator<'_> {
         }
     }
 
-    /// Warns if `contains` looks for null inside `try` or `can`, whose result depends on the release.
+    /// Warns if `contains` looks for null inside `try` or `can`, whose result depends on the
+    /// release.
     pub(super) fn warn_of_lost_fallback(&self, scope: &dyn Scope, call: Span) {
         if self.attempts <= self.template_depth {
             return;

@@ -4,8 +4,18 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::{Mutex, PoisonError};
 
-use super::load::DecodedModule;
+use super::Module;
+use super::computed_settings::ComputedProvider;
+use crate::diagnostics::Diagnostics;
 use crate::source::Sources;
+
+/// What the files of one directory declare.
+#[derive(Clone, Debug)]
+pub(super) struct DecodedModule {
+    pub(super) module: Module,
+    pub(super) computed_providers: Vec<ComputedProvider>,
+    pub(super) diagnostics: Diagnostics,
+}
 
 /// Everything that a decoded module depends on.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]

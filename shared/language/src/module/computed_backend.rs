@@ -4,14 +4,13 @@ use std::sync::Arc;
 
 use values::Type;
 
+use super::computed_settings::needs_scope;
 use super::early::{EarlyScope, distinct};
 use super::test_file::written_values::written;
 use super::{Module, Storage};
 use crate::Dialect;
 use crate::diagnostics::{Diagnostic, Diagnostics};
-use crate::evaluate::constant;
-use crate::reference::references_in;
-use crate::syntax::ast::{Attribute, Block, Body, Expression, ExpressionKind};
+use crate::syntax::ast::{Attribute, Block, Body, Expression};
 
 impl Module {
     /// Whether its `backend` or `cloud` block has arguments that [`EarlyScope::resolve_storage`]
@@ -29,14 +28,6 @@ impl Module {
 fn is_computed(body: &Body) -> bool {
     body.attributes.iter().any(|attribute| needs_scope(&attribute.expression))
         || body.blocks.iter().any(|block| is_computed(&block.body))
-}
-
-/// Whether an expression is more than a constant.
-pub(super) fn needs_scope(expression: &Expression) -> bool {
-    // Without a scope, a string of a JSON file is taken literally.
-    let is_template = matches!(expression.kind, ExpressionKind::JsonString(_))
-        && expression.as_text().is_some_and(|text| text.contains("${"));
-    is_template || !references_in(expression).is_empty() || constant(expression).1.has_errors()
 }
 
 impl EarlyScope<'_> {

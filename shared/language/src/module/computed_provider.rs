@@ -1,9 +1,6 @@
 //! Evaluates `source` and `version` of the `required_providers` entries that compute them.
 
-use std::sync::Arc;
-
-use values::address::ProviderAddress;
-
+use super::computed_settings::ComputedProvider;
 use super::decoder::Decoder;
 use super::early::EarlyScope;
 use super::load_inputs::ComputedSources;
@@ -11,40 +8,7 @@ use super::provider_name::parse_source;
 use super::{Module, RequiredProvider};
 use crate::diagnostics::{Diagnostic, Diagnostics};
 use crate::source::Span;
-use crate::syntax::ast::{Attribute, Expression};
-
-/// The host of a provider whose `source` has not been evaluated. No real host can have this name.
-const UNRESOLVED_HOST: &str = "unresolved.invalid";
-
-/// The provider of an entry until its `source` is evaluated. It stays if that fails, so that the
-/// local name does not imply another provider.
-pub(super) fn unresolved_provider(local_name: &Arc<str>) -> ProviderAddress {
-    ProviderAddress { host: UNRESOLVED_HOST.into(), namespace: "-".into(), ty: local_name.clone() }
-}
-
-pub(super) fn is_unresolved(provider: &ProviderAddress) -> bool {
-    &*provider.host == UNRESOLVED_HOST
-}
-
-/// The parts of a `required_providers` entry that need early evaluation.
-#[derive(Clone, Debug)]
-pub(super) struct ComputedProvider {
-    entry: Attribute,
-    pub(super) source: Option<Expression>,
-    pub(super) version: Option<Expression>,
-}
-
-impl ComputedProvider {
-    pub(super) fn new(entry: &Attribute) -> ComputedProvider {
-        ComputedProvider { entry: entry.clone(), source: None, version: None }
-    }
-
-    /// Whether the module has this entry, and not one that an override file has put in its place.
-    pub(super) fn is_used_by(&self, module: &Module) -> bool {
-        let required = module.settings.required_providers.get(&self.entry.name);
-        required.is_some_and(|required| required.span == self.entry.expression.span)
-    }
-}
+use crate::syntax::ast::Expression;
 
 impl EarlyScope<'_> {
     /// Evaluates the computed entries of `module`, which is this scope's, and adds the results to

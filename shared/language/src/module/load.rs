@@ -9,8 +9,8 @@ use indexmap::IndexMap;
 use values::address::ModulePath;
 
 use super::assemble::assemble;
-use super::cache::{ModuleCache, ModuleTexts};
-use super::computed_provider::ComputedProvider;
+use super::cache::{DecodedModule, ModuleCache, ModuleTexts};
+use super::computed_settings::ComputedProvider;
 use super::directory::{file_names, shown_directory};
 use super::early::{EarlyScope, distinct};
 use super::file::ModuleFile;
@@ -159,14 +159,6 @@ pub fn read_module_as(
 ) -> (Module, Diagnostics) {
     let decoded = read_files(dialect, files, directory, sources, Queries::Ignored);
     (decoded.module, decoded.diagnostics)
-}
-
-/// What the files of one directory declare.
-#[derive(Clone, Debug)]
-pub(super) struct DecodedModule {
-    module: Module,
-    computed_providers: Vec<ComputedProvider>,
-    diagnostics: Diagnostics,
 }
 
 fn read_files(

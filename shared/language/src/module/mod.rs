@@ -10,6 +10,7 @@ mod cache;
 mod check_rule;
 mod computed_backend;
 mod computed_provider;
+mod computed_settings;
 mod computed_source;
 mod declaration_order;
 mod decoder;

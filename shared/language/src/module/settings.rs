@@ -7,8 +7,7 @@ use indexmap::IndexMap;
 use values::Type;
 use values::address::ProviderAddress;
 
-use super::computed_backend::needs_scope;
-use super::computed_provider::{ComputedProvider, unresolved_provider};
+use super::computed_settings::{ComputedProvider, needs_scope, unresolved_provider};
 use super::decoder::{BlockSchema, Decoder, block, labelled, optional};
 use super::provider::LocalProviderConfig;
 use super::provider_name::{normalize, parse_source};

@@ -8,7 +8,7 @@ use values::address::{
     ConfigAction, ConfigResource, ModulePath, ProviderAddress, ProviderConfigAddress,
 };
 
-use super::computed_provider::is_unresolved;
+use super::computed_settings::is_unresolved;
 use super::destroy_rules::DestroyRules;
 use super::provider::{LocalProviderConfig, ProviderConfig};
 use super::version_requirement::VersionRequirement;

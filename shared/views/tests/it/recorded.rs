@@ -106,6 +106,8 @@ fn colours_are_those_of_terraform() {
     }
 }
 
+const FORGOTTEN_IN_PLANNED_VALUES: &str = r#"{"address":"terraform_data.forgotten","mode":"managed","type":"terraform_data","name":"forgotten","provider_name":"terraform.io/builtin/terraform","schema_version":0,"sensitive_values":false},"#;
+
 #[test]
 fn json_of_changes_is_that_of_terraform() {
     for case in cases() {
@@ -115,7 +117,8 @@ fn json_of_changes_is_that_of_terraform() {
         views::plan_json::write_plan(&view(&plan, &recorded), &PlanDocument::default(), &mut out)
             .unwrap();
         let got = String::from_utf8(out).unwrap();
-        let expected = read(&case, "plan.json");
+        // The recordings are from before Terraform 1.15.6, which leaves out forgotten objects.
+        let expected = read(&case, "plan.json").replace(FORGOTTEN_IN_PLANNED_VALUES, "");
         let actual = parts(&got);
         let expected = parts(&expected);
         for key in [

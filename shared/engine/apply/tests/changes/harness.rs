@@ -141,7 +141,7 @@ impl TestEstate {
             .collect();
         let context = self.context(memory);
         let (plan, plan_diagnostics) =
-            context.plan(&configuration, inputs, Arc::new(self.state()), options).await;
+            Box::pin(context.plan(&configuration, inputs, Arc::new(self.state()), options)).await;
         diagnostics.extend(plan_diagnostics);
         (configuration, plan, diagnostics)
     }

@@ -59,8 +59,8 @@ impl Working {
     }
 
     /// A `terraform_data` has the attribute `store` only if it configures one. Otherwise a hash of
-    /// the whole object would differ from that of OpenTofu, Terraform 1.15 and earlier releases, and
-    /// could replace the objects that use it.
+    /// the whole object would differ from that of OpenTofu, Terraform 1.15 and earlier releases,
+    /// and could replace the objects that use it.
     fn hides_store(&self, resource: &AbsoluteResource) -> bool {
         let Some(configuration) = &self.configuration else { return false };
         &*resource.resource.ty == terraform_data::TYPE

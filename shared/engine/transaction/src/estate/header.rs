@@ -105,7 +105,8 @@ impl EstateHeader {
             .write(&mut self.unknown, (!definitions.is_empty()).then_some(definitions));
     }
 
-    /// This header as the replacement of `present`, in another store. The facts about that store stay.
+    /// This header as the replacement of `present`, in another store. The facts about that store
+    /// stay.
     pub(super) fn replacing(&self, present: &EstateHeader) -> EstateHeader {
         let mut header = EstateHeader { version: present.version.clone(), ..self.clone() };
         WRITES_LIKE_STATE.copy(&present.unknown, &mut header.unknown);

@@ -217,8 +217,8 @@ impl Estate {
     pub fn for_owner(self, owner: Owner) -> Estate {
         Estate { owner: Some(Arc::new(owner)), ..self }
     }
-    /// Sets whether a new header records that the store uses the encryption of the state next to it.
-    #[doc(hidden)]
+    /// Sets whether a new header records that the store uses the encryption of the state next to
+    /// it.
     #[must_use]
     pub fn writing_like_state(self, writes_like_state: bool) -> Estate {
         Estate { writes_like_state, ..self }

@@ -7,8 +7,8 @@ use language::diagnostics::Diagnostic;
 use std::sync::{Mutex, PoisonError};
 
 /// The errors that one report of the store's failure can replace, because nothing is lost: the
-/// change was not started, its result is saved in a file, or the next apply repeats it. The released
-/// error types have no field for a cause, so this set holds each error's `detail`.
+/// change was not started, its result is saved in a file, or the next apply repeats it. The
+/// released error types have no field for a cause, so this set holds each error's `detail`.
 #[derive(Default)]
 pub struct OutageErrors(Mutex<HashSet<String>>);
 

@@ -164,8 +164,8 @@ pub async fn apply(
 }
 
 /// Like [`apply`], but registers the estate after the checks and before the first change. After a
-/// [`store_outage`], its diagnostics omit the errors that only repeat that failure, so a caller with
-/// a `spill` must say where results are saved.
+/// [`store_outage`], its diagnostics omit the errors that only repeat that failure, so a caller
+/// with a `spill` must say where results are saved.
 ///
 /// # Errors
 /// Also if the registration finds that the state or the records are another's.

@@ -5,7 +5,8 @@
 pub struct Prefixes {
     records: Vec<String>,
     artifacts: Vec<String>,
-    /// Set if the store is one of many whose objects are tagged: the pattern of their records' prefixes.
+    /// Set if the store is one of many whose objects are tagged: the pattern of their records'
+    /// prefixes.
     family: Option<String>,
 }
 
