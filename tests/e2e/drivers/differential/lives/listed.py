@@ -16,7 +16,6 @@ from .model import Step, Trait
 from .observe import Json, Observation, instance_address
 from .order import reachable
 
-
 ACTIONS_OF_EVENTS = {"BeforeCreate": "create", "BeforeUpdate": "update", "BeforeDestroy": "delete"}
 
 
