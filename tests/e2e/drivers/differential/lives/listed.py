@@ -86,6 +86,7 @@ class Listed:
         self.hide_ignored_secrets(pair)
         self.hide_actions_after_provisioners(pair)
         hide_unstarted_changes(pair)
+        hide_actions_of_empty_updates(pair)
         align_forgetting_changes(pair)
         for seen in pair:
             seen.message_keys = [key for key in seen.message_keys if self.compares_key(key, pair)]
@@ -122,6 +123,9 @@ class Listed:
         if path.startswith("diagnostic"):
             # The programs have different warnings.
             return all(f"{command} diagnostic" in seen.message_keys for seen in self.now)
+        if path.startswith("apply_") and f"{command} action_errored" in self.now.theirs.message_keys:
+            # Terraform reports a change as failed if one of its actions fails.
+            return False
         if path.startswith("planned_change.change.previous_resource"):
             return any("previous_resource" in change for change in masked.theirs.changes)
         if path.startswith("refresh_") and self.targets and "-destroy" in self.step.flags:
@@ -209,7 +213,11 @@ class Listed:
         if self.keeps_replaced_objects():
             return "destroy = false keeps the old object of every replacement"
         if self.deletes_replaced_objects():
-            return "Terraform 1.16.0 can leave a replaced object deposed"
+            return "Terraform 1.16.0 can skip the deletion of a replacement"
+        if aspect in ("apply result", "calls") and self.applies_dependencies_of_targets():
+            return "-target applies the changes of a target's dependencies"
+        if aspect == "plan result" and self.checks_imports_of_refresh():
+            return "a refresh-only plan checks the targets of imports"
         if aspect == "plan result" and self.remembers_protection():
             return "prevent_destroy is remembered"
         if aspect in ("apply result", "calls") and self.finishes_replacements():
@@ -245,9 +253,20 @@ class Listed:
             return False
         theirs, ours = (calls_with(seen, "apply_start") for seen in self.now)
         replaced = {it["resource"]["addr"] for it in self.now.theirs.changes if it["action"] == "replace"}
-        deposed = {address for address, it in self.now.theirs.objects() if "deposed" in it}
-        deletions = (Call(address, "delete") for address in replaced & deposed)
+        deletions = (Call(address, "delete") for address in replaced if Call(address, "create") in theirs)
         return any(ours.count(call) > theirs.count(call) for call in deletions)
+
+    def applies_dependencies_of_targets(self) -> bool:
+        """Whether only plumb makes planned changes of resources that no target names."""
+        theirs, ours = (set(calls_with(seen, "apply_start")) for seen in self.now)
+        extra = ours - theirs
+        names_none = all(not call.address.startswith(self.targets) for call in extra)
+        is_targeted = settings.reference().is_opentofu and self.targets
+        return bool(is_targeted and extra and theirs <= ours and names_none)
+
+    def checks_imports_of_refresh(self) -> bool:
+        is_refresh = settings.reference().is_opentofu and "-refresh-only" in self.step.flags
+        return is_refresh and "Configuration for import target does not exist" in self.now.ours.errors
 
     def remembers_protection(self) -> bool:
         """Whether plumb refuses to delete an object that was protected when it was last applied."""
@@ -352,10 +371,26 @@ class Listed:
 
 def hide_unstarted_changes(pair: Pair) -> None:
     """Drops the changes that only Terraform announces before an action that then fails."""
-    failures = [line.split(" ") for line in pair.ours.invocations if line.startswith("action_errored")]
-    stopped = {Call(words[3], ACTIONS_OF_EVENTS.get(words[2], "")) for words in failures}
+    if not pair.ours.apply_code:
+        return
+    planned = [line.split(" ") for line in pair.ours.invocations if line.startswith("planned")]
+    stopped = {Call(words[3], ACTIONS_OF_EVENTS.get(words[2], "")) for words in planned}
     stopped -= set(calls_with(pair.ours, "apply_start"))
-    pair.theirs.events = [it for it in pair.theirs.events if Call(it[1], it[2]) not in stopped]
+    stopped -= set(calls_with(pair.theirs, "apply_complete"))
+    if stopped & set(calls_with(pair.theirs, "apply_start")):
+        pair.theirs.events = [it for it in pair.theirs.events if Call(it[1], it[2]) not in stopped]
+        for seen in pair:
+            seen.message_keys = [key for key in seen.message_keys if " apply_" not in key]
+
+
+def hide_actions_of_empty_updates(pair: Pair) -> None:
+    """Drops the actions around an update that has turned out to change nothing."""
+    updated = {it["resource"]["addr"] for it in pair.theirs.changes if it["action"] == "update"}
+    for address in updated - {call.address for seen in pair for call in calls_with(seen, "apply_start")}:
+        lines = [it for it in pair.ours.invocations if it.startswith("action_") and f"Update {address} " in it]
+        pair.ours.invocations = [line for line in pair.ours.invocations if line not in lines]
+        for seen in pair if lines else []:
+            seen.message_keys = [key for key in seen.message_keys if " action_" not in key]
 
 
 def align_forgetting_changes(pair: Pair) -> None:
