@@ -216,6 +216,10 @@ class Listed:
             return "Terraform 1.16.0 can skip the deletion of a replacement"
         if aspect in ("apply result", "calls") and self.applies_dependencies_of_targets():
             return "-target applies the changes of a target's dependencies"
+        if aspect == "calls" and self.announces_stopped_deletion():
+            return "the messages for a change come after its before actions"
+        if aspect == "planned actions" and self.plans_skipped_deletions():
+            return "-target in a nested module can plan deletions that the apply skips"
         if aspect == "plan result" and self.checks_imports_of_refresh():
             return "a refresh-only plan checks the targets of imports"
         if aspect == "plan result" and self.remembers_protection():
@@ -244,6 +248,8 @@ class Listed:
         }
         deposed = {address for address, it in self.now.theirs.objects() if "deposed" in it}
         is_left = any(call.address in deposed for call in replaced)
+        # Or it fails, because it has not deleted the object that it planned to delete.
+        is_left |= bool(replaced) and "from DeleteThenCreate to" in self.now.theirs.errors
         return not settings.reference().is_opentofu and bool((replaced & theirs) - ours or is_left)
 
     def deletes_replaced_objects(self) -> bool:
@@ -263,6 +269,23 @@ class Listed:
         names_none = all(not call.address.startswith(self.targets) for call in extra)
         is_targeted = settings.reference().is_opentofu and self.targets
         return bool(is_targeted and extra and theirs <= ours and names_none)
+
+    def announces_stopped_deletion(self) -> bool:
+        """Whether Terraform only announces deletions that an action stops, beside deposed objects."""
+        theirs, ours = (Counter(calls_with(seen, "apply_start")) for seen in self.masked())
+        failures = [line for line in self.now.ours.invocations if line.startswith("action_errored")]
+        stopped = {Call(line.split(" ")[3], "delete") for line in failures if " BeforeDestroy " in line}
+        return not ours - theirs and set(theirs - ours) <= stopped
+
+    def plans_skipped_deletions(self) -> bool:
+        """Whether plumb only plans more deletions of removed blocks, and makes the same calls."""
+        theirs, ours = (set(facts.planned_actions(seen)) for seen in self.now)
+        return (
+            any(target.count("module.") > 1 for target in self.targets)
+            and theirs < ours
+            and all(" delete delete_because_no_resource_config " in it for it in ours - theirs)
+            and set(facts.calls(self.now.theirs)) == set(facts.calls(self.now.ours))
+        )
 
     def checks_imports_of_refresh(self) -> bool:
         is_refresh = settings.reference().is_opentofu and "-refresh-only" in self.step.flags

@@ -207,8 +207,10 @@ class Session:
         done = self.run(*APPLY, "-auto-approve", *step.flags, failing=step.failing)
         seen = Observation()
         seen.add(done, plans=True)
+        has_changed = any(action != "read" for _, _, action in seen.events)
+        has_invoked = any(line.startswith("action_") for line in seen.invocations)
         # Forgetting an object has no messages.
-        if any(action != "read" for _, _, action in seen.events) or "Destroy was successful" in seen.errors:
+        if has_changed or has_invoked or "Destroy was successful" in seen.errors:
             seen.apply_code = done.returncode
         else:
             seen.plan_code = done.returncode
