@@ -166,18 +166,18 @@ fn a_written_state_has_no_null_store() {
 }
 
 #[test]
-fn a_whole_object_gaining_store_replaces_nothing() {
-    let main = r#"
-resource "terraform_data" "a" {}
-resource "terraform_data" "b" { triggers_replace = [terraform_data.a] }
-output "names" { value = keys(terraform_data.a) }
-"#;
-    let opentofu = "[language]\ndialect = \"opentofu\"\n";
-    let scene = Scene::new(&[("main.tf", main), ("plumb.toml", opentofu)]);
-    assert!(!printed(&scene, &APPLY).contains("\"store\""));
-    scene.write("plumb.toml", b"");
-    let applied = printed(&scene, &APPLY);
-    assert!(applied.contains("\"store\"") && applied.contains("0 added, 0 changed"), "{applied}");
+fn a_whole_object_losing_store_replaces_nothing() {
+    let main = |trigger: &str| {
+        format!(
+            "resource \"terraform_data\" \"a\" {{}}\nresource \"terraform_data\" \"b\" {{ triggers_replace = [{trigger}] }}"
+        )
+    };
+    // The value that Terraform 1.16 records for a whole object.
+    let scene = Scene::new(&[("main.tf", &main("merge(terraform_data.a, { store = null })"))]);
+    scene.succeed(&APPLY);
+    assert!(printed(&scene, &["state", "pull"]).contains("\"store\""));
+    scene.write("main.tf", main("terraform_data.a").as_bytes());
+    scene.succeed(&["plan", "-detailed-exitcode"]);
 }
 
 #[test]
