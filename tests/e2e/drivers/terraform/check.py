@@ -93,6 +93,10 @@ def planned(program, directory, *arguments):
     """The changes of a saved plan, in a form that both programs must agree on."""
     run(directory, program, "plan", "-out=saved", *arguments)
     plan = json.loads(run(directory, program, "show", "-json", "saved").stdout)
+    for entry in plan["resource_changes"]:
+        for values in filter(None, (entry["change"]["before"], entry["change"]["after"])):
+            # The reference is older than this attribute of terraform_data.
+            assert values.pop("store", None) is None
     changes = {entry["address"]: entry["change"] for entry in plan["resource_changes"]} | plan["output_changes"]
     return {name: [change.get(field) for field in ("actions", "before", "after")] for name, change in changes.items()}
 

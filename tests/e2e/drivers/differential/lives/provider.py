@@ -14,11 +14,10 @@ ARCHITECTURES = {"x86_64": "amd64", "aarch64": "arm64"}
 SHARED = {"id": "shared", "name": "shared", "tags": {"v": "s"}}
 
 
-def install(directory: Path) -> Path:
+def install(directory: Path, host: str = "registry.terraform.io") -> Path:
     """Writes a mirror that has only the test provider, and returns a CLI configuration for it."""
     machine = platform.machine()
     system = f"{platform.system().lower()}_{ARCHITECTURES.get(machine, machine)}"
-    host = "registry.opentofu.org" if settings.reference().is_opentofu else "registry.terraform.io"
     package = directory / "mirror" / host / "hashicorp/test/1.0.0" / system
     package.mkdir(parents=True)
     # Every command hashes the package, which is quicker for a script than for the program.
@@ -33,7 +32,9 @@ def install(directory: Path) -> Path:
 
 class Provider:
     def __init__(self, world: Path) -> None:
-        self.environment = {"TF_CLI_CONFIG_FILE": str(install(world)), "TF_VAR_world": str(world)}
+        is_opentofu = settings.reference().is_opentofu
+        configuration = install(world, "registry.opentofu.org") if is_opentofu else install(world)
+        self.environment = {"TF_CLI_CONFIG_FILE": str(configuration), "TF_VAR_world": str(world)}
         self.objects = world / "test_thing"
         self.objects.mkdir()
         (self.objects / "shared.json").write_text(json.dumps(SHARED))
