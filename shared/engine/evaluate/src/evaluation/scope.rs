@@ -358,10 +358,14 @@ fn unsupported<'k>(
 }
 
 impl Scope for ModuleScope<'_> {
-    /// Every plan validates first, so the plan and apply walks skip this check.
+    /// Every plan validates first, so the plan and apply walks skip this check, unless validation
+    /// has left out the provider blocks.
     fn check(&self, reference: &Reference) -> Diagnostics {
         match self.context.operation {
             Operation::Validate | Operation::Inspect => self.check_generated(reference),
+            Operation::Plan if self.context.postpones_provider_validation => {
+                self.check_generated(reference)
+            }
             Operation::Plan | Operation::Apply => Diagnostics::new(),
         }
     }

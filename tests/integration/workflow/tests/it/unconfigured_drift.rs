@@ -162,3 +162,30 @@ resource "test_thing" "other" {
     assert_eq!(estate.run(&["plan"]).status.code(), Some(1));
     assert_eq!(estate.started("read"), reads);
 }
+
+#[test]
+fn an_undeclared_reference_in_a_provider_block_fails_a_check() {
+    let other = r#"
+provider "test" {
+  alias        = "other"
+  world        = "world"
+  default_zone = var.zone
+}
+
+resource "test_thing" "other" {
+  provider = test.other
+  name     = "other"
+}
+"#;
+    let variable = "variable \"zone\" { default = \"a\" }\n";
+    let estate = Estate::new(&format!("{other}{variable}"));
+    estate.succeed(&["apply", "-auto-approve"]);
+    estate.configure(other);
+    let output = estate.run(&["drift", "-detailed-exitcode"]);
+    assert_eq!(output.status.code(), Some(1));
+    assert!(
+        output.printed().contains("Reference to undeclared input variable"),
+        "{}",
+        output.printed()
+    );
+}
