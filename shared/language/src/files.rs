@@ -58,7 +58,7 @@ pub trait FileSystem: Send + Sync {
     }
 }
 
-/// What a call of `fileexists` or `fileset` looks for. A plan records the names that it found.
+/// The search that `fileexists` or `fileset` makes. A plan records the names that it found.
 #[doc(hidden)]
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]

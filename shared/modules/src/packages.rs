@@ -89,7 +89,7 @@ pub(super) struct Package {
     pub(super) kind: PackageKind,
 }
 
-/// What a package's address means.
+/// The kind of package that an address names.
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub(super) enum PackageKind {
     /// A module source, which selects its own download method.

@@ -1,4 +1,4 @@
-//! What a resource's `destroy` and `prevent_destroy` arguments mean for its objects.
+//! Applies a resource's `destroy` and `prevent_destroy` arguments to its objects.
 
 use crate::evaluation::{EvalContext, Reader, RepetitionData, evaluating};
 use language::Dialect;

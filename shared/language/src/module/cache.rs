@@ -9,7 +9,7 @@ use super::computed_settings::ComputedProvider;
 use crate::diagnostics::Diagnostics;
 use crate::source::Sources;
 
-/// What the files of one directory declare.
+/// The declarations in the files of one directory.
 #[derive(Clone, Debug)]
 pub(super) struct DecodedModule {
     pub(super) module: Module,

@@ -257,7 +257,7 @@ struct Loader<'a> {
     known: HashMap<PathBuf, (Arc<Module>, Diagnostics)>,
     /// The entries of `required_providers` that need early evaluation, by directory.
     computed_providers: HashMap<PathBuf, Vec<ComputedProvider>>,
-    /// What those entries have evaluated to.
+    /// The values that those entries evaluated to.
     computed: ComputedSources,
     diagnostics: Diagnostics,
 }

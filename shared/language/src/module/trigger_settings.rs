@@ -114,6 +114,6 @@ impl ActionOnFailure {
 pub struct TriggerSettings {
     /// The events that invoke the actions.
     pub events: Vec<TriggerEvent>,
-    /// What happens if one of the actions fails.
+    /// The policy for when one of the actions fails.
     pub on_failure: ActionOnFailure,
 }

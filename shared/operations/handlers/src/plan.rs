@@ -51,7 +51,7 @@ pub struct PlanRequest {
     pub commit: Option<PlannedCommit>,
 }
 
-/// What a plan is made for.
+/// The purpose of a plan.
 pub enum PlanKind {
     /// A plan that may be applied.
     Ordinary,

@@ -1,6 +1,6 @@
 //! The tag that lets one lifecycle rule select the objects of any number of stores.
 
-/// What an object of a store is.
+/// The kind of an object in a store.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ObjectKind {
     /// A record, whose current version must never expire.

@@ -16,7 +16,7 @@ pub(super) fn is_limited(change: &ResourceInstanceChange) -> bool {
     !matches!(change.action, Action::NoOp | Action::Forget)
 }
 
-/// What follows if an invocation fails. As in Terraform, no failure stops a destroy plan.
+/// The failure policy of an invocation. As in Terraform, no failure stops a destroy plan.
 pub(super) fn on_failure(plan: &Plan, invocation: &ActionInvocation) -> ActionOnFailure {
     match invocation.triggered() {
         Some(_) if plan.mode == PlanMode::Destroy => ActionOnFailure::Continue,

@@ -1,4 +1,4 @@
-//! What the engine must know about `terraform_data`: the outputs that repeat its inputs, and its
+//! The engine's rules for `terraform_data`: the outputs that repeat its inputs, and its
 //! `store` block.
 //!
 //! Records, state files and change digests omit a null `store`. Earlier releases, Terraform before

@@ -220,7 +220,7 @@ fn triggered_by(
     None
 }
 
-/// What a change does to the value at `path`. Deletes do not count.
+/// The effect of a change on the value at `path`. Deletes do not count.
 fn change_at(change: &ResourceInstanceChange, path: &[PathStep]) -> Referenced {
     let is_altered = change.action == Action::Update || change.replaces();
     if is_altered && (path.is_empty() || part(&change.before, path) != part(&change.after, path)) {

@@ -34,7 +34,7 @@ use values::remedy::PLUMB;
 /// The text that replaces a secret in an action's output.
 const HIDDEN: &str = "(sensitive value)";
 
-/// What an invocation means for the work that follows it.
+/// The result of an invocation, as it affects the work that follows it.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Outcome {
     /// It succeeded, its condition is false, or its failure is only a warning.
@@ -45,7 +45,7 @@ pub(super) enum Outcome {
     Left,
 }
 
-/// What this process knows of the plan's invocations.
+/// The state of the plan's invocations in this process.
 #[derive(Default)]
 pub(super) struct Invoked {
     /// By the id of the invocation.
