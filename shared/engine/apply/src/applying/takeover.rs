@@ -19,6 +19,7 @@ use engine_model::record_format::body::{
     Candidate, Claim, ClaimedAction, ClaimedObject, SharedAddresses,
 };
 use engine_model::state::InstanceState;
+use engine_model::turns::Turn;
 use engine_plan::planner::with_providers;
 use engine_transaction::transaction::{
     CallEffect, HeldTurns, InFlight, Reservation, Settled, Settlement, Turns,
@@ -91,14 +92,10 @@ impl Takeover<'_> {
             Err(reason) => return Settled::NotNow(reason).into(),
         };
         let context = settling.context;
-        let needs = self.estimate.duration;
-        let end = context.environment.clock.now().checked_add(needs);
+        let end = context.environment.clock.now().checked_add(self.estimate.duration);
         let has_time =
             self.deadline.is_none_or(|deadline| end.is_ok_and(|end| end <= deadline.calls_end()));
-        if !has_time
-            || context.stop.is_stopping()
-            || !reservation.reserve(candidate(Objection::NeedsUpdate), needs).await
-        {
+        if !has_time || context.stop.is_stopping() || !reservation.reserve().await {
             turns.release(held, CallEffect::Over).await;
             let reason = "its object needs an update, which this run cannot start any more";
             return Settled::NotNow(reason.into()).into();
@@ -166,9 +163,10 @@ async fn take_turns(
     finishing: &Finishing,
 ) -> Result<HeldTurns, String> {
     let context = settling.context;
-    let parents = settling.turns_to_finish(finishing);
+    let mut needed = settling.turns_to_finish(finishing);
+    needed.insert(Turn::finishing(settling.address));
     loop {
-        let taken = match turns.try_take(&parents).await.map_err(|error| error.to_string())? {
+        let taken = match turns.try_take(&needed).await.map_err(|error| error.to_string())? {
             Ok(held) => return Ok(held),
             Err(taken) => taken,
         };

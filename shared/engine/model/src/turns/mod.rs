@@ -10,7 +10,7 @@ use sha2::{Digest, Sha256};
 use std::collections::BTreeSet;
 use std::fmt;
 use values::Value;
-use values::address::ProviderAddress;
+use values::address::{ProviderAddress, ResourceInstance};
 
 /// The subject of a turn. A call takes its turns in the order of this type.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -19,15 +19,22 @@ pub enum Turn {
     Estate,
     /// One parent, by a digest of its type and ID. An invocation holds it during a call.
     Parent([u8; 32]),
+    /// The update that finishes a dead transaction's create, by a digest of the instance's address.
+    /// A takeover holds it during that call.
+    Finishing([u8; 32]),
 }
 
 impl Turn {
+    pub fn finishing(address: &ResourceInstance) -> Turn {
+        Turn::Finishing(Sha256::digest(format!("finishing {address}")).into())
+    }
+
     /// The last segment of the turn's key. Keys appear in logs and an ID may be sensitive, so the
     /// estate's lineage salts its digest.
     pub fn name(&self, lineage: &str) -> String {
         match self {
             Turn::Estate => "estate".to_owned(),
-            Turn::Parent(digest) => {
+            Turn::Parent(digest) | Turn::Finishing(digest) => {
                 hex::encode(Sha256::new().chain_update(digest).chain_update(lineage).finalize())
             }
         }
@@ -81,6 +88,7 @@ impl fmt::Display for TakenTurn {
             (Some(time), _) => write!(f, "may have a call in flight until {}", moment(time)),
             (None, Turn::Estate) => f.write_str("is applying, and this estate sets take_turns"),
             (None, Turn::Parent(_)) => f.write_str("is changing the same remote object"),
+            (None, Turn::Finishing(_)) => f.write_str("is finishing its create"),
         }
     }
 }

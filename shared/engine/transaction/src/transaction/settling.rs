@@ -4,7 +4,6 @@ use super::turns::Turns;
 use async_trait::async_trait;
 use engine_model::record_format::body::{Candidate, Claim};
 use engine_model::state::{InstanceState, State};
-use std::time::Duration;
 use values::address::ResourceInstance;
 
 /// A provider call whose response is not recorded.
@@ -54,9 +53,9 @@ impl From<Settled> for Settlement {
 /// Grants the right to update the object that an unanswered create left.
 #[async_trait]
 pub trait Reservation: Send + Sync {
-    /// Returns whether an update that takes at most `needs` may be sent now. Until its result is
-    /// recorded, the create is in doubt with this candidate.
-    async fn reserve(&self, candidate: Candidate, needs: Duration) -> bool;
+    /// Returns whether the update may be sent now. The caller holds the instance's
+    /// [turn](engine_model::turns::Turn::finishing) from before this call until the update has ended.
+    async fn reserve(&self) -> bool;
 
     /// All records as the takeover read them, which is more recently than its own plan did.
     fn records(&self) -> &State;

@@ -4,7 +4,7 @@
 //! takeover continues one that died. The dead transaction leaves the estate's list only when it has
 //! no unfinished claims.
 
-use super::reservation::{RecordReservation, Reserved};
+use super::reservation::RecordReservation;
 use super::settling::{InFlight, Settled, Settlement, Settler};
 use super::{Holder, Transaction, TransactionError, lease};
 use crate::estate::{
@@ -15,10 +15,11 @@ use engine_model::environment::clock::moment;
 use engine_model::environment::identifiers::{PlanId, RunId, WriteId, hexadecimal};
 use engine_model::object::ObjectStatus;
 use engine_model::record_format::body::{
-    Claim, ClaimState, ClaimedAction, DoubtDetails, InstanceBody, Phase, ProvisionersStanding,
+    Claim, ClaimState, ClaimedAction, InstanceBody, Phase, ProvisionersStanding,
     RecordKind, TransactionBody, decode, encode,
 };
 use engine_model::state::InstanceState;
+use engine_model::turns::{TakenTurn, Turn};
 use futures::stream::{self, StreamExt, TryStreamExt};
 use records::{Key, Version};
 use std::collections::{BTreeMap, BTreeSet};
@@ -387,24 +388,28 @@ impl Transaction {
         let mut expected = facts.version.clone();
         let mut settled = None;
         if matches!(claim.state, ClaimState::Applying | ClaimState::Unfinished) {
+            let mut quiet = dead.quiet_from.get(&claim.attempt).copied().unwrap_or_default();
+            if let Some(finisher) = self.finisher(address, claim).await? {
+                match finisher.free_from {
+                    // A settler waits until then.
+                    Some(time) if settler.is_some() => quiet = quiet.max(time),
+                    _ => return Ok(Release::NotNow(finisher.to_string())),
+                }
+            }
             let recorded = reading.state.instances.get(address);
             let in_flight = InFlight {
                 address: address.clone(),
                 claim: claim.clone(),
                 recorded: recorded.map(|state| (**state).clone()).unwrap_or_default(),
-                quiet: dead.quiet_from.get(&claim.attempt).copied().unwrap_or_default(),
+                quiet,
             };
-            let reservation =
-                RecordReservation::new(self, &key, claim, &facts.version, &reading.state);
+            let reservation = RecordReservation::new(self, &key, &facts.version, &reading.state);
             let settlement = self.outcome(&in_flight, settler, &reservation).await;
-            match (reservation.result()?, &settlement.settled) {
-                (Some(Reserved::Lost), _) => return Ok(Release::Outdated),
-                // The update may still take effect, so the doubt stays reserved.
-                (Some(Reserved::Won(_)), Settled::NotNow(_)) => return Ok(Release::Ended),
-                (Some(Reserved::Won(version)), _) => expected = version,
-                (None, Settled::NotNow(reason)) => return Ok(Release::NotNow(reason.clone())),
-                (None, _) => {}
+            let Some(version) = reservation.into_version()? else { return Ok(Release::Outdated) };
+            if let Settled::NotNow(reason) = settlement.settled {
+                return Ok(Release::NotNow(reason));
             }
+            expected = version;
             settled = Some((settlement, in_flight.recorded));
         }
         let Some(record) = self.estate.store.get(&key).await? else { return Ok(Release::Outdated) };
@@ -412,10 +417,6 @@ impl Transaction {
             return Ok(Release::Outdated);
         }
         let mut body = decode::<InstanceBody>(&key, &record.body)?;
-        if expected != facts.version {
-            body.doubt = None;
-            DoubtDetails::remove(&mut body.unknown);
-        }
         if let Some((settlement, recorded)) = settled {
             self.settle(&key, &mut body, claim, settlement, &recorded).await?;
         }
@@ -425,6 +426,18 @@ impl Transaction {
         }
         body.claim = None;
         self.put_body(&key, body, &record.version).await
+    }
+
+    /// The takeover whose update of a create's object may still take effect, if any.
+    async fn finisher(
+        &self,
+        address: &ResourceInstance,
+        claim: &Claim,
+    ) -> Result<Option<TakenTurn>, EstateError> {
+        if claim.action != ClaimedAction::Create {
+            return Ok(None);
+        }
+        self.turns.holder(Turn::finishing(address)).await
     }
 
     async fn outcome(

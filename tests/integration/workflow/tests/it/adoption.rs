@@ -5,6 +5,7 @@ use crate::deaths::die_after_a_create;
 use crate::estate::{Estate, FAST_THINGS, RunOutput, eventually};
 use serde_json::{Value, json};
 use std::path::{Path, PathBuf};
+use std::process::Child;
 
 const IDENTITY: (&str, &str) = ("TEST_PROVIDER_NAME_IDENTITY", "1");
 const LISTING: (&str, &str) = ("TEST_PROVIDER_LISTS_EVERYTHING", "1");
@@ -112,27 +113,54 @@ fn adoption_finishes_the_create() {
     }
 }
 
+/// Starts an apply, and returns once its slow create or update has given the object its tags.
+fn start_tagging(estate: &Estate, apply: &[&str]) -> Child {
+    let child = estate.command(apply).envs([IDENTITY]).spawn().unwrap();
+    let is_tagged = || !estate.names().is_empty() && !estate.thing("new")["tags"].is_null();
+    eventually("the call has taken effect", is_tagged);
+    child
+}
+
+fn kill(mut child: Child) {
+    child.kill().unwrap();
+    RunOutput::from_child(child);
+}
+
+/// An estate whose slow create was killed before it had tagged its object.
+fn half_made() -> Estate {
+    let estate = Estate::new(&thing(&format!("{TAGS}\n slow_ms = 600000")));
+    estate.run_with(&["plan", "-out=plan.bin"], &[IDENTITY]);
+    kill(start_tagging(&estate, RESUME));
+    estate.drift("new", "tags", Value::Null);
+    estate
+}
+
 #[test]
-fn a_crash_while_the_create_is_finished_neither_records_nor_loses_the_object() {
-    let kill_during = |estate: &Estate, apply: &[&str], is_under_way: &dyn Fn() -> bool| {
-        let mut child = estate.command(apply).envs([IDENTITY]).spawn().unwrap();
-        eventually("the call has taken effect", is_under_way);
-        child.kill().unwrap();
-        RunOutput::from_child(child);
-    };
-    let killed = Estate::new(&thing(&format!("{TAGS}\n slow_ms = 600000")));
-    killed.run_with(&["plan", "-out=plan.bin"], &[IDENTITY]);
-    kill_during(&killed, RESUME, &|| !killed.names().is_empty());
-    killed.drift("new", "tags", Value::Null);
-    let resumed = killed.copy();
-    let taken_over = killed.copy();
-    for (estate, apply) in [(&resumed, RESUME), (&taken_over, TAKE_OVER)] {
-        kill_during(estate, apply, &|| !estate.thing("new")["tags"].is_null());
+fn killed_finishing_updates_need_no_person() {
+    let half_made = half_made();
+    for apply in [RESUME, TAKE_OVER] {
+        let estate = half_made.copy();
+        kill(start_tagging(&estate, apply));
+        estate.drift("new", "tags", Value::Null);
+        kill(start_tagging(&estate, apply));
         assert!(estate.recorded().is_empty());
+
+        let output = estate.run_with(apply, &[IDENTITY]);
+        assert!(estate.in_doubt().is_empty(), "{}", output.printed());
+        assert_eq!(estate.recorded().len(), 1, "{}", output.printed());
+        assert_eq!(estate.names(), ["new"]);
     }
-    assert!(resumed.run_with(RESUME, &[IDENTITY]).status.success());
-    // Only one of the runs that take over may send the update.
-    assert_doubted(&taken_over, TAKE_OVER, &[IDENTITY], "has not completed");
+}
+
+#[test]
+fn a_create_is_left_to_its_living_finisher() {
+    let estate = half_made();
+    let finisher = start_tagging(&estate, TAKE_OVER);
+    // The object looks complete, but the update may have more requests to send.
+    estate.run_with(TAKE_OVER, &[IDENTITY]).assert_failed(&["is finishing its create"]);
+    assert!(estate.recorded().is_empty() && estate.in_doubt().is_empty());
+    assert_eq!(estate.started("update"), 1);
+    kill(finisher);
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! The update that completes an interrupted create.
 //!
 //! The object is recorded only once this update has succeeded. Until then the record keeps the
-//! create's claim or a doubt, so a crash never leaves a found object tainted, or counted as done.
+//! create's claim, so a crash never leaves a found object tainted, or counted as done.
 
 use super::unreadable::Reread;
 use super::{Objection, write_only};

@@ -199,6 +199,20 @@ impl Turns {
         Ok(Ok(key))
     }
 
+    /// The invocation whose call may still take effect under this turn, if any. That includes
+    /// this one, if its call got no response.
+    pub(super) async fn holder(&self, turn: Turn) -> Result<Option<TakenTurn>, EstateError> {
+        if let Some(taken) = self.stored.holder(turn).await? {
+            return Ok(Some(taken));
+        }
+        let Some(slot) = self.slots().get(&self.stored.key(turn)?).cloned() else {
+            return Ok(None);
+        };
+        let quiet = slot.state.lock().await.quiet.filter(|time| *time > self.stored.estate.now());
+        let holder = self.stored.own.clone();
+        Ok(quiet.map(|time| TakenTurn { turn, holder, free_from: Some(time) }))
+    }
+
     /// Waits until a turn is worth trying again. Returns `false` if no more calls may start.
     pub async fn wait(&self, taken: &TakenTurn, stop: &Stop) -> bool {
         self.has_waited.fetch_or(!self.is_of_own_plan(taken), Ordering::SeqCst);

@@ -49,30 +49,49 @@ impl StoredTurns {
         let key = self.key(turn)?;
         let mut stored: Option<Record> = None;
         loop {
-            if let Some(record) = &stored {
-                let holder = decode::<TurnBody>(&key, &record.body)?;
-                match self.status(&key, &holder).await? {
-                    Status::Free => {}
-                    Status::Held => return Ok(Err(TakenTurn { turn, holder, free_from: None })),
-                    Status::FreeFrom(time) => {
-                        return Ok(Err(TakenTurn { turn, holder, free_from: Some(time) }));
-                    }
-                    Status::Dead { transaction, version, free_from } => {
-                        if lease::revoke(&self.estate, *transaction, &version).await? {
-                            let ended = TurnBody { free_from: Some(free_from), ..holder };
-                            self.write(&key, ended, &record.version).await?;
-                        }
-                        stored = self.estate.store.get(&key).await?;
-                        continue;
-                    }
-                }
-            }
-            let expected = stored.map_or_else(Version::absent, |record| record.version);
+            let expected = match self.examine(turn, stored).await? {
+                Ok(version) => version,
+                Err(taken) => return Ok(Err(taken)),
+            };
             match self.write(&key, self.own.clone(), &expected).await? {
                 Swapped::Written(version) => return Ok(Ok(version)),
                 Swapped::Lost(now) => stored = now,
             }
         }
+    }
+
+    /// The other invocation that has a turn, if any.
+    pub(super) async fn holder(&self, turn: Turn) -> Result<Option<TakenTurn>, EstateError> {
+        let stored = self.estate.store.get(&self.key(turn)?).await?;
+        Ok(self.examine(turn, stored).await?.err())
+    }
+
+    /// Returns the version of a free turn's record, or else its holder. If the holder has died,
+    /// this first records when the turn becomes free.
+    async fn examine(
+        &self,
+        turn: Turn,
+        mut stored: Option<Record>,
+    ) -> Result<Result<Version, TakenTurn>, EstateError> {
+        let key = self.key(turn)?;
+        while let Some(record) = stored {
+            let holder = decode::<TurnBody>(&key, &record.body)?;
+            match self.status(&key, &holder).await? {
+                Status::Free => return Ok(Ok(record.version)),
+                Status::Held => return Ok(Err(TakenTurn { turn, holder, free_from: None })),
+                Status::FreeFrom(time) => {
+                    return Ok(Err(TakenTurn { turn, holder, free_from: Some(time) }));
+                }
+                Status::Dead { transaction, version, free_from } => {
+                    if lease::revoke(&self.estate, *transaction, &version).await? {
+                        let ended = TurnBody { free_from: Some(free_from), ..holder };
+                        self.write(&key, ended, &record.version).await?;
+                    }
+                    stored = self.estate.store.get(&key).await?;
+                }
+            }
+        }
+        Ok(Ok(Version::absent()))
     }
 
     /// Whether a turn still has the same holder and status.

@@ -102,8 +102,8 @@ pub struct DoubtDetails {
     /// belong to an older one.
     pub(crate) transaction: PlanId,
     pub(crate) candidates: Vec<Candidate>,
-    /// Until this time, in seconds since the epoch, a takeover may be updating the found object in
-    /// order to adopt it.
+    /// Until this time, in seconds since the epoch, a takeover by release 0.1.4 or earlier may be
+    /// updating the found object in order to adopt it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reserved_until: Option<i64>,
 }
