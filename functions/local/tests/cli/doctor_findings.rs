@@ -172,7 +172,12 @@ fn an_aws_profile_must_exist_where_the_run_is() {
     let scene = committed(bucket(&server, "").split("[estates").next().unwrap(), &estates[..1]);
     let site = github(&scene);
     server.put("settings/deployment.toml", settings(&site.url(""), &estates[..1], ""));
-    doctor(&scene, &environment).assert("failed", &[("known", "functions have none"), no_provider]);
+    doctor(&scene, &environment).assert("failed", &[("known", "does not give them"), no_provider]);
+
+    let mapped = "profiles.known = { plan_role = 'reader', apply_role = 'writer' }";
+    let estates: [Estate<'_>; _] = [("known", &known, mapped)];
+    server.put("settings/deployment.toml", settings(&site.url(""), &estates, ""));
+    doctor(&scene, &environment).assert("failed", &[no_provider]);
 }
 
 #[test]

@@ -177,8 +177,13 @@ impl Step<'_> {
         let run = &self.run;
         let session = Session { name: session, run: &run.run, estate: Some(&run.estate.0) };
         let mut inputs = EstateInputs::read(environment, settings, access, session).await?;
-        if let Some(location) = self.location.as_ref().filter(|location| location.compute.is_long())
-        {
+        let long_runner = self.location.as_ref().filter(|location| location.compute.is_long());
+        if !access.profiles.is_empty() {
+            let profiles = session.assume_profiles(environment, access).await?;
+            let used = inputs.use_profiles(environment, profiles).await;
+            let what = "the files of the estate's AWS profiles";
+            used.map_err(|source| StepError::Machine { what, source })?;
+        } else if let Some(location) = long_runner {
             let served = inputs.serve_credentials(&location.compute, &*environment.random).await;
             let what = "the loopback endpoint for the estate's AWS credentials";
             served.map_err(|source| StepError::Machine { what, source })?;

@@ -97,6 +97,17 @@ fn what_an_estate_cannot_be_given_is_refused() {
         ("environment.TF_VAR_a = 'b'", "set variables.a"),
         ("apply.environment.'A=B' = 'c'", "not a valid environment variable name"),
         ("plan.role = 'a'\napply.role = 'b'\nenvironment.AWS_ACCESS_KEY_ID = 'c'", "both roles"),
+        ("profiles.'a]' = { plan_role = 'a', apply_role = 'b' }", "name of an AWS profile"),
+        ("profiles.a = { plan_role = 'a', apply_role = 'b', region = 'x y' }", "invalid region"),
+        ("profiles.a = { plan_role = 'a' }", "apply_role"),
+        (
+            "profiles.a = { plan_role = 'a', apply_role = 'b' }\nenvironment.AWS_CONFIG_FILE = 'c'",
+            "remove AWS_CONFIG_FILE",
+        ),
+        (
+            "profiles.default = { plan_role = 'a', apply_role = 'b' }\nplan.role = 'c'\napply.role = 'd'",
+            "default identity",
+        ),
         ("variables.a = { secret = 'b', parameter = 'c' }", "{ secret = NAME }"),
         ("variables.a = { secret = 'b', kye = 'c' }", "{ secret = NAME }"),
         ("modules.registries.'https://a' = 'b'", "not a valid host name"),

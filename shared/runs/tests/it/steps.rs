@@ -18,6 +18,7 @@ mod module_sources;
 mod origin;
 mod paths;
 mod preview;
+mod profiles;
 mod protection;
 mod provider_sources;
 mod rendering;

@@ -148,5 +148,6 @@ fn without_credentials(settings: &DeployedEstate) -> DeployedEstate {
         table.retain(|_, input| matches!(input, Input::Plain(_)));
     }
     plain.plan.role = None;
+    plain.plan.profiles.clear();
     plain
 }

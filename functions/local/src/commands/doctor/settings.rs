@@ -25,15 +25,13 @@ pub(super) fn check(target: &Target, findings: &mut Findings) {
     check_shared_workers(target, findings);
     let mut without_logins = BTreeSet::new();
     for (name, estate) in &deployment.estates {
-        if let Some(role) = &estate.plan.role
-            && estate.plan.role == estate.apply.role
-        {
+        for pair in estate.role_pairs().into_iter().filter(|pair| pair.plan == pair.apply) {
             let cause = Area::Settings.cause(
                 Outcome::Warned,
                 "These estates plan and apply with the same role. Anyone who can open a pull request or push a branch can do all that it allows, without an approval.",
-                "Give plan.role a role that can only read. To keep one role, a stack must list it in SharedRoleArns and not in ApplyRoleArns.",
+                "Give plan.role, or the profile's plan_role, a role that can only read. To keep one role, a stack must list it in SharedRoleArns and not in ApplyRoleArns.",
             );
-            findings.add_estate(name, cause, role);
+            findings.add_estate(name, cause, pair.plan);
         }
         // A stack's policies are files of its functions.
         if target.bucket.is_none()

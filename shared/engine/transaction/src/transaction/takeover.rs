@@ -15,8 +15,8 @@ use engine_model::environment::clock::moment;
 use engine_model::environment::identifiers::{PlanId, RunId, WriteId, hexadecimal};
 use engine_model::object::ObjectStatus;
 use engine_model::record_format::body::{
-    Claim, ClaimState, ClaimedAction, InstanceBody, Phase, ProvisionersStanding,
-    RecordKind, TransactionBody, decode, encode,
+    Claim, ClaimState, ClaimedAction, InstanceBody, Phase, ProvisionersStanding, RecordKind,
+    TransactionBody, decode, encode,
 };
 use engine_model::state::InstanceState;
 use engine_model::turns::{TakenTurn, Turn};

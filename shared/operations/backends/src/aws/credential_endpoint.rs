@@ -10,6 +10,7 @@ use crate::aws::assumed_role::AssumedRole;
 use aws_credential_types::provider::ProvideCredentials;
 use engine_model::environment::clock::moment;
 use engine_model::environment::random::Random;
+use jiff::Timestamp;
 use project_settings::secrets::Secret;
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
@@ -32,6 +33,8 @@ const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 const METADATA_PATH: &str = "/credentials/";
 /// The only role that the metadata server lists.
 const ROLE_NAME: &str = "estate";
+/// The expiry of keys that have none. The AWS CLI refuses a response without one.
+const NEVER: &str = "2100-01-01T00:00:00Z";
 const JSON: &str = "application/json";
 
 /// The identity whose credentials are served.
@@ -47,7 +50,7 @@ impl Source {
         let (keys, expires) = match self {
             Source::Role(role) => {
                 let session = role.session().await.map_err(|error| error.to_string())?;
-                (session.credentials, Some(moment(session.expires)))
+                (session.credentials, moment(session.expires))
             }
             Source::Process(process) => {
                 let provider = process
@@ -55,7 +58,10 @@ impl Source {
                     .await
                     .credentials_provider()
                     .ok_or("the process has no AWS credentials")?;
-                (provider.provide_credentials().await.map_err(|error| error.to_string())?, None)
+                let keys =
+                    provider.provide_credentials().await.map_err(|error| error.to_string())?;
+                let expiry = keys.expiry().and_then(|time| Timestamp::try_from(time).ok());
+                (keys, expiry.map_or_else(|| NEVER.to_owned(), |time| moment(time.as_second())))
             }
         };
         Ok(json!({

@@ -7,6 +7,7 @@ pub mod credential_endpoint;
 pub mod eks;
 pub mod eks_command;
 pub mod estate_identity;
+pub mod profile_files;
 pub mod request;
 pub mod retrying;
 pub mod secrets;

@@ -1,6 +1,6 @@
 //! The inputs that a deployment gives to an estate: values, references to secrets, and roles.
 
-use super::DeployedEstate;
+use super::{DeployedEstate, StepProfile};
 use providers::services::HostName;
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -45,6 +45,9 @@ pub struct AccessTable {
     pub environment: BTreeMap<String, Input>,
     /// Values of root variables, which override those of the estate.
     pub variables: BTreeMap<String, Input>,
+    /// The estate's profiles, with this step's roles.
+    #[serde(skip)]
+    pub profiles: BTreeMap<String, StepProfile>,
 }
 
 /// Credentials for the modules that an estate calls, by host.
@@ -99,6 +102,7 @@ impl DeployedEstate {
         for host in self.modules.registries.keys().chain(self.modules.git.keys()) {
             host.parse::<HostName>().map_err(|error| format!("modules: {error}"))?;
         }
+        self.check_profiles()?;
         self.check_step_variables()
     }
 

@@ -19,6 +19,7 @@ mod patterns;
 mod plans;
 pub mod principal;
 mod principals;
+mod profiles;
 mod programs;
 mod provider_source;
 mod readers;
@@ -36,6 +37,7 @@ pub use inputs::{ACCESS_KEY, AccessTable, GitLoginTable, Input, ModulesTable};
 pub use login::{LoginTable, is_protected};
 pub use plans::{PlanExpiry, PlansTable};
 pub use principals::{Action, PrincipalTable, principal_entry};
+pub use profiles::{DEFAULT_PROFILE, PROFILE_VARIABLES, ProfileTable, RolePair, StepProfile};
 pub use programs::{CommandTable, Sha256, Tool, ToolLocation, ToolTable, is_inside};
 pub use provider_source::ProviderSource;
 pub use schedule::DriftSchedule;
@@ -183,6 +185,8 @@ pub struct DeployedEstate {
     pub plan: AccessTable,
     /// The credentials, environment and variables in `apply`.
     pub apply: AccessTable,
+    /// The [named AWS profiles](docs/guides/credentials.md#named-profiles) that its steps have.
+    pub profiles: BTreeMap<String, ProfileTable>,
     /// Names or patterns of the estates that may [read its
     /// outputs](docs/guides/credentials.md#read-another-estates-outputs) even if its backend denies
     /// them its state, or it is protected.
@@ -285,6 +289,7 @@ impl Deployment {
         let mut deployment: Deployment = parsed.map_err(DeploymentError::Invalid)?;
         deployment.respell_repositories();
         deployment.require_own_approvals();
+        deployment.estates.values_mut().for_each(DeployedEstate::distribute_profiles);
         deployment.check()?;
         Ok(deployment)
     }

@@ -162,7 +162,7 @@ fn expand_list(table: &mut Value, names: &[String], is_pattern: impl Fn(&str) ->
 /// that a secret never gets the `key` of another.
 fn merge_estate(base: &mut Value, other: Value) {
     merge(base, other, &|key| match key {
-        "plan" | "apply" | "modules" => 2,
+        "plan" | "apply" | "modules" | "profiles" => 2,
         "variables" | "environment" | "backend_config" | "durations" | "approvals" => 1,
         _ => 0,
     });

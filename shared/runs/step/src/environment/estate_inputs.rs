@@ -1,14 +1,16 @@
 //! Resolves an estate's inputs in the step that uses them. They are never stored or passed to
 //! another step.
 
+use super::aws_profiles::{AwsProfiles, REGION_VARIABLES};
 use super::estate_stores::EstateStores;
 use super::function::{FunctionEnvironment, FunctionEnvironmentError, OpenBundle};
 use super::google_federation::GoogleFederation;
 use super::tools::SearchPath;
 use crate::identity::{FIXED_SESSION, Identities};
 use backends::StoreEnvironment;
-use backends::aws::assumed_role::AssumedRole;
+use backends::aws::assumed_role::{AssumedRole, RoleError};
 use backends::aws::credential_endpoint::CredentialEndpoint;
+use backends::aws::profile_files::AssumedProfile;
 use backends::aws::request::TIMEOUT;
 use backends::aws::secrets::{SecretsManager, read_parameter};
 use backends::planned_outputs::Overlay;
@@ -18,11 +20,14 @@ use engine_model::environment::clock::Clock;
 use engine_model::environment::identifiers::RunId;
 use engine_model::environment::random::Random;
 use engine_model::record_format::key::EstateName;
+use futures::future::try_join_all;
 use project_settings::secrets::{Secret, SecretError, Secrets};
 use project_settings::workspace::WorkspaceName;
 use providers::https::{HttpsClient, Proxies};
 use providers::services::{Credentials, Services};
-use run_model::deployment::{ACCESS_KEY, AccessTable, DeployedEstate, Input};
+use run_model::deployment::{
+    ACCESS_KEY, AccessTable, DEFAULT_PROFILE, DeployedEstate, Input, PROFILE_VARIABLES,
+};
 use run_model::runner::Compute;
 use serde_json::Value;
 use std::collections::BTreeMap;
@@ -80,6 +85,7 @@ pub enum SessionName {
 }
 
 /// How CloudTrail shows the session in which a step uses the estate's role.
+#[derive(Clone, Copy)]
 pub struct Session<'a> {
     pub name: SessionName,
     pub run: &'a RunId,
@@ -98,6 +104,32 @@ impl Session<'_> {
         let estate = self.estate.map(|estate| ("plumbline:estate", estate.as_str()));
         estate.into_iter().chain([("plumbline:run", self.run.as_str())]).collect()
     }
+
+    async fn assume(
+        &self,
+        function: &FunctionEnvironment,
+        role: &str,
+    ) -> Result<Arc<AssumedRole>, RoleError> {
+        let process = function.store_environment.clone();
+        let clock = function.clock.clone();
+        let assumed =
+            AssumedRole::assume_named(process, clock, role, self.name(), &self.tags()).await?;
+        Ok(Arc::new(assumed))
+    }
+
+    /// Assumes the roles of a step's profiles.
+    pub(crate) async fn assume_profiles(
+        &self,
+        function: &FunctionEnvironment,
+        access: &AccessTable,
+    ) -> Result<BTreeMap<String, AssumedProfile>, FunctionEnvironmentError> {
+        let requests = access.profiles.iter().map(|(name, profile)| async move {
+            let role = self.assume(function, &profile.role).await?;
+            let region = profile.region.clone();
+            Ok::<_, RoleError>((name.clone(), AssumedProfile { role, region }))
+        });
+        Ok(try_join_all(requests).await?.into_iter().collect())
+    }
 }
 
 /// The variables, the environment and the identity of an estate in one step.
@@ -111,9 +143,11 @@ pub struct EstateInputs {
     pub(super) estate: Option<EstateName>,
     pub workspace: WorkspaceName,
     role: Option<Arc<AssumedRole>>,
+    profiles: Option<AwsProfiles>,
     search_path: Option<String>,
     pub identities: Identities,
-    /// Serves AWS credentials to providers on the long runner.
+    /// Serves AWS credentials to providers on the long runner, and to those of an estate with
+    /// profiles.
     endpoint: Option<CredentialEndpoint>,
     pub(super) google: Option<Arc<GoogleFederation>>,
     /// The estates whose outputs the step has read.
@@ -145,11 +179,7 @@ impl EstateInputs {
         let mut store_environment = function.store_environment.clone();
         let mut role = None;
         if let Some(arn) = &access.role {
-            let clock = function.clock.clone();
-            let name = session.name();
-            let tags = session.tags();
-            let assumed =
-                AssumedRole::assume_named(store_environment, clock, arn, name, &tags).await?;
+            let assumed = session.assume(function, arn).await?;
             let credentials = assumed.latest_session().credentials;
             for (name, text) in [
                 (ACCESS_KEY, credentials.access_key_id()),
@@ -158,7 +188,7 @@ impl EstateInputs {
             ] {
                 environment.insert(name.to_owned(), InputText::Secret(Secret::new(text)));
             }
-            store_environment = role.insert(Arc::new(assumed)).clone();
+            store_environment = role.insert(assumed).clone();
         }
         let workspace = estate.workspace_name()?;
         let mut inputs = EstateInputs {
@@ -168,6 +198,7 @@ impl EstateInputs {
             estate: session.estate.cloned(),
             workspace,
             role,
+            profiles: None,
             identities: Identities::new(estate, &function.variables),
             endpoint: None,
             google: None,
@@ -194,7 +225,48 @@ impl EstateInputs {
         // A role's sessions are renewed, but the keys in the variables are those of its first one.
         let texts =
             texts.filter(|(name, _)| self.role.is_none() || !OWN_IDENTITY.contains(&name.as_str()));
-        EstateStores::new(self.store_environment.clone(), texts.collect())
+        let mut inner = self.store_environment.clone();
+        if let Some(profiles) = &self.profiles {
+            inner = profiles.stores(&self.selected_profile(), inner);
+        }
+        EstateStores::new(inner, texts.collect())
+    }
+
+    /// The profile of the providers and backends that name none.
+    fn selected_profile(&self) -> String {
+        let mut selected = PROFILE_VARIABLES.into_iter().filter_map(|name| self.variable(name));
+        selected.find(|name| !name.is_empty()).unwrap_or_else(|| DEFAULT_PROFILE.to_owned())
+    }
+
+    /// Gives programs and backends these profiles.
+    pub(crate) async fn use_profiles(
+        &mut self,
+        function: &FunctionEnvironment,
+        assumed: BTreeMap<String, AssumedProfile>,
+    ) -> std::io::Result<()> {
+        let process = &function.store_environment;
+        let random = &*function.random;
+        let profiles = AwsProfiles::write(assumed, &**process, &function.scratch).await?;
+        for (name, text) in profiles.variables() {
+            self.environment.insert(name.to_owned(), InputText::Plain(text));
+        }
+        self.profiles = Some(profiles);
+        self.replace_keys(match &self.role {
+            Some(role) => CredentialEndpoint::start(role.clone(), random).await?,
+            None => CredentialEndpoint::for_process(process.clone(), random).await?,
+        });
+        self.identities.select_profile(&self.selected_profile());
+        self.share_variables_with_stores();
+        Ok(())
+    }
+
+    /// Makes programs fetch the keys of their default identity from `endpoint`.
+    fn replace_keys(&mut self, endpoint: CredentialEndpoint) {
+        let environment = &mut self.environment;
+        environment.retain(|name, _| ![ACCESS_KEY, SECRET_KEY, SESSION_TOKEN].contains(&&**name));
+        environment.insert(CREDENTIALS_URL.to_owned(), InputText::Plain(endpoint.url.clone()));
+        environment.insert(CREDENTIALS_TOKEN.to_owned(), InputText::Secret(endpoint.token.clone()));
+        self.endpoint = Some(endpoint);
     }
 
     /// An HTTPS client that uses the estate's proxies.
@@ -217,18 +289,23 @@ impl EstateInputs {
     }
 
     /// Adds the environment variables that the deployment does not set. They cannot replace its AWS
-    /// credentials.
+    /// credentials, but may select one of its profiles.
     pub fn add_defaults(&mut self, variables: &BTreeMap<String, String>) {
         let has_identity = self.has_own_identity();
-        let is_allowed = |name: &str| !has_identity || !OWN_IDENTITY.contains(&name);
+        let has_profiles = self.profiles.is_some();
+        let is_allowed = |name: &str| {
+            let selects_profile = has_profiles && PROFILE_VARIABLES.contains(&name);
+            selects_profile || !has_identity || !OWN_IDENTITY.contains(&name)
+        };
         for (name, text) in variables.iter().filter(|(name, _)| is_allowed(name)) {
             self.environment.entry(name.clone()).or_insert_with(|| InputText::Plain(text.clone()));
         }
+        self.identities.select_profile(&self.selected_profile());
         self.share_variables_with_stores();
     }
 
     pub(super) fn has_own_identity(&self) -> bool {
-        self.role.is_some() || self.environment.contains_key(ACCESS_KEY)
+        self.role.is_some() || self.profiles.is_some() || self.environment.contains_key(ACCESS_KEY)
     }
 
     /// A variable of the estate's environment.
@@ -253,9 +330,10 @@ impl EstateInputs {
         });
         let environment =
             BackendEnvironment { variables, clock: self.clock.clone(), hosts, confinement };
-        let stores = match self.role {
-            Some(_) => self.stores(),
-            None => self.stores().with_identity(&self.inherited),
+        let stores = if self.role.is_some() || self.profiles.is_some() {
+            self.stores()
+        } else {
+            self.stores().with_identity(&self.inherited)
         };
         BackendReader {
             directory: bundle.directory.clone(),
@@ -272,7 +350,7 @@ impl EstateInputs {
         compute: &Compute,
         random: &dyn Random,
     ) -> std::io::Result<()> {
-        let Some(role) = &self.role else {
+        let Some(role) = self.role.clone() else {
             // A build has container credentials of its own, which only Google's libraries cannot
             // read.
             if matches!(compute, Compute::CodeBuild { .. }) && !self.has_own_identity() {
@@ -281,11 +359,8 @@ impl EstateInputs {
             }
             return Ok(());
         };
-        let endpoint = CredentialEndpoint::start(role.clone(), random).await?;
+        self.replace_keys(CredentialEndpoint::start(role.clone(), random).await?);
         let environment = &mut self.environment;
-        environment.retain(|name, _| ![ACCESS_KEY, SECRET_KEY, SESSION_TOKEN].contains(&&**name));
-        environment.insert(CREDENTIALS_URL.to_owned(), InputText::Plain(endpoint.url.clone()));
-        environment.insert(CREDENTIALS_TOKEN.to_owned(), InputText::Secret(endpoint.token.clone()));
         let mut default = |name: &str, text: &str| {
             environment.entry(name.to_owned()).or_insert_with(|| InputText::Plain(text.to_owned()));
         };
@@ -296,7 +371,6 @@ impl EstateInputs {
         if let Some(region) = role.aws(None).await.region() {
             default("AWS_DEFAULT_REGION", region.as_ref());
         }
-        self.endpoint = Some(endpoint);
         Ok(())
     }
 
@@ -320,6 +394,9 @@ impl EstateInputs {
                 !OWN_IDENTITY.iter().any(|identity_variable| name == identity_variable)
             });
         }
+        if self.profiles.is_some() {
+            variables.retain(|name, _| !REGION_VARIABLES.iter().any(|region| name == region));
+        }
         variables.extend(
             self.environment.iter().map(|(name, text)| (name.into(), text.expose().into())),
         );
@@ -336,7 +413,9 @@ impl EstateInputs {
             },
         );
         let token = self.endpoint.iter().map(|endpoint| endpoint.token.clone());
-        secret_inputs.chain(token).chain(self.role.iter().flat_map(|role| role.secrets())).collect()
+        let role_keys = self.role.iter().flat_map(|role| role.secrets());
+        let profile_keys = self.profiles.iter().flat_map(AwsProfiles::secrets);
+        secret_inputs.chain(token).chain(role_keys).chain(profile_keys).collect()
     }
 }
 

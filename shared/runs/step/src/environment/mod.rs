@@ -2,6 +2,7 @@
 //! `plumb serve`.
 
 mod artifact_cache;
+mod aws_profiles;
 pub mod built_in;
 mod checkout_files;
 mod concurrency;

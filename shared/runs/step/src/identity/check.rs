@@ -27,12 +27,19 @@ impl Identities {
             diagnostics.extend(self.check_unknown_caller(&usage, configuration, source));
             diagnostics.extend(self.check_unknown_caller(&outputs, configuration, source));
         }
-        if let Some(roles) = &self.roles {
-            let reads = substituted_reads(&usage, configuration, roles);
+        let all_roles = self.all_roles();
+        for (index, roles) in all_roles.iter().enumerate() {
+            let mut reads = Vec::new();
+            if index == 0 && self.roles.is_some() {
+                reads = deferred_callers(&usage, configuration);
+            }
+            reads.extend(substituted_reads(&usage, roles));
             diagnostics.extend(check_placeholders(&usage, &reads, roles));
             if !diagnostics.has_errors() {
                 diagnostics.extend(report_applying_role(&usage, &reads, roles));
             }
+        }
+        if !all_roles.is_empty() {
             diagnostics.extend(check_outputs(saved));
         }
         diagnostics
@@ -121,17 +128,20 @@ fn contexts<'u, 'p>(
         .collect()
 }
 
-/// The data sources that report the applying role, or that will when the apply reads them.
-fn substituted_reads<'u, 'p>(
+/// The data sources that will report the default applying role when the apply reads them.
+fn deferred_callers<'u, 'p>(
     usage: &'u Usage<'p>,
     configuration: &Configuration,
-    roles: &Roles,
 ) -> Vec<&'u IdentityRead<'p>> {
-    let session = roles.applying.session_arn(FIXED_SESSION);
     let mut reads = callers(usage, configuration, &AWS, Credentials::Inherited);
     reads.retain(|read| read.is_deferred());
-    reads.extend(usage.reads.iter().filter(|read| read.text("arn") == Some(&session)));
     reads
+}
+
+/// The data sources that report an applying role.
+fn substituted_reads<'u, 'p>(usage: &'u Usage<'p>, roles: &Roles) -> Vec<&'u IdentityRead<'p>> {
+    let session = roles.applying.session_arn(FIXED_SESSION);
+    usage.reads.iter().filter(|read| read.text("arn") == Some(&session)).collect()
 }
 
 /// Refuses the parts of the applying role's session that only the apply knows.

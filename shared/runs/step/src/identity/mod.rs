@@ -20,7 +20,7 @@ use caller_sources::CALLER_SOURCES;
 use providers::Providers;
 use run_model::deployment::{ACCESS_KEY, DeployedEstate};
 use run_model::role::{APPLY_ROLE_VARIABLE, Role};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use substitution::SubstitutingProviders;
 
@@ -37,9 +37,11 @@ const SESSION_CONTEXT: &str = "aws_iam_session_context";
 /// The identities that an estate's providers have before the apply and in it.
 #[derive(Clone, Debug)]
 pub struct Identities {
-    /// `None` if the deployment does not name the AWS roles, as with `plumb serve` and an estate
-    /// without roles.
+    /// The roles of the providers that name no profile. `None` if the deployment does not name
+    /// them, as with `plumb serve` and an estate without roles.
     roles: Option<Roles>,
+    /// The roles of the providers that name a profile.
+    profiles: BTreeMap<String, Roles>,
     /// For each type of data source that reports another caller in the apply, the environment
     /// variable that causes this.
     differing_callers: BTreeMap<&'static str, &'static str>,
@@ -54,7 +56,8 @@ struct Roles {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum RoleOwner {
-    /// `plan.role` and `apply.role`. The step assumes them, so it can choose the session's name.
+    /// `plan.role` and `apply.role`, or a profile's. The step assumes them, so it can choose the
+    /// session's name.
     Estate,
     /// The roles of the functions, whose sessions Lambda and CodeBuild name.
     Function,
@@ -75,7 +78,13 @@ impl Identities {
             let applying = Role::parse(applying?)?;
             Some(Roles { planning, applying, owner })
         };
-        let roles = if estate.plan.role.is_some() {
+        let mut profiles = BTreeMap::new();
+        for (name, profile) in &estate.profiles {
+            let pair =
+                roles(Some(&profile.plan_role), Some(&profile.apply_role), RoleOwner::Estate);
+            profiles.extend(pair.map(|pair| (name.clone(), pair)));
+        }
+        let default_roles = if estate.plan.role.is_some() {
             differing_callers.remove(CALLER_IDENTITY);
             roles(estate.plan.role.as_ref(), estate.apply.role.as_ref(), RoleOwner::Estate)
         } else if differing_callers.contains_key(CALLER_IDENTITY)
@@ -86,15 +95,35 @@ impl Identities {
             let planning = function_variables.get(FUNCTION_ROLE_VARIABLE);
             roles(planning, function_variables.get(APPLY_ROLE_VARIABLE), RoleOwner::Function)
         };
-        Identities { roles, differing_callers }
+        Identities { roles: default_roles, profiles, differing_callers }
+    }
+
+    /// Makes a profile the identity of the providers that name none, if the estate has it.
+    pub fn select_profile(&mut self, name: &str) {
+        if let Some(roles) = self.profiles.get(name) {
+            self.roles = Some(roles.clone());
+        }
     }
 
     /// Wraps the providers of a step before the apply, so that they report the applying role as
     /// their caller.
     pub fn substitute(&self, providers: Arc<dyn Providers>) -> Arc<dyn Providers> {
-        match self.roles.clone() {
-            Some(roles) => Arc::new(SubstitutingProviders { providers, roles }),
-            None => providers,
+        if self.all_roles().is_empty() {
+            return providers;
         }
+        Arc::new(SubstitutingProviders { providers, identities: Arc::new(self.clone()) })
+    }
+
+    /// The roles of a provider with this `profile` argument. One that the deployment does not know
+    /// may come from another file, and is recognized only if it leads to the default role.
+    fn roles_for(&self, profile: Option<&str>) -> Option<&Roles> {
+        profile.and_then(|name| self.profiles.get(name)).or(self.roles.as_ref())
+    }
+
+    /// One pair of roles for each applying role, the default pair first.
+    fn all_roles(&self) -> Vec<&Roles> {
+        let mut seen = BTreeSet::new();
+        let pairs = self.roles.iter().chain(self.profiles.values());
+        pairs.filter(|roles| seen.insert(&roles.applying.arn)).collect()
     }
 }

@@ -1,14 +1,13 @@
 //! Makes the AWS provider report the applying role as its caller. Its credentials stay those of the
 //! step.
 
-use super::{CALLER_IDENTITY, FIXED_SESSION, Roles, SESSION_CONTEXT, UNKNOWN_ROLE_ID};
+use super::{CALLER_IDENTITY, FIXED_SESSION, Identities, Roles, SESSION_CONTEXT, UNKNOWN_ROLE_ID};
 use async_trait::async_trait;
 use providers::{
     ConfigureRequest, Provider, ProviderError, ProviderSchema, Providers, ReadDataSourceRequest,
     ReadDataSourceResponse, Response,
 };
-use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
 use values::Value;
 use values::address::ProviderAddress;
 
@@ -16,7 +15,7 @@ type ReadResult = Result<Response<ReadDataSourceResponse>, ProviderError>;
 
 pub(super) struct SubstitutingProviders {
     pub(super) providers: Arc<dyn Providers>,
-    pub(super) roles: Roles,
+    pub(super) identities: Arc<Identities>,
 }
 
 #[async_trait]
@@ -26,9 +25,9 @@ impl Providers for SubstitutingProviders {
         if &*address.ty != "aws" {
             return Ok(provider);
         }
-        let roles = self.roles.clone();
-        let assumes_role = AtomicBool::new(false);
-        Ok(Arc::new(SubstitutingProvider { provider, roles, assumes_role }))
+        let identities = self.identities.clone();
+        let roles = Mutex::new(identities.roles.clone());
+        Ok(Arc::new(SubstitutingProvider { provider, identities, roles }))
     }
 
     fn beneath(&self) -> Option<&dyn Providers> {
@@ -36,50 +35,45 @@ impl Providers for SubstitutingProviders {
     }
 
     async fn fingerprint(&self, address: &ProviderAddress) -> Option<String> {
-        let fingerprint = self.providers.fingerprint(address).await?;
-        Some(format!("{fingerprint} {}", self.roles.applying.arn))
+        let mut words = vec![self.providers.fingerprint(address).await?];
+        let Identities { roles, profiles, .. } = &*self.identities;
+        words.extend(roles.iter().map(|roles| roles.applying.arn.clone()));
+        words.extend(profiles.iter().map(|(name, roles)| format!("{name}={}", roles.applying.arn)));
+        Some(words.join(" "))
     }
 }
 
 struct SubstitutingProvider {
     provider: Arc<dyn Provider>,
-    roles: Roles,
-    /// Whether the provider block names a role. That role is then the caller in the apply too, even
-    /// if it is the planning role.
-    assumes_role: AtomicBool,
+    identities: Arc<Identities>,
+    /// The roles that its configuration selects. `None` if they are unknown, or if the provider
+    /// block names a role. That role is the caller in the apply too, even if it is the planning
+    /// role.
+    roles: Mutex<Option<Roles>>,
 }
 
 impl SubstitutingProvider {
-    async fn read_caller_identity(&self, request: ReadDataSourceRequest) -> ReadResult {
+    async fn read_caller_identity(
+        &self,
+        request: ReadDataSourceRequest,
+        roles: &Roles,
+    ) -> ReadResult {
         let response = self.provider.read_data_source(request).await?;
-        Ok(response.map(|read| match self.applying_caller(&read.state) {
+        Ok(response.map(|read| match applying_caller(&read.state, roles) {
             Some(state) => ReadDataSourceResponse { state, ..read },
             None => read,
         }))
     }
 
-    /// The caller as the apply reports it. `None` if the caller is not the planning role.
-    fn applying_caller(&self, caller: &Value) -> Option<Value> {
-        let Roles { planning, applying, .. } = &self.roles;
-        if !planning.has_session(text(caller, "arn")?) {
-            return None;
-        }
-        let known_id = if planning.is_same(applying) { text(caller, "user_id") } else { None };
-        let role_id = known_id.and_then(|id| id.split(':').next()).unwrap_or(UNKNOWN_ROLE_ID);
-        let attributes = [
-            ("id", &*applying.account),
-            ("account_id", &applying.account),
-            ("arn", &applying.session_arn(FIXED_SESSION)),
-            ("user_id", &format!("{role_id}:{FIXED_SESSION}")),
-        ];
-        Some(with_attributes(caller, &attributes))
-    }
-
     /// The provider looks the role up by name in its own account. The planning role may be in
     /// another account, or may not be allowed to read the applying role. The deployment's settings
     /// then supply everything but the unique ID.
-    async fn read_session_context(&self, request: ReadDataSourceRequest) -> ReadResult {
-        let Roles { planning, applying, .. } = &self.roles;
+    async fn read_session_context(
+        &self,
+        request: ReadDataSourceRequest,
+        roles: &Roles,
+    ) -> ReadResult {
+        let Roles { planning, applying, .. } = roles;
         let session = applying.session_arn(FIXED_SESSION);
         if text(&request.config, "arn") != Some(&session) {
             return self.provider.read_data_source(request).await;
@@ -117,15 +111,21 @@ impl Provider for SubstitutingProvider {
     }
 
     async fn configure(&self, request: ConfigureRequest) -> Result<Response<()>, ProviderError> {
-        self.assumes_role.store(names_role(&request.config), Ordering::Release);
+        let config = &request.config;
+        let roles = if names_role(config) {
+            None
+        } else {
+            self.identities.roles_for(text(config, "profile")).cloned()
+        };
+        *self.roles.lock().unwrap_or_else(PoisonError::into_inner) = roles;
         self.provider.configure(request).await
     }
 
     async fn read_data_source(&self, request: ReadDataSourceRequest) -> ReadResult {
-        let has_role_of_step = !self.assumes_role.load(Ordering::Acquire);
-        match &*request.ty {
-            CALLER_IDENTITY if has_role_of_step => self.read_caller_identity(request).await,
-            SESSION_CONTEXT if has_role_of_step => self.read_session_context(request).await,
+        let roles = self.roles.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        match (&*request.ty, &roles) {
+            (CALLER_IDENTITY, Some(roles)) => self.read_caller_identity(request, roles).await,
+            (SESSION_CONTEXT, Some(roles)) => self.read_session_context(request, roles).await,
             _ => self.provider.read_data_source(request).await,
         }
     }
@@ -137,6 +137,23 @@ impl Provider for SubstitutingProvider {
     async fn close(&self) {
         self.provider.close().await;
     }
+}
+
+/// The caller as the apply reports it. `None` if the caller is not the planning role.
+fn applying_caller(caller: &Value, roles: &Roles) -> Option<Value> {
+    let Roles { planning, applying, .. } = roles;
+    if !planning.has_session(text(caller, "arn")?) {
+        return None;
+    }
+    let known_id = if planning.is_same(applying) { text(caller, "user_id") } else { None };
+    let role_id = known_id.and_then(|id| id.split(':').next()).unwrap_or(UNKNOWN_ROLE_ID);
+    let attributes = [
+        ("id", &*applying.account),
+        ("account_id", &applying.account),
+        ("arn", &applying.session_arn(FIXED_SESSION)),
+        ("user_id", &format!("{role_id}:{FIXED_SESSION}")),
+    ];
+    Some(with_attributes(caller, &attributes))
 }
 
 /// Whether a provider configuration has a role to assume. The provider ignores a block without

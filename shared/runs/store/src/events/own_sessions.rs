@@ -1,7 +1,7 @@
 //! Recognises the calls of the deployment's own applies. Anyone can choose a session's name, so its
 //! role decides.
 
-use run_model::deployment::Deployment;
+use run_model::deployment::{DeployedEstate, Deployment};
 use run_model::protection::ROLES_VARIABLE;
 use run_model::role::{APPLY_ROLE_VARIABLE, Role};
 use serde_json::Value;
@@ -38,8 +38,8 @@ impl Session {
     /// Whether a run opened it for an estate. People may use the same role under another session
     /// name.
     pub fn is_of_estate(&self, deployment: &Deployment) -> bool {
-        let mut roles = deployment.estates.values().filter_map(|table| table.apply.role.as_deref());
-        self.is_named_like_a_run && roles.any(|arn| self.has_role(arn))
+        let mut pairs = deployment.estates.values().flat_map(DeployedEstate::role_pairs);
+        self.is_named_like_a_run && pairs.any(|pair| self.has_role(pair.apply))
     }
 
     fn has_role(&self, arn: &str) -> bool {

@@ -6,6 +6,8 @@ use providers::{
     ConfigureRequest, ProviderDiagnostic, ProviderSchema, ReadDataSourceRequest,
     ReadDataSourceResponse, Response,
 };
+use run_model::deployment::StepProfile;
+use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 use test_environment::Counter;
 use test_kit::schema::typed;
@@ -22,6 +24,8 @@ pub(super) struct Cloud {
     pub(super) role: String,
     pub(super) session: String,
     pub(super) may_read_roles: bool,
+    /// The role of each profile in this step.
+    pub(super) profiles: BTreeMap<String, StepProfile>,
 }
 
 impl Cloud {
@@ -46,7 +50,7 @@ fn block(names: &[&str]) -> Block {
 fn schema() -> ProviderSchema {
     let role = block(&["role_arn", "session_name"]);
     let role = NestedBlock { nesting: Nesting::List, min_items: 0, max_items: 0, block: role };
-    let provider = Block { blocks: [("assume_role".into(), role)].into(), ..Block::default() };
+    let provider = Block { blocks: [("assume_role".into(), role)].into(), ..block(&["profile"]) };
     let data_sources = [
         ("aws_caller_identity".into(), typed(block(&CALLER))),
         ("aws_iam_session_context".into(), typed(block(&CONTEXT))),
@@ -61,6 +65,10 @@ fn schema() -> ProviderSchema {
 }
 
 async fn configure(cloud: Arc<Mutex<Cloud>>, request: ConfigureRequest) -> Reply<()> {
+    if let Some(profile) = text(&request.config, "profile") {
+        let mut cloud = cloud.lock().unwrap();
+        cloud.role = cloud.profiles[&profile].role.clone();
+    }
     let blocks = request.config.attribute("assume_role").unwrap();
     if let Some(role) = blocks.as_slice().and_then(|blocks| text(blocks.first()?, "role_arn")) {
         cloud.lock().unwrap().role = role;
@@ -72,7 +80,7 @@ async fn read_data_source(
     cloud: Arc<Mutex<Cloud>>,
     request: ReadDataSourceRequest,
 ) -> Reply<ReadDataSourceResponse> {
-    let Cloud { role, session, may_read_roles } = cloud.lock().unwrap().clone();
+    let Cloud { role, session, may_read_roles, .. } = cloud.lock().unwrap().clone();
     let account = role.split(':').nth(4).unwrap();
     let state = match text(&request.config, "arn") {
         None if &*request.ty == "azurerm_client_config" => Value::object([

@@ -96,7 +96,9 @@ impl Case {
         ]);
         let identities = Identities::new(estate, &variables);
         let may_read_roles = self.may_read_roles || role == self.roles[2];
-        let cloud = Cloud { role: role.into(), session: session.into(), may_read_roles };
+        let access = if role == self.roles[2] { &estate.apply } else { &estate.plan };
+        let profiles = access.profiles.clone();
+        let cloud = Cloud { role: role.into(), session: session.into(), may_read_roles, profiles };
         let providers = if role == self.roles[2] {
             Arc::new(cloud.providers())
         } else {
@@ -371,4 +373,21 @@ async fn a_provider_that_assumes_a_role_keeps_it_unless_applying_chooses_it() {
     assert_eq!(summaries, ["An output names the planning identity"]);
     let (_, diagnostics) = case("data.aws_caller_identity.me.account_id", chosen).plan("a").await;
     assert!(diagnostics.is_empty(), "{diagnostics:?}");
+}
+
+#[tokio::test]
+async fn each_profile_reports_its_applying_role() {
+    let admin = "arn:aws:iam::111122223333:role/ci/Admin";
+    let network = "arn:aws:iam::111122223333:role/ci/Network";
+    for (profile, applying) in [("admin", admin), ("network", network)] {
+        let provider = format!("provider \"aws\" {{ profile = \"{profile}\" }}\n");
+        let mut case = Case::with_function_roles(ISSUER_ARN).and(&provider);
+        case.settings = format!(
+            "profiles.admin = {{ plan_role = '{READER}', apply_role = '{admin}' }}\n\
+             profiles.network = {{ plan_role = '{READER}', apply_role = '{network}' }}"
+        );
+        let deployed = case.deploy().await;
+        assert_eq!(deployed.value, applying);
+        assert!(deployed.warnings.contains(applying), "{:?}", deployed.warnings);
+    }
 }

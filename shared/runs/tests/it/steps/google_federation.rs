@@ -28,7 +28,7 @@ resource "terraform_data" "a" {
 }
 "#;
 
-fn session(key: &str) -> Page {
+pub(super) fn session(key: &str) -> Page {
     Page::file(format!(
         "<AssumeRoleResponse><AssumeRoleResult><Credentials><AccessKeyId>{key}</AccessKeyId>\
          <SecretAccessKey>{key}-secret</SecretAccessKey><SessionToken>{key}-token</SessionToken>\

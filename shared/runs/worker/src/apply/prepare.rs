@@ -100,7 +100,7 @@ pub(super) async fn prepare<'a>(
 /// Chooses the name of the apply's session. The plan is not authenticated yet. That is safe,
 /// because the role is the same under either name and a forged plan is never applied.
 fn session_name(settings: &DeployedEstate, plan: &SavedPlan) -> SessionName {
-    if settings.apply.role.is_some() && needs_fixed_session(plan) {
+    if !settings.role_pairs().is_empty() && needs_fixed_session(plan) {
         SessionName::Fixed
     } else {
         SessionName::OfRun

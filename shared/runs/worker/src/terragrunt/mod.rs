@@ -162,6 +162,9 @@ fn differing_variables(DeployedEstate { plan, apply, .. }: &DeployedEstate) -> B
     if plan.role.is_some() {
         differing.extend([ACCESS_KEY, "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN"]);
     }
+    if !plan.profiles.is_empty() {
+        differing.insert("AWS_CONFIG_FILE");
+    }
     differing
 }
 

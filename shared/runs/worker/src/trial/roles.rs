@@ -9,10 +9,11 @@ use backends::aws::assumed_role::AssumedRole;
 use engine_model::environment::identifiers::RunId;
 use engine_model::record_format::key::EstateName;
 use futures::stream::{StreamExt, iter};
-use run_model::deployment::{DeployedEstate, Deployment};
+use run_model::deployment::{DeployedEstate, Deployment, RolePair};
 use run_model::trial::{Assumption, Purpose, RoleAttempt, TrialStep};
 use run_step::environment::function::FunctionEnvironment;
 use serde_json::json;
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 const AT_ONCE: usize = 16;
@@ -40,16 +41,16 @@ pub(super) async fn try_all(
     let sts = Client::new(&environment.store_environment.aws(None).await);
     let work = iter(&mut attempts).for_each_concurrent(AT_ONCE, |attempt| {
         let settings = deployment.estates.get(&attempt.estate);
-        // Providers run with the plan role, so they can do whatever it can.
-        let plan_role = if attempt.purpose == Purpose::Apply && step != TrialStep::Apply {
-            settings.and_then(|settings| settings.plan.role.as_deref())
-        } else {
-            None
-        };
+        // Providers run with the plan roles, so they can do whatever those can.
+        let mut plan_roles = BTreeSet::new();
+        if attempt.purpose == Purpose::Apply && step != TrialStep::Apply {
+            let pairs = settings.into_iter().flat_map(DeployedEstate::role_pairs);
+            plan_roles.extend(pairs.map(|pair| pair.plan));
+        }
         let sts = &sts;
         async move {
             let session = Session { estate: &attempt.estate, run };
-            attempt.result = session.try_role(sts, &attempt.role, plan_role).await;
+            attempt.result = session.try_role(sts, &attempt.role, &plan_roles).await;
         }
     });
     tokio::select! {
@@ -61,18 +62,19 @@ pub(super) async fn try_all(
 }
 
 fn untried((estate, settings): (&String, &DeployedEstate)) -> Vec<RoleAttempt> {
-    let plan = &settings.plan.role;
-    let apply = &settings.apply.role;
-    let roles = if plan == apply {
-        vec![(plan, Purpose::Shared)]
-    } else {
-        vec![(plan, Purpose::Plan), (apply, Purpose::Apply)]
-    };
-    let attempt = |(role, purpose): (&Option<String>, Purpose)| {
+    let mut roles = BTreeSet::new();
+    for RolePair { plan, apply } in settings.role_pairs() {
+        if plan == apply {
+            roles.insert((Purpose::Shared, plan));
+        } else {
+            roles.extend([(Purpose::Plan, plan), (Purpose::Apply, apply)]);
+        }
+    }
+    let attempt = |(purpose, role): (Purpose, &str)| {
         let result = Assumption::Unknown("STS did not respond in time".to_owned());
-        Some(RoleAttempt { estate: estate.clone(), role: role.clone()?, purpose, result })
+        RoleAttempt { estate: estate.clone(), role: role.to_owned(), purpose, result }
     };
-    roles.into_iter().filter_map(attempt).collect()
+    roles.into_iter().map(attempt).collect()
 }
 
 /// A test session of an estate's role. It is named and tagged like a session of the estate's own
@@ -83,13 +85,20 @@ struct Session<'a> {
 }
 
 impl Session<'_> {
-    async fn try_role(&self, sts: &Client, role: &str, plan_role: Option<&str>) -> Assumption {
-        let result = match (self.assume(sts, role, None).await, plan_role) {
-            (Ok(None), Some(plan_role)) => self.try_through(sts, plan_role, role).await,
-            (direct, _) => direct
-                .map(|credentials| credentials.map_or(Assumption::Denied, |_| Assumption::Assumed)),
-        };
-        result.unwrap_or_else(|undecided| undecided)
+    /// Tries the role directly, and then through each of `plan_roles`.
+    async fn try_role(&self, sts: &Client, role: &str, plan_roles: &BTreeSet<&str>) -> Assumption {
+        match self.assume(sts, role, None).await {
+            Ok(Some(_)) => return Assumption::Assumed,
+            Ok(None) => {}
+            Err(undecided) => return undecided,
+        }
+        for plan_role in plan_roles {
+            match self.try_through(sts, plan_role, role).await {
+                Ok(Assumption::Denied) => {}
+                Ok(result) | Err(result) => return result,
+            }
+        }
+        Assumption::Denied
     }
 
     async fn try_through(

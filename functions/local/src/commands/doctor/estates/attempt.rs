@@ -243,8 +243,9 @@ impl<'a> Attempts<'a> {
         }
         causes.add_configuration(&configuration);
         if self.sandbox.target.bucket.is_some() {
-            // The role trusts only the stack's functions.
+            // The roles trust only the stack's functions.
             fetched.settings.estate.plan.role = None;
+            fetched.settings.estate.plan.profiles.clear();
         }
         let estates = self.estates.get_or_try_init(|| self.sandbox.estates_of(&fetched.bundle));
         let (estates, _) = Box::pin(estates).await?;

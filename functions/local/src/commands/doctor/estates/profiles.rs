@@ -32,7 +32,9 @@ pub(super) struct Profiles {
     /// False if the estate has records, with which runs work although they cannot read Terraform's
     /// state.
     needs_backend: bool,
-    /// The files of profiles that a run reads. `None` if they are not known.
+    /// The profiles in `deployment.toml`. If there are any, a run has no others.
+    deployed: BTreeSet<String>,
+    /// The files of profiles that a run reads otherwise. `None` if they are not known.
     files: Option<Vec<PathBuf>>,
     /// Each place with its profile. `None` if that, or the file that would have it, is not known.
     named: BTreeSet<(String, Option<String>)>,
@@ -67,8 +69,9 @@ impl Profiles {
     pub(super) fn new(sandbox: &Sandbox<'_>, estate: &DeployedEstate) -> Profiles {
         let is_stack = sandbox.target.bucket.is_some();
         let files = profile_files(sandbox, estate);
-        let mut profiles =
-            Profiles { is_stack, needs_backend: true, files, named: BTreeSet::new() };
+        let deployed = estate.profiles.keys().cloned().collect();
+        let named = BTreeSet::new();
+        let mut profiles = Profiles { is_stack, needs_backend: true, deployed, files, named };
         for access in [&estate.environment, &estate.plan.environment, &estate.apply.environment] {
             if let Some(Input::Plain(name)) = access.get("AWS_PROFILE") {
                 profiles.add("AWS_PROFILE in deployment.toml", &Value::string(name), false);
@@ -163,8 +166,14 @@ impl Profiles {
 
     pub(super) fn report(self, causes: &mut Causes<'_>) {
         let mut missing = BTreeMap::<&str, Vec<&str>>::new();
-        let defined =
-            if self.named.is_empty() { None } else { self.files.as_deref().map(defined_in) };
+        if self.named.is_empty() {
+            return;
+        }
+        let defined = if self.deployed.is_empty() {
+            self.files.as_deref().map(defined_in)
+        } else {
+            Some(self.deployed.clone())
+        };
         for (location, name) in &self.named {
             match name.as_ref().zip(defined.as_ref()) {
                 Some((name, defined)) if defined.contains(name) => {}
@@ -175,15 +184,15 @@ impl Profiles {
                 }
             }
         }
-        let (message, fix) = if self.is_stack {
+        let (message, fix) = if self.is_stack || !self.deployed.is_empty() {
             (
-                "These estates name an AWS profile, and a stack's functions have none.",
-                "Remove the profile, or set it from a variable that is empty in runs. Set plan.role and apply.role in deployment.toml instead.",
+                "These estates name an AWS profile that deployment.toml does not give them.",
+                "Add [estates.ESTATE.profiles.PROFILE] to deployment.toml, with plan_role, apply_role and region.",
             )
         } else {
             (
                 "These estates name an AWS profile that this machine does not have.",
-                "Add it to ~/.aws/config of the user who runs plumb serve. Or remove it, and set plan.role and apply.role in deployment.toml.",
+                "Add it to ~/.aws/config of the user who runs plumb serve. Or add [estates.ESTATE.profiles.PROFILE] to deployment.toml, with plan_role, apply_role and region.",
             )
         };
         for (name, places) in missing {

@@ -11,7 +11,7 @@ const NAMED_ESTATES: usize = 3;
 pub(super) fn check(deployment: &Deployment, probes: &[Probe], findings: &mut Findings) {
     let verdicts = judge_roles(probes);
     let mut estates = deployment.estates.values();
-    if estates.all(|estate| estate.plan.role.is_none() && estate.apply.role.is_none()) {
+    if estates.all(|estate| estate.role_pairs().is_empty()) {
         findings.pass(Area::Roles, "No estate has roles of its own.");
     } else if verdicts.is_empty() {
         let message = "The estates' roles were not checked, because no step ran.";
