@@ -100,20 +100,18 @@ impl Takeover<'_> {
             let reason = "its object needs an update, which this run cannot start any more";
             return Settled::NotNow(reason.into()).into();
         }
-        let finished = settling.finish(&finishing).await;
-        let effect = match finished {
-            Err(Unfinished::Unanswered(_)) => CallEffect::Pending,
-            Err(Unfinished::Failed(_)) if context.stop.is_stopping() => CallEffect::Pending,
-            Ok(_) | Err(Unfinished::Failed(_)) => CallEffect::Over,
+        let (settlement, effect) = match settling.finish(&finishing).await {
+            Ok(object) => (self.record(settling, object).into(), CallEffect::Over),
+            // A provider responds to a stop with an error.
+            Err(Unfinished::Failed(_)) if !context.stop.is_stopping() => {
+                (Settlement::doubt(vec![candidate(Objection::UpdateFailed)]), CallEffect::Over)
+            }
+            Err(Unfinished::Failed(errors) | Unfinished::Unanswered(errors)) => {
+                (not_now(errors).into(), CallEffect::Pending)
+            }
         };
         turns.release(held, effect).await;
-        match finished {
-            Ok(object) => self.record(settling, object).into(),
-            Err(Unfinished::Unanswered(errors)) => not_now(errors).into(),
-            Err(Unfinished::Failed(_)) => {
-                Settlement::doubt(vec![candidate(Objection::UpdateFailed)])
-            }
-        }
+        settlement
     }
 
     async fn settle_change(&self, settling: &Settling<'_>) -> Settled {

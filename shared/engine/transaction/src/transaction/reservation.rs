@@ -71,7 +71,9 @@ impl Reservation for RecordReservation<'_> {
         let written = self.rewrite().await;
         let has_won = matches!(written, Ok(Some(_)));
         let is_first = self.written.set(written).is_ok();
-        // The process may have been suspended since it took the turn.
-        has_won && is_first && self.transaction.lease.may_begin().is_ok()
+        // The turn of a transaction that `force-release` has ended keeps nobody away, and that
+        // command does not write this record. The process may also have been suspended.
+        let lease = &self.transaction.lease;
+        has_won && is_first && lease.is_still_ours().await && lease.may_begin().is_ok()
     }
 }

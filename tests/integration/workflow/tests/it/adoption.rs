@@ -3,6 +3,7 @@
 
 use crate::deaths::die_after_a_create;
 use crate::estate::{Estate, FAST_THINGS, RunOutput, eventually};
+use crate::interrupted::interrupt_twice;
 use serde_json::{Value, json};
 use std::path::{Path, PathBuf};
 use std::process::Child;
@@ -150,6 +151,18 @@ fn killed_finishing_updates_need_no_person() {
         assert_eq!(estate.recorded().len(), 1, "{}", output.printed());
         assert_eq!(estate.names(), ["new"]);
     }
+}
+
+#[test]
+fn a_cancelled_finishing_update_needs_no_person() {
+    let estate = half_made();
+    let mut finisher = start_tagging(&estate, TAKE_OVER);
+    interrupt_twice(&mut finisher);
+    RunOutput::from_child(finisher);
+    assert!(estate.in_doubt().is_empty());
+
+    let output = estate.run_with(TAKE_OVER, &[IDENTITY]);
+    assert_eq!(estate.recorded().len(), 1, "{}", output.printed());
 }
 
 #[test]
