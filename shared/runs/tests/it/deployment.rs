@@ -99,6 +99,10 @@ fn what_an_estate_cannot_be_given_is_refused() {
         ("plan.role = 'a'\napply.role = 'b'\nenvironment.AWS_ACCESS_KEY_ID = 'c'", "both roles"),
         ("profiles.'a]' = { plan_role = 'a', apply_role = 'b' }", "name of an AWS profile"),
         ("profiles.a = { plan_role = 'a', apply_role = 'b', region = 'x y' }", "invalid region"),
+        (
+            "profiles.a = { plan_role = 'a', apply_role = 'b', region = 'c' }\napply.environment.AWS_REGION = 'd'",
+            "would replace the region",
+        ),
         ("profiles.a = { plan_role = 'a' }", "apply_role"),
         (
             "profiles.a = { plan_role = 'a', apply_role = 'b' }\nenvironment.AWS_CONFIG_FILE = 'c'",

@@ -67,7 +67,8 @@ impl Source {
         Ok(json!({
             "AccessKeyId": keys.access_key_id(),
             "SecretAccessKey": keys.secret_access_key(),
-            "Token": keys.session_token(),
+            // The SDK for Rust requires this field even for keys without a token.
+            "Token": keys.session_token().unwrap_or_default(),
             "Expiration": expires,
         }))
     }

@@ -4,6 +4,7 @@ use super::assumed_role::with_credentials;
 use super::{configuration, eks};
 use aws_config::{Region, SdkConfig};
 use aws_credential_types::Credentials;
+use aws_credential_types::provider::ProvideCredentials;
 use aws_sdk_sts::error::DisplayErrorContext;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
@@ -91,6 +92,7 @@ impl GetToken {
             .region()
             .map(ToString::to_string)
             .ok_or("aws eks get-token needs --region or AWS_REGION.")?;
+        sdk = without_empty_token(sdk).await;
         if let Some(role) = &self.role {
             sdk = assume(sdk, &region, role).await?;
         }
@@ -110,6 +112,17 @@ impl GetToken {
         });
         Ok(format!("{credential}\n"))
     }
+}
+
+/// A step's credential endpoint sends an empty token for long-term keys, which must not be signed.
+/// A failure to load the keys is reported when they are used.
+async fn without_empty_token(sdk: SdkConfig) -> SdkConfig {
+    let Some(provider) = sdk.credentials_provider() else { return sdk };
+    let Ok(keys) = provider.provide_credentials().await else { return sdk };
+    let token = keys.session_token().filter(|token| !token.is_empty()).map(str::to_owned);
+    let keys =
+        Credentials::new(keys.access_key_id(), keys.secret_access_key(), token, None, "keys");
+    with_credentials(sdk, keys)
 }
 
 async fn assume(sdk: SdkConfig, region: &str, role: &str) -> Result<SdkConfig, String> {

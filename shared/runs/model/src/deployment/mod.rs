@@ -37,7 +37,9 @@ pub use inputs::{ACCESS_KEY, AccessTable, GitLoginTable, Input, ModulesTable};
 pub use login::{LoginTable, is_protected};
 pub use plans::{PlanExpiry, PlansTable};
 pub use principals::{Action, PrincipalTable, principal_entry};
-pub use profiles::{DEFAULT_PROFILE, PROFILE_VARIABLES, ProfileTable, RolePair, StepProfile};
+pub use profiles::{
+    DEFAULT_PROFILE, PROFILE_VARIABLES, ProfileTable, REGION_VARIABLES, RolePair, StepProfile,
+};
 pub use programs::{CommandTable, Sha256, Tool, ToolLocation, ToolTable, is_inside};
 pub use provider_source::ProviderSource;
 pub use schedule::DriftSchedule;

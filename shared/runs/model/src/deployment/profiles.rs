@@ -1,12 +1,14 @@
 //! The named AWS profiles of an estate.
 
-use super::{ACCESS_KEY, DeployedEstate};
+use super::{ACCESS_KEY, DeployedEstate, Input};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use std::collections::BTreeSet;
 
 /// The environment variables that select a profile, in order of precedence.
 pub const PROFILE_VARIABLES: [&str; 2] = ["AWS_PROFILE", "AWS_DEFAULT_PROFILE"];
+/// The environment variables that replace the region of every profile.
+pub const REGION_VARIABLES: [&str; 2] = ["AWS_REGION", "AWS_DEFAULT_REGION"];
 /// The profile that AWS's SDKs use if none is selected.
 pub const DEFAULT_PROFILE: &str = "default";
 /// The environment variables that would hide the profiles, or take precedence over them.
@@ -74,11 +76,8 @@ impl DeployedEstate {
                      - _ . / : @ % +"
                 ));
             }
-            if let Some(region) = profile.region.as_ref().filter(|region| !is_word(region, "-")) {
-                return Err(format!(
-                    "the profile {name:?} has the invalid region {region:?}; write it like \
-                     \"eu-west-1\""
-                ));
+            if let Some(region) = &profile.region {
+                self.check_region(name, region)?;
             }
         }
         if self.plan.role.is_some() && self.profiles.contains_key(DEFAULT_PROFILE) {
@@ -101,6 +100,26 @@ impl DeployedEstate {
                 return Err(format!(
                     "{name} is set for one step, but a profile has a role for each; set \
                      environment.{name} instead"
+                ));
+            }
+        }
+        Ok(())
+    }
+
+    fn check_region(&self, profile: &str, region: &str) -> Result<(), String> {
+        if !is_word(region, "-") {
+            return Err(format!(
+                "the profile {profile:?} has the invalid region {region:?}; write it like \
+                 \"eu-west-1\""
+            ));
+        }
+        let same = Input::Plain(region.to_owned());
+        for table in [&self.environment, &self.plan.environment, &self.apply.environment] {
+            let differs = |name: &&str| table.get(*name).is_some_and(|value| *value != same);
+            if let Some(name) = REGION_VARIABLES.into_iter().find(differs) {
+                return Err(format!(
+                    "{name} would replace the region of the profile {profile:?}; remove it, and \
+                     give providers without a profile their region in profiles.default"
                 ));
             }
         }

@@ -16,9 +16,6 @@ use std::io;
 use std::path::Path;
 use std::sync::Arc;
 
-/// The variables of the process that would replace the region of every profile.
-pub(super) const REGION_VARIABLES: [&str; 2] = ["AWS_REGION", "AWS_DEFAULT_REGION"];
-
 pub(super) struct AwsProfiles {
     by_name: BTreeMap<String, AssumedProfile>,
     files: ProfileFiles,

@@ -1,7 +1,7 @@
 //! Resolves an estate's inputs in the step that uses them. They are never stored or passed to
 //! another step.
 
-use super::aws_profiles::{AwsProfiles, REGION_VARIABLES};
+use super::aws_profiles::AwsProfiles;
 use super::estate_stores::EstateStores;
 use super::function::{FunctionEnvironment, FunctionEnvironmentError, OpenBundle};
 use super::google_federation::GoogleFederation;
@@ -27,6 +27,7 @@ use providers::https::{HttpsClient, Proxies};
 use providers::services::{Credentials, Services};
 use run_model::deployment::{
     ACCESS_KEY, AccessTable, DEFAULT_PROFILE, DeployedEstate, Input, PROFILE_VARIABLES,
+    REGION_VARIABLES,
 };
 use run_model::runner::Compute;
 use serde_json::Value;
@@ -255,7 +256,7 @@ impl EstateInputs {
             Some(role) => CredentialEndpoint::start(role.clone(), random).await?,
             None => CredentialEndpoint::for_process(process.clone(), random).await?,
         });
-        self.identities.select_profile(&self.selected_profile());
+        self.identities.select_profile(self.selected_profile());
         self.share_variables_with_stores();
         Ok(())
     }
@@ -300,7 +301,7 @@ impl EstateInputs {
         for (name, text) in variables.iter().filter(|(name, _)| is_allowed(name)) {
             self.environment.entry(name.clone()).or_insert_with(|| InputText::Plain(text.clone()));
         }
-        self.identities.select_profile(&self.selected_profile());
+        self.identities.select_profile(self.selected_profile());
         self.share_variables_with_stores();
     }
 

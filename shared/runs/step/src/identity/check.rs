@@ -30,7 +30,7 @@ impl Identities {
         let all_roles = self.all_roles();
         for (index, roles) in all_roles.iter().enumerate() {
             let mut reads = Vec::new();
-            if index == 0 && self.roles.is_some() {
+            if index == 0 && self.roles_for(None).is_some() {
                 reads = deferred_callers(&usage, configuration);
             }
             reads.extend(substituted_reads(&usage, roles));

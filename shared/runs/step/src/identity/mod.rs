@@ -18,7 +18,7 @@ pub use usage::needs_fixed_session;
 
 use caller_sources::CALLER_SOURCES;
 use providers::Providers;
-use run_model::deployment::{ACCESS_KEY, DeployedEstate};
+use run_model::deployment::{ACCESS_KEY, DEFAULT_PROFILE, DeployedEstate};
 use run_model::role::{APPLY_ROLE_VARIABLE, Role};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -37,14 +37,21 @@ const SESSION_CONTEXT: &str = "aws_iam_session_context";
 /// The identities that an estate's providers have before the apply and in it.
 #[derive(Clone, Debug)]
 pub struct Identities {
-    /// The roles of the providers that name no profile. `None` if the deployment does not name
-    /// them, as with `plumb serve` and an estate without roles.
+    /// The roles of the providers that use none of the profiles. `None` if the deployment does not
+    /// name them, as with `plumb serve` and an estate without roles.
     roles: Option<Roles>,
-    /// The roles of the providers that name a profile.
-    profiles: BTreeMap<String, Roles>,
+    profiles: BTreeMap<String, Profile>,
+    /// The profile of the providers that name none.
+    selected_profile: String,
     /// For each type of data source that reports another caller in the apply, the environment
     /// variable that causes this.
     differing_callers: BTreeMap<&'static str, &'static str>,
+}
+
+#[derive(Clone, Debug)]
+struct Profile {
+    roles: Roles,
+    region: Option<String>,
 }
 
 #[derive(Clone, Debug)]
@@ -82,7 +89,8 @@ impl Identities {
         for (name, profile) in &estate.profiles {
             let pair =
                 roles(Some(&profile.plan_role), Some(&profile.apply_role), RoleOwner::Estate);
-            profiles.extend(pair.map(|pair| (name.clone(), pair)));
+            let region = profile.region.clone();
+            profiles.extend(pair.map(|roles| (name.clone(), Profile { roles, region })));
         }
         let default_roles = if estate.plan.role.is_some() {
             differing_callers.remove(CALLER_IDENTITY);
@@ -95,14 +103,13 @@ impl Identities {
             let planning = function_variables.get(FUNCTION_ROLE_VARIABLE);
             roles(planning, function_variables.get(APPLY_ROLE_VARIABLE), RoleOwner::Function)
         };
-        Identities { roles: default_roles, profiles, differing_callers }
+        let selected_profile = DEFAULT_PROFILE.to_owned();
+        Identities { roles: default_roles, profiles, selected_profile, differing_callers }
     }
 
-    /// Makes a profile the identity of the providers that name none, if the estate has it.
-    pub fn select_profile(&mut self, name: &str) {
-        if let Some(roles) = self.profiles.get(name) {
-            self.roles = Some(roles.clone());
-        }
+    /// Sets the profile of the providers that name none.
+    pub fn select_profile(&mut self, name: String) {
+        self.selected_profile = name;
     }
 
     /// Wraps the providers of a step before the apply, so that they report the applying role as
@@ -117,13 +124,15 @@ impl Identities {
     /// The roles of a provider with this `profile` argument. One that the deployment does not know
     /// may come from another file, and is recognized only if it leads to the default role.
     fn roles_for(&self, profile: Option<&str>) -> Option<&Roles> {
-        profile.and_then(|name| self.profiles.get(name)).or(self.roles.as_ref())
+        let name = profile.filter(|name| !name.is_empty()).unwrap_or(&self.selected_profile);
+        self.profiles.get(name).map(|profile| &profile.roles).or(self.roles.as_ref())
     }
 
-    /// One pair of roles for each applying role, the default pair first.
+    /// One pair of roles for each applying role. That of the providers without a profile is first.
     fn all_roles(&self) -> Vec<&Roles> {
         let mut seen = BTreeSet::new();
-        let pairs = self.roles.iter().chain(self.profiles.values());
+        let of_profiles = self.profiles.values().map(|profile| &profile.roles);
+        let pairs = self.roles_for(None).into_iter().chain(&self.roles).chain(of_profiles);
         pairs.filter(|roles| seen.insert(&roles.applying.arn)).collect()
     }
 }

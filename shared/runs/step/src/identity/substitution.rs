@@ -1,7 +1,9 @@
 //! Makes the AWS provider report the applying role as its caller. Its credentials stay those of the
 //! step.
 
-use super::{CALLER_IDENTITY, FIXED_SESSION, Identities, Roles, SESSION_CONTEXT, UNKNOWN_ROLE_ID};
+use super::{
+    CALLER_IDENTITY, FIXED_SESSION, Identities, Profile, Roles, SESSION_CONTEXT, UNKNOWN_ROLE_ID,
+};
 use async_trait::async_trait;
 use providers::{
     ConfigureRequest, Provider, ProviderError, ProviderSchema, Providers, ReadDataSourceRequest,
@@ -26,7 +28,7 @@ impl Providers for SubstitutingProviders {
             return Ok(provider);
         }
         let identities = self.identities.clone();
-        let roles = Mutex::new(identities.roles.clone());
+        let roles = Mutex::new(identities.roles_for(None).cloned());
         Ok(Arc::new(SubstitutingProvider { provider, identities, roles }))
     }
 
@@ -38,7 +40,10 @@ impl Providers for SubstitutingProviders {
         let mut words = vec![self.providers.fingerprint(address).await?];
         let Identities { roles, profiles, .. } = &*self.identities;
         words.extend(roles.iter().map(|roles| roles.applying.arn.clone()));
-        words.extend(profiles.iter().map(|(name, roles)| format!("{name}={}", roles.applying.arn)));
+        for (name, Profile { roles, region }) in profiles {
+            let region = region.as_deref().unwrap_or_default();
+            words.push(format!("{name}={},{region}", roles.applying.arn));
+        }
         Some(words.join(" "))
     }
 }

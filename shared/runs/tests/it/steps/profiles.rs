@@ -116,6 +116,7 @@ async fn a_backend_gets_the_profile_that_it_names() {
     let main = format!(
         "data \"terraform_remote_state\" \"shop\" {{\nbackend = \"s3\"\nconfig = {{\n\
          bucket = {:?}\nkey = \"shop\"\nprofile = \"shop\"\nuse_path_style = true\n\
+         shared_credentials_files = [\"~/.aws/credentials\"]\n\
          endpoints = {{ s3 = {:?} }}\n}}\n}}\nresource \"terraform_data\" \"a\" {{}}\n",
         BucketServer::BUCKET,
         server.endpoint()

@@ -10,7 +10,7 @@ use language::module::{Configuration, EarlyScope, LoadInputs, Module, ModuleNode
 use language::source::Sources;
 use language::syntax::ast::{Body, Expression, ExpressionKind};
 use language::syntax::parse_body;
-use run_model::deployment::{DeployedEstate, Input};
+use run_model::deployment::{DEFAULT_PROFILE, DeployedEstate, Input};
 use run_step::terragrunt::{UNKNOWN, Unit};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -69,7 +69,10 @@ impl Profiles {
     pub(super) fn new(sandbox: &Sandbox<'_>, estate: &DeployedEstate) -> Profiles {
         let is_stack = sandbox.target.bucket.is_some();
         let files = profile_files(sandbox, estate);
-        let deployed = estate.profiles.keys().cloned().collect();
+        let mut deployed: BTreeSet<String> = estate.profiles.keys().cloned().collect();
+        if !deployed.is_empty() && estate.plan.role.is_some() {
+            deployed.insert(DEFAULT_PROFILE.to_owned());
+        }
         let named = BTreeSet::new();
         let mut profiles = Profiles { is_stack, needs_backend: true, deployed, files, named };
         for access in [&estate.environment, &estate.plan.environment, &estate.apply.environment] {

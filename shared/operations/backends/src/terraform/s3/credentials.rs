@@ -42,6 +42,31 @@ const TOP_LEVEL_ROLE: [(&str, &str); 8] = [
     ("assume_role_transitive_tag_keys", "transitive_tag_keys"),
 ];
 
+/// The settings that name files of profiles, and the default of each in the home directory.
+const PROFILE_FILES: [(&str, &str); 3] = [
+    ("shared_config_files", ".aws/config"),
+    ("shared_credentials_file", ".aws/credentials"),
+    ("shared_credentials_files", ".aws/credentials"),
+];
+
+/// Removes the settings that only name AWS's default files.
+pub(super) fn without_default_files(mut settings: BackendSettings) -> BackendSettings {
+    for (name, default) in PROFILE_FILES {
+        let is_default = |path: &serde_json::Value| {
+            let parts = path.as_str().and_then(|path| path.split_once('/'));
+            parts.is_some_and(|(home, rest)| ["~", "$HOME"].contains(&home) && rest == default)
+        };
+        let names_default = match settings.settings.get(name) {
+            Some(serde_json::Value::Array(paths)) => paths.iter().all(is_default),
+            other => other.is_some_and(is_default),
+        };
+        if names_default {
+            settings.settings.remove(name);
+        }
+    }
+    settings
+}
+
 /// Moves the top-level settings of a role into `assume_role`, unless that is set.
 pub(super) fn with_nested_role(settings: &BackendSettings) -> BackendSettings {
     let mut nested = settings.clone();

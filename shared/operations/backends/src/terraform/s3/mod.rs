@@ -196,7 +196,7 @@ impl S3Backend {
         settings: &BackendSettings,
         environment: &dyn StoreEnvironment,
     ) -> Result<S3Backend, BackendError> {
-        let settings = &credentials::with_nested_role(settings);
+        let settings = &credentials::without_default_files(credentials::with_nested_role(settings));
         settings.check(&[&USED[..], &credentials::USED].concat(), &IGNORED)?;
         let settings = &variables::complete(settings, environment)?;
         let bucket = settings.required("bucket")?;
