@@ -49,6 +49,7 @@ mod network;
 mod new_estates;
 mod newer_deployment;
 mod newer_states;
+mod null_store;
 mod opentofu;
 mod output_files;
 mod outputs;

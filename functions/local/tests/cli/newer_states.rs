@@ -1,4 +1,4 @@
-//! States of newer releases: unknown fields, and the `store` of `terraform_data`.
+//! States of newer releases: unknown fields, and secrets in the `store` of `terraform_data`.
 
 use crate::scene::{Scene, flat};
 use serde_json::{Value, json};
@@ -156,31 +156,6 @@ fn dependencies_by_instance_order_deletions() {
 }
 
 #[test]
-fn a_written_state_has_no_null_store() {
-    let mut newer = resource("kept", &Value::Null);
-    newer["instances"][0]["attributes"]["store"] = Value::Null;
-    let scene = scene_with(CONFIGURATION, &state(&[newer]));
-    assert!(!printed(&scene, &["migrate"]).contains(WARNING));
-    scene.succeed(&APPLY);
-    assert!(!given_back(&scene).to_string().contains("store"));
-}
-
-#[test]
-fn a_whole_object_losing_store_replaces_nothing() {
-    let main = |trigger: &str| {
-        format!(
-            "resource \"terraform_data\" \"a\" {{}}\nresource \"terraform_data\" \"b\" {{ triggers_replace = [{trigger}] }}"
-        )
-    };
-    // The value that Terraform 1.16 records for a whole object.
-    let scene = Scene::new(&[("main.tf", &main("merge(terraform_data.a, { store = null })"))]);
-    scene.succeed(&APPLY);
-    assert!(printed(&scene, &["state", "pull"]).contains("\"store\""));
-    scene.write("main.tf", main("terraform_data.a").as_bytes());
-    scene.succeed(&["plan", "-detailed-exitcode"]);
-}
-
-#[test]
 fn stored_secrets_are_not_shown() {
     let main = r#"
 variable "secret" {
@@ -218,12 +193,4 @@ resource "terraform_data" "ephemeral" {
         }
         assert_eq!(printed(&scene, &["show", "-json"]).matches(value).count(), 3);
     }
-}
-
-#[test]
-fn a_whole_terraform_data_has_no_store_unless_configured() {
-    let main = "resource \"terraform_data\" \"a\" {}\noutput \"o\" { value = join(\" \", keys(terraform_data.a)) }";
-    let scene = Scene::new(&[("main.tf", main)]);
-    scene.succeed(&["apply", "-auto-approve"]);
-    assert_eq!(scene.succeed(&["output", "-raw", "o"]).stdout, "id input output triggers_replace");
 }

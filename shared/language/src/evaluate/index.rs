@@ -48,7 +48,7 @@ pub(super) fn attribute(value: &Value, name: &str, span: Span) -> Step {
         );
     }
     match value.kind() {
-        Kind::Object(_) => value.attribute(name).map_or_else(|| no_attribute(name, span), Ok),
+        Kind::Object(_) => member(value, name).map_or_else(|| no_attribute(name, span), Ok),
         Kind::Map(_, elements) => match elements.get(name) {
             Some(element) => Ok(element.clone().with_marks(value.marks())),
             None => refused(
@@ -61,6 +61,20 @@ pub(super) fn attribute(value: &Value, name: &str, span: Span) -> Step {
     }
 }
 
+/// An attribute of an object.
+///
+/// A `terraform_data` may omit a null `store`, so that a hash of the whole object is the one that
+/// Terraform had before 1.16. It still has that attribute for an expression that names it.
+fn member(object: &Value, name: &str) -> Option<Value> {
+    const OTHER_ATTRIBUTES: [&str; 4] = ["id", "input", "output", "triggers_replace"];
+    if let Some(value) = object.attribute(name) {
+        return Some(value);
+    }
+    let is_omitted_store =
+        name == "store" && object.ty().attributes()?.keys().map(|key| &**key).eq(OTHER_ATTRIBUTES);
+    is_omitted_store.then(|| Value::dynamic_null().with_marks(object.marks()))
+}
+
 fn no_attribute(name: &str, span: Span) -> Step {
     refused(UNSUPPORTED, format!("This object does not have an attribute named {name:?}."), span)
 }
@@ -68,7 +82,7 @@ fn no_attribute(name: &str, span: Span) -> Step {
 fn attribute_by_type(value: &Value, name: &str, span: Span) -> Step {
     match &value.ty() {
         Type::Dynamic => Ok(Value::dynamic().with_marks(value.marks())),
-        Type::Object(_) => value.attribute(name).map_or_else(|| no_attribute(name, span), Ok),
+        Type::Object(_) => member(value, name).map_or_else(|| no_attribute(name, span), Ok),
         Type::Map(element) => Ok(Value::unknown((**element).clone()).with_marks(value.marks())),
         Type::List(element) if element.attributes().is_some() => {
             let has_attribute = element.attributes().is_some_and(|names| names.contains_key(name));
@@ -136,7 +150,7 @@ pub(super) fn index(collection: &Value, key: &Value, span: Span) -> Step {
             let Some(name) = key.as_str() else {
                 return Ok(Value::dynamic().with_marks(collection.marks()));
             };
-            match collection.attribute(name) {
+            match member(collection, name) {
                 Some(value) => Ok(value),
                 None if by_number => refused(
                     INVALID,

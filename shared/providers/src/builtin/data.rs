@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use values::address::ProviderAddress;
 use values::schema::{Attribute, Block, Schema};
-use values::{Kind, Path, Refinement, Type, Value};
+use values::{Path, Refinement, Type, Value};
 
 pub(super) const TYPE: &str = "terraform_data";
 const ATTRIBUTES: [&str; 4] = ["id", "input", "output", "triggers_replace"];
@@ -69,11 +69,6 @@ pub(super) fn plan(request: PlanResourceRequest) -> Response<PlanResourceRespons
     }
     let mut planned = attributes(&response.planned_state);
     let prior = attributes(&request.prior_state);
-    for name in ["input", "triggers_replace"] {
-        if is_same_argument(&prior[name], &planned[name]) {
-            planned.insert(name.into(), prior[name].clone());
-        }
-    }
     let exists = !request.prior_state.is_null();
     let is_triggered = exists && planned["triggers_replace"] != prior["triggers_replace"];
     if is_triggered {
@@ -100,35 +95,6 @@ pub(super) fn plan(request: PlanResourceRequest) -> Response<PlanResourceRespons
     planned.insert(store::NAME.into(), planned_store.value);
     response.planned_state = Value::object(planned);
     Response::ok(response)
-}
-
-/// Whether two values are equal, except that a `terraform_data` in one may lack a null `store`.
-///
-/// An argument such as `triggers_replace = [terraform_data.other]` has that attribute only since
-/// Terraform 1.16, and gaining or losing it must not replace an object.
-fn is_same_argument(prior: &Value, configured: &Value) -> bool {
-    match (prior.kind(), configured.kind()) {
-        (Kind::Object(a), Kind::Object(b)) => have_same_members(a, b),
-        (Kind::Map(_, a), Kind::Map(_, b)) if !a.is_empty() => have_same_members(a, b),
-        (Kind::Tuple(a), Kind::Tuple(b))
-        | (Kind::List(_, a), Kind::List(_, b))
-        | (Kind::Set(_, a), Kind::Set(_, b))
-            if !a.is_empty() =>
-        {
-            a.len() == b.len() && a.iter().zip(b.iter()).all(|(a, b)| is_same_argument(a, b))
-        }
-        _ => prior == configured,
-    }
-}
-
-fn have_same_members(a: &BTreeMap<Arc<str>, Value>, b: &BTreeMap<Arc<str>, Value>) -> bool {
-    let is_data = ATTRIBUTES.iter().all(|name| a.contains_key(*name));
-    let counts = |(name, value): &(&Arc<str>, &Value)| {
-        !(is_data && &***name == store::NAME && value.is_null())
-    };
-    let a = Vec::from_iter(a.iter().filter(counts));
-    let b = Vec::from_iter(b.iter().filter(counts));
-    a.len() == b.len() && a.iter().zip(b).all(|(a, b)| a.0 == b.0 && is_same_argument(a.1, b.1))
 }
 
 pub(super) fn apply(

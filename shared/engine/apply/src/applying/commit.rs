@@ -1,7 +1,7 @@
 //! The end of an apply: writes the refreshed values of unchanged instances, the side effects on
 //! parents, the first reads of new objects, and the outputs.
 
-use super::instance_records::{copy_kept_marks, stored};
+use super::instance_records::copy_kept_marks;
 use super::parents::new_objects;
 use super::{ApplyWalk, outputs};
 use crate::applying::resource::schema;
@@ -118,13 +118,13 @@ fn refreshed_records(walk: &ApplyWalk) -> Records<'_> {
             {
                 object.prevent_destroy = block.lifecycle.prevent_destroy == Some(true);
             }
-            match stored(&refreshed.provider, &schema, &object) {
+            match walk.records.encode(&refreshed.provider, &schema, &object) {
                 Ok(object) => state.current = Some(object),
                 Err(_) => encoded = false,
             }
         }
         for (key, object) in &refreshed.deposed {
-            match stored(&refreshed.provider, &schema, object) {
+            match walk.records.encode(&refreshed.provider, &schema, object) {
                 Ok(object) => {
                     state.deposed.insert(key.clone(), object);
                 }

@@ -5,7 +5,6 @@
 //! is newer.
 
 use super::ApplyWalk;
-use super::instance_records::stored;
 use super::resource::{decoded, schema};
 use engine_evaluate::graph::Graph;
 use engine_evaluate::graph::vertex::{ConfigurationEdges, Vertex};
@@ -172,7 +171,7 @@ fn with_planned_result(
 ) -> Option<InstanceState> {
     let read = walk.plan.refreshed.get(address)?;
     let schema = schema(walk, address, &read.provider.provider)?;
-    let mut object = stored(&read.provider, &schema, read.current.as_ref()?).ok()?;
+    let mut object = walk.records.encode(&read.provider, &schema, read.current.as_ref()?).ok()?;
     let recorded =
         record.current.as_ref().filter(|object| object.schema_version <= schema.version)?;
     let both_dependencies = object.dependencies.iter().chain(recorded.dependencies.iter());

@@ -3,7 +3,7 @@
 use super::actions::Outcome;
 use super::answer::{Answer, STOPPED};
 use super::drift::Intent;
-use super::instance_records::{put, stored};
+use super::instance_records::put;
 use super::members::{Part, StepProgress};
 use super::provisioning::{Provisioned, Unprovisioned};
 use super::settling::Settling;
@@ -349,8 +349,9 @@ impl Deletion<'_> {
             }
         };
         let mut ok = error.is_none();
-        let kept =
-            remaining_object.as_ref().map(|object| stored(&self.change.provider, schema, object));
+        let kept = remaining_object
+            .as_ref()
+            .map(|object| walk.records.encode(&self.change.provider, schema, object));
         let written = match kept.transpose() {
             Ok(object) => {
                 let step = walk.members.step(self.address, ok);
@@ -416,7 +417,9 @@ impl Deletion<'_> {
                 let recorder = &*self.walk.recorder;
                 // If the object cannot be encoded, the record keeps its values.
                 let refresh = |state: &mut _| {
-                    if let Ok(object) = stored(&self.change.provider, schema, object) {
+                    if let Ok(object) =
+                        self.walk.records.encode(&self.change.provider, schema, object)
+                    {
                         put(state, self.deposed, Some(object));
                     }
                 };

@@ -2,9 +2,10 @@
 
 use engine_evaluate::objects::codec::encode;
 use engine_model::hashing::HashMap;
+use engine_model::object::terraform_data::NullStore;
 use engine_model::object::{DeposedKey, Object, StoredObject};
 use engine_model::plan::Plan;
-use engine_model::state::InstanceState;
+use engine_model::state::{InstanceState, null_store};
 use engine_transaction::recorder::{RecordError, Recorder, Step};
 use engine_transaction::transaction::Progress;
 use providers::TypedSchema;
@@ -14,6 +15,7 @@ use values::address::{ProviderConfigAddress, ResourceInstance};
 /// The in-memory records of an apply, which start from those in the plan.
 pub(crate) struct InstanceRecords {
     plan: Arc<Plan>,
+    null_store: NullStore,
     /// Records that a move or import wrote before the first call.
     begun: Mutex<HashMap<ResourceInstance, InstanceState>>,
     touched: Mutex<HashMap<ResourceInstance, InstanceState>>,
@@ -27,7 +29,12 @@ impl InstanceRecords {
             .flat_map(|progress| &progress.members)
             .filter(|(_, member)| member.is_begun())
             .map(|(address, member)| (address.clone(), (*member.state).clone()));
-        InstanceRecords { plan, begun: Mutex::default(), touched: Mutex::new(touched.collect()) }
+        InstanceRecords {
+            null_store: null_store(&plan.previous),
+            plan,
+            begun: Mutex::default(),
+            touched: Mutex::new(touched.collect()),
+        }
     }
 
     fn lock(&self) -> MutexGuard<'_, HashMap<ResourceInstance, InstanceState>> {
@@ -71,13 +78,26 @@ impl InstanceRecords {
         };
         let schema = TypedSchema::from((**schema).clone());
         if let Some(object) = &refreshed.current {
-            state.current = Some(stored(&refreshed.provider, &schema, object)?);
+            state.current = Some(self.encode(&refreshed.provider, &schema, object)?);
         }
         for (key, object) in &refreshed.deposed {
-            state.deposed.insert(key.clone(), stored(&refreshed.provider, &schema, object)?);
+            state.deposed.insert(key.clone(), self.encode(&refreshed.provider, &schema, object)?);
         }
         copy_kept_marks(&self.plan, address, &mut state);
         Ok(state)
+    }
+
+    /// Encodes an object for its record.
+    pub(crate) fn encode(
+        &self,
+        provider: &ProviderConfigAddress,
+        schema: &TypedSchema,
+        object: &Object,
+    ) -> Result<StoredObject, RecordError> {
+        encode(provider, schema, object, self.null_store).map_err(|error| RecordError {
+            summary: "Object cannot be recorded".into(),
+            detail: format!("The object that the provider returned cannot be encoded: {error}."),
+        })
     }
 
     /// The current object after moves and imports, and before any other change.
@@ -128,18 +148,6 @@ impl InstanceRecords {
         self.lock().insert(address.clone(), state.clone());
         recorder.write(address, &state, step).await
     }
-}
-
-/// Encodes an object for its record.
-pub(crate) fn stored(
-    provider: &ProviderConfigAddress,
-    schema: &TypedSchema,
-    object: &Object,
-) -> Result<StoredObject, RecordError> {
-    encode(provider, schema, object).map_err(|error| RecordError {
-        summary: "Object cannot be recorded".into(),
-        detail: format!("The object that the provider returned cannot be encoded: {error}."),
-    })
 }
 
 /// Marks the objects as kept that the plan's records mark. Decoded objects do not have the mark.

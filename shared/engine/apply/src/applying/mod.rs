@@ -92,7 +92,7 @@ use engine_model::waiver::Waiver;
 use engine_plan::planner::fresh_inputs::{FreshInputs, ProviderInputs};
 use engine_transaction::recorder::{RecordError, Recorder, Step};
 use engine_transaction::transaction::{StoredImpureValues, TransactionError, Turns};
-use instance_records::{InstanceRecords, put, stored};
+use instance_records::{InstanceRecords, put};
 use language::diagnostics::{Diagnostic, Diagnostics};
 use late_keys::LateKeys;
 use leftovers::Creates;
@@ -240,7 +240,9 @@ impl ApplyWalk {
         object: Option<&Object>,
         step: Step,
     ) -> Result<(), RecordError> {
-        let object = object.map(|object| stored(&change.provider, schema, object)).transpose()?;
+        let object = object
+            .map(|object| self.records.encode(&change.provider, schema, object))
+            .transpose()?;
         let put = |state: &mut InstanceState| match (deposed, object) {
             (None, Some(mut object)) => {
                 object.set_kept(self.is_marked_after_apply(&change.address));

@@ -102,6 +102,7 @@ fn for_planning(apply: &EvalContext) -> EvalContext {
         apply.pool.clone(),
         apply.stop.clone(),
     );
+    context.working.null_store = apply.working.null_store;
     context.inputs.clone_from(&apply.inputs);
     context.inputs.is_within_apply = true;
     context

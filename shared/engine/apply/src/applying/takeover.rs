@@ -140,7 +140,8 @@ impl Takeover<'_> {
     fn record(&self, settling: &Settling<'_>, object: Object) -> Settled {
         let value = mark_by_schema(settling.schema, &object.value);
         let object = as_claimed(Object { value, ..object }, &self.in_flight.claim);
-        match encode(settling.configured, settling.schema, &object) {
+        let null_store = settling.context.working.null_store;
+        match encode(settling.configured, settling.schema, &object, null_store) {
             Ok(mut stored) => {
                 let mut claimed = self.in_flight.claim.sensitive_paths.iter();
                 stored.set_kept(

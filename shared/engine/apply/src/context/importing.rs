@@ -9,7 +9,7 @@ use engine_evaluate::objects::codec::encode;
 use engine_evaluate::provider::schemas::resource_schema;
 use engine_model::object::StoredObject;
 use engine_model::plan::{Plan, PlanMode};
-use engine_model::state::State;
+use engine_model::state::{State, null_store};
 use engine_model::target::Target;
 use engine_plan::planner::moves::Moves;
 use engine_plan::planner::{self, PlanOptions, Rehearsed};
@@ -129,7 +129,9 @@ impl Context {
         let pool = self.pool();
         let unobserved = self.unobserved();
         let now = Some(self.environment.clock.now());
-        let context = unobserved.evaluation(configuration, Operation::Plan, variables, now, &pool);
+        let mut context =
+            unobserved.evaluation(configuration, Operation::Plan, variables, now, &pool);
+        context.working.null_store = null_store(&plan.previous);
         let work = async {
             let reading = planner::with_providers(context, plan, [&read.provider].into()).await;
             let context = &*reading.walk.context;
@@ -202,7 +204,8 @@ impl Context {
             })?;
         let schema = resource_schema(&schemas, address.resource.mode, &address.resource.ty)
             .ok_or_else(|| failed("Its provider has no such resource type.".into()))?;
-        encode(&read.provider, schema, current).map_err(|error| failed(format!("{error}.")))
+        encode(&read.provider, schema, current, null_store(&plan.previous))
+            .map_err(|error| failed(format!("{error}.")))
     }
 }
 

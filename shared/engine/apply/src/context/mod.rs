@@ -22,6 +22,7 @@ use engine_model::environment::stop::Stop;
 use engine_model::plan::Plan;
 use engine_model::planned_upstream::PlannedUpstream;
 use engine_model::saved_plan::SavedPlan;
+use engine_model::state::null_store;
 use engine_model::target::Target;
 use engine_plan::planner::fresh_inputs::ProviderInputs;
 use jiff::Timestamp;
@@ -151,7 +152,9 @@ impl Context {
         let variables =
             plan.variables.iter().map(|(name, v)| (name.clone(), to_input(v))).collect();
         let planned_at = Timestamp::from_second(plan.timestamp).ok();
-        self.evaluation(configuration, operation, variables, planned_at, pool)
+        let mut context = self.evaluation(configuration, operation, variables, planned_at, pool);
+        context.working.null_store = null_store(&plan.previous);
+        context
     }
 
     fn evaluation(

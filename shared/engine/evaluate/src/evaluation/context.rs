@@ -122,7 +122,7 @@ impl EvalContext {
     /// A context for another walk of the same operation, in which nothing is evaluated yet.
     #[must_use]
     pub fn without_results(&self) -> EvalContext {
-        let empty = EvalContext::new(
+        let mut empty = EvalContext::new(
             self.environment.clone(),
             self.configuration.clone(),
             self.operation,
@@ -131,6 +131,7 @@ impl EvalContext {
             self.pool.clone(),
             self.stop.clone(),
         );
+        empty.working.null_store = self.working.null_store;
         EvalContext { impure: self.impure.clone(), inputs: self.inputs.clone(), ..empty }
     }
 

@@ -7,6 +7,7 @@ use super::working::Named;
 use super::{deprecations, provider_functions};
 use crate::graph::references::written_key;
 use crate::provider::schemas::resource_schema;
+use engine_model::object::terraform_data::{NullStore, has_all_attributes, without_null_store};
 use language::diagnostics::{Diagnostic, Diagnostics};
 use language::evaluate::{Memo, follow};
 use language::files::FileSystem;
@@ -146,6 +147,24 @@ impl<'a> ModuleScope<'a> {
             Operation::Validate | Operation::Plan => None,
         };
         unfinished.unwrap_or_else(Value::dynamic)
+    }
+
+    /// The value of `self`.
+    fn own_object(&self, this: &Value) -> Value {
+        if self.context.working.null_store == NullStore::Omitted && has_all_attributes(this) {
+            return without_null_store(this);
+        }
+        withheld::mark(this.clone())
+    }
+
+    /// The value of a resource in validation. That has no records, so it cannot know whether a whole
+    /// `terraform_data` has the attribute `store`.
+    fn validated_resource(&self, reference: &Reference, resource: &Resource) -> Value {
+        let is_whole = reference.remaining().is_empty();
+        if is_whole && self.context.working.hides_store(&resource.absolute(self.module)) {
+            return Value::dynamic();
+        }
+        self.unplanned_resource(resource).unwrap_or_else(Value::dynamic)
     }
 
     /// The attributes of a resource before planning. As in Terraform, not even the type of a
@@ -405,7 +424,7 @@ impl Scope for ModuleScope<'_> {
                 self.ephemeral(reference, resource)?
             }
             Subject::Resource(resource) if self.context.operation == Operation::Validate => {
-                self.unplanned_resource(resource).unwrap_or_else(Value::dynamic)
+                self.validated_resource(reference, resource)
             }
             Subject::SelfObject if self.context.operation == Operation::Validate => Value::dynamic(),
             Subject::Resource(resource) => self.resource(reference, resource),
@@ -449,7 +468,7 @@ impl Scope for ModuleScope<'_> {
                 each_attribute.clone().ok_or_else(|| Self::missing(reference, summary, detail.into()))?
             }
             Subject::SelfObject => match &self.this {
-                Some(this) => withheld::mark(this.clone()),
+                Some(this) => self.own_object(this),
                 None => return Err(reference.unavailable_object().into()),
             },
         })

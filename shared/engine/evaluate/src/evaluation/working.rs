@@ -4,7 +4,7 @@
 use super::expansion::{Expansion, RepetitionData};
 use engine_model::hashing::HashMap;
 use engine_model::locking::{read, write};
-use engine_model::object::terraform_data::{self, configures_store, without_null_store};
+use engine_model::object::terraform_data::{self, NullStore, configures_store, without_null_store};
 use language::module::Configuration;
 use std::collections::BTreeMap;
 use std::sync::{Arc, RwLock};
@@ -18,6 +18,8 @@ use values::{Value, withheld};
 #[derive(Default)]
 pub struct Working {
     configuration: Option<Arc<Configuration>>,
+    /// Set from the records that the walk, or its plan, starts from.
+    pub null_store: NullStore,
     named: RwLock<HashMap<(ModuleInstance, Named), Value>>,
     modules: RwLock<HashMap<ModulePath, Arc<Vec<ModuleInstance>>>>,
     calls: RwLock<HashMap<ModuleInstance, CallExpansions>>,
@@ -58,12 +60,11 @@ impl Working {
         working
     }
 
-    /// A `terraform_data` has the attribute `store` only if it configures one. Otherwise a hash of
-    /// the whole object would differ from that of OpenTofu, Terraform 1.15 and earlier releases,
-    /// and could replace the objects that use it.
-    fn hides_store(&self, resource: &AbsoluteResource) -> bool {
+    /// Whether this is a `terraform_data` whose whole objects lack the attribute `store`.
+    pub(super) fn hides_store(&self, resource: &AbsoluteResource) -> bool {
         let Some(configuration) = &self.configuration else { return false };
-        &*resource.resource.ty == terraform_data::TYPE
+        self.null_store == NullStore::Omitted
+            && &*resource.resource.ty == terraform_data::TYPE
             && !configuration.resource(&resource.config()).is_some_and(configures_store)
     }
 

@@ -14,7 +14,7 @@ use crate::provider::schemas::resource_schema;
 use engine_model::hashing::HashSet;
 use engine_model::plan::Plan;
 use engine_model::plan::changes::Action;
-use engine_model::state::State;
+use engine_model::state::{State, null_store};
 use language::diagnostics::Diagnostics;
 use language::evaluate::ConsoleResult;
 use language::module::Configuration;
@@ -44,7 +44,11 @@ pub struct Inspection {
 }
 
 impl Inspection {
-    pub async fn begin(context: EvalContext, basis: Basis) -> (Inspection, Diagnostics) {
+    pub async fn begin(mut context: EvalContext, basis: Basis) -> (Inspection, Diagnostics) {
+        context.working.null_store = match &basis {
+            Basis::Recorded(state) => null_store(state),
+            Basis::Planned(plan) => null_store(&plan.previous),
+        };
         let configuration = context.configuration.clone();
         start_providers(&context).await;
         let values = match &basis {

@@ -2,6 +2,7 @@
 
 use crate::change_rules::{assert_write_only_null, without_write_only};
 use crate::provider::diagnostics::{CallFailure, accepted, in_body};
+use engine_model::object::terraform_data::NullStore;
 use engine_model::object::undeclared::without_undeclared;
 use engine_model::object::{Object, StoredIdentity, StoredObject, concealment, terraform_data};
 use language::diagnostics::Diagnostic;
@@ -183,9 +184,11 @@ pub fn encode(
     provider: &ProviderConfigAddress,
     schema: &TypedSchema,
     object: &Object,
+    null_store: NullStore,
 ) -> Result<StoredObject, values::json::JsonError> {
     let value = without_write_only(&schema.block, &object.value.unmark_deep());
-    let attributes = values::json::to_json(&value, terraform_data::recorded_type(schema, &value))?;
+    let ty = terraform_data::recorded_type(schema, &value, null_store);
+    let attributes = values::json::to_json(&value, ty)?;
     Ok(StoredObject {
         provider: provider.clone(),
         schema_version: schema.version,

@@ -1,13 +1,16 @@
 //! The engine's rules for `terraform_data`: the outputs that repeat its inputs, and its
 //! `store` block.
 //!
-//! Records, state files and change digests omit a null `store`. Earlier releases, Terraform before
-//! 1.16 and OpenTofu lack that attribute, and cannot show an object that has it.
+//! Terraform 1.16 gives every `terraform_data` the attribute `store`, and its earlier releases and
+//! OpenTofu give it to none. A hash of a whole object differs between them, so an estate keeps the
+//! form that its records have: see [`NullStore`].
 
 use language::decode::interpreted;
 use language::module::ResourceBlock;
 use providers::TypedSchema;
 use serde_json::Value as Json;
+use serde_json::value::RawValue;
+use std::collections::BTreeMap;
 use std::sync::LazyLock;
 use values::address::{ProviderAddress, Resource, ResourceMode};
 use values::schema::Block;
@@ -18,6 +21,23 @@ pub(crate) const STORE: &str = "store";
 
 pub(crate) static SCHEMA: LazyLock<TypedSchema> =
     LazyLock::new(|| providers::builtin::data_schema().into());
+
+/// Whether the `terraform_data` objects of an estate have a `store` if it is null.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum NullStore {
+    /// Records and whole objects in expressions lack it.
+    #[default]
+    Omitted,
+    /// Both have it, because the estate comes from a state of Terraform 1.16 or later. Every record
+    /// that is written has it too, so the fact outlives the migrated objects.
+    Present,
+}
+
+/// Whether the recorded attributes of a `terraform_data` include a null `store`.
+pub(crate) fn has_null_store(attributes: &str) -> bool {
+    let members = serde_json::from_str::<BTreeMap<String, &RawValue>>(attributes);
+    members.is_ok_and(|members| members.get(STORE).is_some_and(|store| store.get() == "null"))
+}
 
 /// Whether a resource is a `terraform_data` of the builtin provider.
 pub fn is_data(provider: &ProviderAddress, resource: &Resource) -> bool {
@@ -48,21 +68,36 @@ pub fn without_null_store(object: &Value) -> Value {
 }
 
 /// The type with which an object of any schema is recorded.
-pub fn recorded_type<'s>(schema: &'s TypedSchema, object: &Value) -> &'s Type {
+pub fn recorded_type<'s>(
+    schema: &'s TypedSchema,
+    object: &Value,
+    null_store: NullStore,
+) -> &'s Type {
     static WITHOUT_STORE: LazyLock<Type> = LazyLock::new(|| {
         Block { attributes: SCHEMA.block.attributes.clone(), ..Block::default() }.implied_type()
     });
-    let has_null_store = object.attribute(STORE).is_some_and(|store| store.is_null());
-    if has_null_store && schema.ty() == SCHEMA.ty() { &WITHOUT_STORE } else { schema.ty() }
+    let omits_store = null_store == NullStore::Omitted
+        && object.attribute(STORE).is_some_and(|store| store.is_null());
+    if omits_store && schema.ty() == SCHEMA.ty() { &WITHOUT_STORE } else { schema.ty() }
 }
 
-/// Like [`without_null_store`], for the attributes in a state file.
-pub(crate) fn remove_null_store(attributes: &mut Json) {
-    if let Some(members) = attributes.as_object_mut()
-        && members.get(STORE).is_some_and(Json::is_null)
-    {
-        members.remove(STORE);
+/// Removes a null `store` from the attributes in a state file, and returns whether there was one.
+pub(crate) fn remove_null_store(attributes: &mut Json) -> bool {
+    let Some(members) = attributes.as_object_mut() else { return false };
+    members.get(STORE).is_some_and(Json::is_null) && members.remove(STORE).is_some()
+}
+
+/// The inverse of [`remove_null_store`].
+pub(crate) fn add_null_store(attributes: &mut Json) {
+    if let Some(members) = attributes.as_object_mut() {
+        members.entry(STORE).or_insert(Json::Null);
     }
+}
+
+/// Whether a value has exactly the attributes of a `terraform_data`.
+pub fn has_all_attributes(object: &Value) -> bool {
+    let names = object.as_map().zip(SCHEMA.ty().attributes());
+    names.is_some_and(|(members, declared)| members.keys().eq(declared.keys()))
 }
 
 /// An object of an earlier release, with a null `store`.

@@ -6,6 +6,7 @@ pub mod inherited_dependencies;
 pub mod recorded_objects;
 
 use crate::checks::CheckResults;
+use crate::object::terraform_data::{NullStore, has_null_store, is_data};
 use crate::object::{DeposedKey, StoredObject};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -102,6 +103,20 @@ impl State {
         }
         by
     }
+}
+
+/// The form in which the state's `terraform_data` objects are recorded.
+pub fn null_store(state: &State) -> NullStore {
+    for (address, instance) in &state.instances {
+        for object in instance.current.iter().chain(instance.deposed.values()) {
+            if is_data(&object.provider.provider, &address.resource)
+                && has_null_store(&object.attributes)
+            {
+                return NullStore::Present;
+            }
+        }
+    }
+    NullStore::Omitted
 }
 
 impl InstanceState {

@@ -97,6 +97,10 @@ pub(super) struct InstanceForm {
     /// OpenTofu's record of `destroy = false`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(super) skip_destroy: bool,
+    /// Stands for `"store": null` among the attributes of a `terraform_data`, which Terraform 1.15
+    /// and OpenTofu could not show. They and Terraform 1.16 ignore this field.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) plumbline_null_store: bool,
     #[serde(flatten)]
     pub(super) foreign: Fields,
 }

@@ -3,7 +3,7 @@ use super::{FORMAT, POINTER_NAME, POINTER_TYPE, check_results, legacy_providers}
 use crate::foreign_fields::{
     Described, Fields, ForeignFields, ObjectFields, digest, take_newer_attributes,
 };
-use crate::object::terraform_data::{self, remove_null_store};
+use crate::object::terraform_data::{self, add_null_store};
 use crate::object::{DeposedKey, ObjectStatus, StoredIdentity, StoredObject};
 use crate::record_format::body::SharedAddresses;
 use crate::state::{InstanceState, Lineage, OutputState, State};
@@ -155,8 +155,8 @@ fn label(ResourceForm { module, mode, ty, name, .. }: &ResourceForm) -> String {
     }
 }
 
-/// The unknown fields of an object and of its resource, with the digest of its attributes. Removes
-/// a null `store` from the form.
+/// The unknown fields of an object and of its resource, with the digest of its attributes. Puts a
+/// null `store` back among the attributes.
 fn take_foreign(
     resource: &Fields,
     ty: &str,
@@ -170,7 +170,9 @@ fn take_foreign(
     let mut attributes = Cow::Owned(Json::Object(Fields::new()));
     if let Some(StoredJson(written)) = &mut form.attributes {
         if ty == terraform_data::TYPE {
-            remove_null_store(written);
+            if form.plumbline_null_store {
+                add_null_store(written);
+            }
             let mut declared = written.clone();
             fields.attributes = take_newer_attributes(&mut declared);
             attributes = Cow::Owned(declared);

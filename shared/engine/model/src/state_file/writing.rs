@@ -113,7 +113,8 @@ fn resources(state: &State, foreign: &ForeignFields) -> Result<Vec<ResourceForm>
     Ok(resources.into_values().collect())
 }
 
-/// Gives an unchanged object and its resource their unknown fields, and removes a null `store`.
+/// Gives an unchanged object and its resource their unknown fields, and moves a null `store` out of
+/// its attributes.
 fn restore_foreign(
     kept: Option<&InstanceFields>,
     resource: &mut ResourceForm,
@@ -122,7 +123,7 @@ fn restore_foreign(
     let Some(StoredJson(attributes)) = &mut instance.attributes else { return };
     let mut recorded = Fields::new();
     if resource.ty == terraform_data::TYPE {
-        remove_null_store(attributes);
+        instance.plumbline_null_store = remove_null_store(attributes);
         recorded = take_newer_attributes(attributes);
     }
     if let Some(fields) = kept.and_then(|kept| kept.0.get(&digest(attributes))) {
@@ -163,6 +164,7 @@ fn instance_form(
         dependencies: object.dependencies.iter().map(ToString::to_string).collect(),
         create_before_destroy: object.create_before_destroy,
         skip_destroy: object.is_kept(),
+        plumbline_null_store: false,
     })
 }
 

@@ -71,7 +71,7 @@ use engine_model::plan::moves::moved_state;
 use engine_model::plan::query::QueryOptions;
 use engine_model::plan::reads::Reads;
 use engine_model::plan::{Plan, PlanMode, Schemas, Seen};
-use engine_model::state::State;
+use engine_model::state::{State, null_store};
 use engine_model::target::Target;
 use graph::PlanGraph;
 use language::diagnostics::{Diagnostic, Diagnostics};
@@ -346,6 +346,7 @@ async fn walked(
     context.conditions_warn = rehearsed.is_under_way
         || mode == PlanMode::RefreshOnly
             && options.conditions == UnmetConditions::WarnWhereNothingChanges;
+    context.working.null_store = null_store(&previous);
     context.deferrals.permission = options.deferral;
     context.provider_fingerprints = clean.is_some().then(Default::default);
     let (plan_graph, mut graph) = graph::build(&context, &options, &prior, &rehearsed);

@@ -109,7 +109,12 @@ async fn converted(
             _ => ObjectStatus::Ready,
         },
     };
-    match encode(&declared.provider_address, &declared.schema, &object) {
+    match encode(
+        &declared.provider_address,
+        &declared.schema,
+        &object,
+        walk.context.working.null_store,
+    ) {
         Ok(object) => Some(object),
         Err(e) => {
             let detail = format!(

@@ -15,7 +15,6 @@ pub(super) mod new_objects;
 
 use super::ApplyWalk;
 use super::drift_log::{DriftLog, ObjectChange, decode_record};
-use super::instance_records::stored;
 use super::resource::schema;
 use comparison::Reads;
 use engine_evaluate::evaluation::provider_meta::running_at;
@@ -354,7 +353,7 @@ impl Parents {
             identity: read.identity.clone(),
             ..object
         };
-        let Ok(mut stored) = stored(&provider, &schema, &object) else {
+        let Ok(mut stored) = walk.records.encode(&provider, &schema, &object) else {
             tracing::warn!(%address, "cannot encode the object with its side effects");
             return Written::LeftBehind;
         };

@@ -115,7 +115,8 @@ fn is_as_recorded(walk: &PlanWalk, plan: &Plan, address: &ResourceInstance) -> b
         let read = plan.refreshed.get(address)?;
         let schemas = walk.context.pool.schema(&read.provider.provider)?;
         let schema = resource_schema(&schemas, ResourceMode::Data, &address.resource.ty)?;
-        let read = encode(&read.provider, schema, read.current.as_ref()?).ok()?;
+        let null_store = walk.context.working.null_store;
+        let read = encode(&read.provider, schema, read.current.as_ref()?, null_store).ok()?;
         Some(read.attributes == recorded.attributes)
     };
     compared() == Some(true)
