@@ -50,11 +50,11 @@ pub trait FileSystem: Send + Sync {
     fn process_directories(&self) -> Option<&ProcessDirectories> {
         None
     }
-    /// Receives the names that a call of `fileset` or `fileexists` has found. Returns those of the
-    /// plan, if this is the file system of an apply and they differ.
+    /// Receives the names that a call of `fileset` or `fileexists` has found. Returns whether this
+    /// is the file system of an apply, and the plan found others.
     #[doc(hidden)]
-    fn compare_with_plan(&self, _query: &FileQuery, _found: &[String]) -> Option<&[String]> {
-        None
+    fn differs_from_plan(&self, _query: &FileQuery, _found: &[String]) -> bool {
+        false
     }
 }
 

@@ -15,13 +15,13 @@ mod drift;
 pub mod drift_log;
 mod graph;
 mod instance_records;
+mod known_outputs;
 mod late_keys;
 mod leftovers;
 mod listing;
 mod lookup;
 mod lost_inputs;
 mod members;
-mod module_outputs;
 mod object_keys;
 mod options;
 mod outputs;
@@ -369,7 +369,7 @@ pub(crate) async fn apply(
     let mut preparation =
         Preparation::new(context, plan, recorder, options, invocation, pass, inputs);
     preparation.review_remaining_work().await;
-    preparation.keep_planned_module_outputs().await;
+    preparation.keep_planned_outputs().await;
     preparation.record_moves_and_imports().await;
     let Prepared { walk, graph, skipped } = preparation.finish();
 

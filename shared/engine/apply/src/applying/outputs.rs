@@ -10,7 +10,7 @@
 use super::data_results::{LostResults, Newest, compare, configured_differently, newest};
 use super::graph::value_graph;
 use super::resource::{decoded, planned_expansion, value_of};
-use super::{ApplyWalk, module_outputs};
+use super::{ApplyWalk, known_outputs};
 use engine_evaluate::change_rules::without_unknowns;
 use engine_evaluate::evaluation::named_values::named_value;
 use engine_evaluate::evaluation::{EvalContext, Expansion, Named, Working, evaluating};
@@ -46,7 +46,7 @@ pub(super) async fn write(
     parents: &[(ResourceInstance, Value)],
 ) -> Option<Outputs> {
     let mut own_outputs = collect(walk, &walk.context.working, ending)?;
-    let is_outdated = !parents.is_empty() || module_outputs::may_be_outdated(walk);
+    let is_outdated = !parents.is_empty() || known_outputs::may_be_outdated(walk);
     if is_outdated && ending == Ending::Done && !walk.context.diagnostics.has_errors() {
         update_from_results(walk, parents, &mut own_outputs).await;
     }
@@ -59,8 +59,8 @@ pub(super) async fn write(
     }
 }
 
-/// Evaluates the outputs with the new values of parents, and without keeping planned module
-/// outputs. An output that then fails keeps its value, and the next plan reports why.
+/// Evaluates the outputs with the new values of parents, and without keeping planned outputs.
+/// An output that then fails keeps its value, and the next plan reports why.
 async fn update_from_results(
     walk: &Arc<ApplyWalk>,
     parents: &[(ResourceInstance, Value)],

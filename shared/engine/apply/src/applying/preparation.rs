@@ -17,7 +17,7 @@ use super::relocation::Relocation;
 use super::remaining::{Remaining, remaining};
 use super::turns::VisitTurns;
 use super::{
-    ApplyOptions, ApplyWalk, Invocation, Pass, module_outputs, planned_files, split_groups,
+    ApplyOptions, ApplyWalk, Invocation, Pass, known_outputs, planned_files, split_groups,
 };
 use engine_evaluate::evaluation::EvalContext;
 use engine_evaluate::graph::Graph;
@@ -157,9 +157,9 @@ impl Preparation {
         lost
     }
 
-    pub(super) async fn keep_planned_module_outputs(&mut self) {
+    pub(super) async fn keep_planned_outputs(&mut self) {
         self.context.kept_outputs =
-            Box::pin(module_outputs::planned(&self.context, &self.plan, &self.graph)).await;
+            Box::pin(known_outputs::planned(&self.context, &self.plan, &self.graph)).await;
     }
 
     pub(super) async fn record_moves_and_imports(&mut self) {

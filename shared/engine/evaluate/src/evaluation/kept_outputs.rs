@@ -1,4 +1,4 @@
-//! The module outputs that keep their planned values during an apply.
+//! The outputs that keep their planned values during an apply.
 
 use super::{Named, Working};
 use crate::graph::Graph;
@@ -6,7 +6,7 @@ use crate::graph::vertex::Vertex;
 use engine_model::hashing::HashMap;
 use std::sync::Arc;
 use values::Value;
-use values::address::{ConfigResource, ModuleInstance};
+use values::address::{ConfigResource, ModuleInstance, ModulePath};
 
 /// Planned values by the output's vertex and the module instance.
 #[derive(Default)]
@@ -29,6 +29,12 @@ impl KeptOutputs {
             (!values.is_empty()).then(|| (vertex, Arc::new(values)))
         });
         KeptOutputs(kept.collect())
+    }
+
+    /// Adds the planned value of a root output.
+    pub fn keep_root(&mut self, name: &Arc<str>, value: Value) {
+        let values = HashMap::from_iter([(ModuleInstance::root(), value)]);
+        self.0.insert(Vertex::Output(ModulePath::root(), name.clone()), Arc::new(values));
     }
 
     /// The outputs of `graph` that depend on no resource that is read again.

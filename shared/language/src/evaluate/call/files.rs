@@ -1,7 +1,7 @@
 //! Calls of the functions that read files.
 
 use values::remedy::PLUMB;
-use values::{Marks, Type, Value};
+use values::{Marks, Value};
 
 use crate::Dialect;
 use crate::diagnostics::Diagnostic;
@@ -25,7 +25,7 @@ impl Evaluator<'_> {
         let watched = WatchedFiles::new(context.files);
         let result = function.invoke(&FunctionContext { files: &watched, ..*context }, arguments);
         let left_out = match watched.into_refusal() {
-            None => return Ok(self.check_against_plan(context, site, function, arguments, result?)),
+            None => return self.check_against_plan(context, site, function, arguments, result?),
             Some(RefusedAccess::LeftOut(left_out)) => left_out,
             Some(RefusedAccess::Other(reason)) => {
                 let failure = result.err().unwrap_or_else(|| Failure::other(reason));
@@ -52,39 +52,30 @@ impl Evaluator<'_> {
         function: &Function,
         arguments: &[Value],
         result: Value,
-    ) -> Value {
+    ) -> Result<Value, Failure> {
         let Some(scope) = self.scope.filter(|scope| scope.dialect() == Dialect::Terraform) else {
-            return result;
+            return Ok(result);
         };
         let Some(query) = FileQuery::from_call(function.name, context, arguments) else {
-            return result;
+            return Ok(result);
         };
-        let Some(planned) = context.files.compare_with_plan(&query, &query.names_in(&result))
-        else {
-            return result;
-        };
-        let warn = |detail: String| {
-            let warning = Diagnostic::warning("Files have changed since the plan", detail);
-            scope.warn(warning.at(self.site_of_warning(site)));
-        };
+        if !context.files.differs_from_plan(&query, &query.names_in(&result)) {
+            return Ok(result);
+        }
         match query {
             FileQuery::Exists { .. } => {
-                warn(format!(
+                let detail = format!(
                     "\"fileexists\" has another result than in the plan, and the apply uses the \
                      new one. Run `{PLUMB} plan` to check the effect."
-                ));
-                result
+                );
+                let warning = Diagnostic::warning("Files have changed since the plan", detail);
+                scope.warn(warning.at(self.site_of_warning(site)));
+                Ok(result)
             }
-            // An error would fail outputs that Terraform does not evaluate again, and `try` would
-            // turn it into a value that no plan had.
-            FileQuery::Matches { .. } => {
-                warn(format!(
-                    "\"fileset\" finds other files than in the plan. The apply uses the \
-                     planned list. Run `{PLUMB} plan` to use the new one."
-                ));
-                let names = planned.iter().map(Value::string).collect();
-                Value::set(Type::String, names).with_marks(result.marks())
-            }
+            // If `try` caught this, the apply would use a value that no plan had.
+            FileQuery::Matches { .. } => Err(Failure::limit(format!(
+                "it finds other files than in the plan; run `{PLUMB} plan` again to use the new list"
+            ))),
         }
     }
 }

@@ -176,13 +176,13 @@ impl FileSystem for RecordedFiles<'_> {
         self.keep(|digests| &mut digests.kinds, path, self.files.kind(path), digest_kind)
     }
 
-    fn compare_with_plan(&self, query: &FileQuery, found: &[String]) -> Option<&[String]> {
+    fn differs_from_plan(&self, query: &FileQuery, found: &[String]) -> bool {
         let key = query_key(query);
         let mut digests = write(self.digests);
         digests.calls.insert(call_key(&self.site, &key));
         let result = || QueryResult { query: query.clone(), names: found.to_vec() };
         digests.queries.entry(key).or_insert_with(result);
-        None
+        false
     }
 }
 
@@ -222,11 +222,11 @@ impl FileSystem for GuardedFiles<'_> {
         self.files.kind(path)
     }
 
-    fn compare_with_plan(&self, query: &FileQuery, found: &[String]) -> Option<&[String]> {
+    fn differs_from_plan(&self, query: &FileQuery, found: &[String]) -> bool {
         let key = query_key(query);
-        let names = &self.planned.queries.get(&key)?.names;
+        let Some(planned) = self.planned.queries.get(&key) else { return false };
         let is_guarded =
             self.planned.calls.contains(&call_key(&self.site, &key)) && !self.exempt.contains(&key);
-        (is_guarded && names != found).then_some(names.as_slice())
+        is_guarded && planned.names != found
     }
 }

@@ -6,10 +6,23 @@ use crate::estate::{Estate, eventually};
 const APPLY: &[&str] = &["apply", "plan.bin"];
 /// Lets a resumed apply repeat an interrupted create.
 const TOKENS: [(&str, &str); 1] = [("TEST_PROVIDER_REQUEST_TOKENS", "1")];
+const CHANGED: &str = "it finds other files than in the plan";
 const LISTED: &str = r#"join(" ", fileset(".", "*.py"))"#;
 
 /// An estate with a saved plan in which `build` runs a command, and `user` then evaluates `value`.
 fn planned(command: &str, value: &str, dialect: &str) -> Estate {
+    let user = format!(
+        r#"
+resource "test_thing" "user" {{
+  name = "user"
+  kind = test_thing.build.id == "" ? "" : {value}
+}}
+"#
+    );
+    planned_with(command, &user, dialect)
+}
+
+fn planned_with(command: &str, blocks: &str, dialect: &str) -> Estate {
     let estate = Estate::new(&format!(
         r#"
 resource "test_thing" "build" {{
@@ -18,10 +31,7 @@ resource "test_thing" "build" {{
     command = "{command}"
   }}
 }}
-resource "test_thing" "user" {{
-  name = "user"
-  kind = test_thing.build.id == "" ? "" : {value}
-}}
+{blocks}
 "#
     ));
     estate.write(&format!("dialect.{dialect}"), "");
@@ -30,14 +40,53 @@ resource "test_thing" "user" {{
     estate
 }
 
+#[track_caller]
+fn assert_refuses_list(estate: &Estate) {
+    let applied = estate.run_with(APPLY, &TOKENS);
+    assert!(!applied.status.success() && applied.flat().contains(CHANGED), "{}", applied.flat());
+}
+
 #[test]
-fn the_apply_uses_the_planned_list_and_warns() {
+fn a_changed_list_fails_even_in_try() {
     for value in [LISTED.to_owned(), format!(r#"try({LISTED}, "fallback")"#)] {
         let estate = planned(": > extra.py", &value, "tf");
-        let applied = estate.succeed(APPLY).flat();
-        assert!(applied.contains("The apply uses the planned list"), "{applied}");
-        assert_eq!(estate.thing("user")["kind"], "app.py");
+        assert_refuses_list(&estate);
+        assert_eq!(estate.position("create", "user", "started"), None);
     }
+}
+
+#[test]
+fn a_postcondition_does_not_pass_on_the_planned_list() {
+    let checked = format!(
+        r#"
+resource "test_thing" "user" {{
+  name = "user"
+  lifecycle {{
+    postcondition {{
+      condition     = test_thing.build.name == "build" && {LISTED} == "app.py"
+      error_message = "There are more files."
+    }}
+  }}
+}}
+"#
+    );
+    assert_refuses_list(&planned_with(": > extra.py", &checked, "tf"));
+}
+
+#[test]
+fn known_outputs_keep_their_planned_values() {
+    let output = format!(
+        r#"
+output "files" {{
+  value      = [{LISTED}, file("app.py")]
+  depends_on = [test_thing.build]
+}}
+"#
+    );
+    let estate = planned_with(": > extra.py; echo built > app.py", &output, "tf");
+    estate.succeed(APPLY);
+    let files = estate.succeed(&["output", "-json", "files"]).json();
+    assert_eq!(files, serde_json::json!(["app.py", ""]));
 }
 
 #[test]
@@ -51,8 +100,7 @@ fn other_files_in_the_directory_may_change() {
 fn an_unrelated_earlier_change_keeps_the_guard() {
     let estate = planned(": > extra.py", LISTED, "tf");
     estate.write("notes.txt", "");
-    estate.succeed(APPLY);
-    assert_eq!(estate.thing("user")["kind"], "app.py");
+    assert_refuses_list(&estate);
 }
 
 #[test]
@@ -78,7 +126,7 @@ fn a_changed_fileexists_warns() {
 }
 
 #[test]
-fn a_resumed_apply_keeps_the_planned_list() {
+fn a_resumed_apply_refuses_a_changed_list() {
     let estate = Estate::new(&format!(
         r#"
 locals {{
@@ -103,9 +151,5 @@ resource "test_thing" "user" {{
     estate.assert_no_process_is_left();
     drop(held);
     estate.write("extra.py", "");
-    let resumed = estate.run_with(APPLY, &TOKENS);
-    let applied = resumed.flat();
-    assert!(resumed.status.success(), "{applied}");
-    assert!(applied.contains("The apply uses the planned list"), "{applied}");
-    assert_eq!(estate.thing("user")["kind"], "app.py");
+    assert_refuses_list(&estate);
 }

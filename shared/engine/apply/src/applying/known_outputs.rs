@@ -1,10 +1,11 @@
-//! Finds the module outputs that the plan knew. As in Terraform, they keep their values.
+//! Finds the outputs that the plan knew. As in Terraform, they keep their values.
 //!
 //! A provider with the legacy SDK may return `""` for a planned null. Passing that on would
-//! contradict the planned changes of the output's users, and stop the apply halfway.
+//! contradict the planned changes of the output's users, and stop the apply halfway. An output that
+//! reads files would fail if the apply has changed them.
 //!
-//! The outputs follow from the planned values of resources. Each invocation evaluates them from
-//! those before its first change, so a plan need not store them.
+//! A plan stores only the root outputs. Those of modules follow from the planned values of
+//! resources, and each invocation evaluates them from those before its first change.
 
 use super::ApplyWalk;
 use super::graph::value_graph;
@@ -20,14 +21,32 @@ use std::sync::Arc;
 use values::Value;
 use values::address::ResourceMode;
 
-/// The planned values of the module outputs in `apply` that depend on a change. Errors are dropped,
-/// because the apply then evaluates the output itself and reports them.
+/// The outputs that the apply does not evaluate again.
 pub(super) async fn planned(
     context: &EvalContext,
     plan: &Plan,
     apply: &Graph<Vertex>,
 ) -> KeptOutputs {
-    if plan.mode != PlanMode::Normal || context.configuration.root.children.is_empty() {
+    if plan.mode != PlanMode::Normal {
+        return KeptOutputs::default();
+    }
+    let mut kept = of_modules(context, plan, apply).await;
+    for (name, output) in &context.configuration.root.module.outputs {
+        if let Some(change) = plan.changes.outputs.get(name)
+            && change.after.is_wholly_known()
+            && !output.ephemeral
+            && !has_assumption(&output.expression)
+        {
+            kept.keep_root(name, change.after.clone());
+        }
+    }
+    kept
+}
+
+/// The planned values of the module outputs in `apply` that depend on a change. Errors are dropped,
+/// because the apply then evaluates the output itself and reports them.
+async fn of_modules(context: &EvalContext, plan: &Plan, apply: &Graph<Vertex>) -> KeptOutputs {
+    if context.configuration.root.children.is_empty() {
         return KeptOutputs::default();
     }
     let graph = value_graph(&context.configuration);
