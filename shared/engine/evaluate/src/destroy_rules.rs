@@ -1,6 +1,7 @@
 //! Applies a resource's `destroy` and `prevent_destroy` arguments to its objects.
 
 use crate::evaluation::{EvalContext, Reader, RepetitionData, evaluating};
+use engine_model::object::Object;
 use language::Dialect;
 use language::diagnostics::Diagnostic;
 use language::module::Configuration;
@@ -33,6 +34,21 @@ pub fn is_marked_after_apply(
     match configuration.dialect() {
         Dialect::OpenTofu => destroy == Some(false),
         Dialect::Terraform => is_marked && destroy != Some(true),
+    }
+}
+
+/// Whether an instance's object is recorded with `prevent_destroy` once its block is applied.
+/// `refreshed` comes from the plan, which has already set the value of an expression.
+pub fn is_protected_after_apply(
+    configuration: &Configuration,
+    address: &ResourceInstance,
+    refreshed: &Object,
+) -> bool {
+    match configuration.resource(&address.config()) {
+        Some(block) if protection_expression(configuration, address).is_none() => {
+            block.lifecycle.prevent_destroy == Some(true)
+        }
+        _ => refreshed.prevent_destroy,
     }
 }
 

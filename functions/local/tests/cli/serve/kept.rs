@@ -1,16 +1,24 @@
-//! OpenTofu's mark of kept objects in a deployment.
+//! The stored `prevent_destroy` and `destroy = false` in a deployment.
 
 use super::{Laptop, PLUMB, archive_with, sha};
+use crate::scene::flat;
 use serde_json::json;
 use test_servers::Page;
 
 #[test]
-fn a_push_that_only_keeps_an_object_is_applied() {
+fn a_push_that_only_changes_protection_is_applied() {
     let laptop = Laptop::new("");
     let project = format!("{PLUMB}\n[language]\ndialect = \"opentofu\"\n");
     let serving = laptop.serve();
     let grace = laptop.token("grace");
-    for (before, commit, lifecycle) in [("a", "b", ""), ("b", "c", "destroy = false")] {
+    std::fs::create_dir_all(laptop.scene.path().join("network")).unwrap();
+    for (before, commit, lifecycle, plan_without_block) in [
+        ("a", "b", "", "will be destroyed"),
+        ("b", "c", "destroy = false", "will no longer be managed"),
+        ("c", "d", "", "will be destroyed"),
+        ("d", "e", "prevent_destroy = true", "had lifecycle.prevent_destroy set"),
+        ("e", "f", "", "will be destroyed"),
+    ] {
         let main =
             format!("resource \"terraform_data\" \"a\" {{\nlifecycle {{\n{lifecycle}\n}}\n}}\n");
         laptop.github.put("/repos/acme/infra/tarball/", Page::file(archive_with(&project, &main)));
@@ -26,8 +34,11 @@ fn a_push_that_only_keeps_an_object_is_applied() {
         let waiting = serving.reaches(&run, &grace, "waiting_for_approval");
         serving.approve(&run, &grace, &waiting);
         serving.reaches(&run, &grace, "applied");
+        laptop.scene.write("network/main.tf", b"");
+        let planned = laptop.scene.run(&["-chdir=network", "plan"]);
+        let text = flat(&(planned.stdout + &planned.stderr));
+        assert!(text.contains(plan_without_block), "{commit}: {text}");
+        let is_refused = text.contains("cannot be destroyed");
+        assert_eq!(is_refused, lifecycle.starts_with("prevent"), "{commit}: {text}");
     }
-    std::fs::create_dir_all(laptop.scene.path().join("network")).unwrap();
-    let state = laptop.scene.succeed(&["-chdir=network", "state", "pull"]).json();
-    assert_eq!(state["resources"][0]["instances"][0]["skip_destroy"], true);
 }

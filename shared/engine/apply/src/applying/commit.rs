@@ -5,7 +5,7 @@ use super::instance_records::copy_kept_marks;
 use super::parents::new_objects;
 use super::{ApplyWalk, outputs};
 use crate::applying::resource::schema;
-use engine_evaluate::destroy_rules::protection_expression;
+use engine_evaluate::destroy_rules::is_protected_after_apply;
 use engine_model::applied::Ending;
 use engine_model::object::concealment::mark_like;
 use engine_model::plan::PlanMode;
@@ -111,13 +111,8 @@ fn refreshed_records(walk: &ApplyWalk) -> Records<'_> {
                 }
                 object.create_before_destroy = change.create_before_destroy;
             }
-            // The plan has already set the value of an expression.
             let configuration = &walk.context.configuration;
-            if let Some(block) = configuration.resource(&address.config())
-                && protection_expression(configuration, address).is_none()
-            {
-                object.prevent_destroy = block.lifecycle.prevent_destroy == Some(true);
-            }
+            object.prevent_destroy = is_protected_after_apply(configuration, address, &object);
             match walk.records.encode(&refreshed.provider, &schema, &object) {
                 Ok(object) => state.current = Some(object),
                 Err(_) => encoded = false,

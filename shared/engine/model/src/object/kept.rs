@@ -6,6 +6,7 @@
 //! release that does not know the mark refuses to delete it.
 
 use super::StoredObject;
+use std::fmt;
 use values::{Path, PathStep};
 
 /// The only step of the mark's path. No attribute has this name.
@@ -19,6 +20,33 @@ pub fn mark() -> Path {
 /// Whether an entry of a list of stored paths is that mark.
 pub fn is_mark(stored: &Path) -> bool {
     matches!(&*stored.0, [PathStep::Attribute(name)] if &**name == KEPT_STEP)
+}
+
+/// A stored setting that keeps an object from being deleted after its block is gone.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Guard {
+    PreventDestroy,
+    Kept,
+}
+
+impl Guard {
+    /// The guard that is stored for these settings. The mark takes the place of `prevent_destroy`.
+    pub fn new(is_protected: bool, is_kept: bool) -> Option<Guard> {
+        if is_kept { Some(Guard::Kept) } else { is_protected.then_some(Guard::PreventDestroy) }
+    }
+
+    pub fn from_object(object: &StoredObject) -> Option<Guard> {
+        Guard::new(object.prevent_destroy, object.is_kept())
+    }
+}
+
+impl fmt::Display for Guard {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Guard::PreventDestroy => "prevent_destroy",
+            Guard::Kept => "destroy = false",
+        })
+    }
 }
 
 impl StoredObject {

@@ -6,8 +6,8 @@ use engine_evaluate::destroy_rules::{is_kept_by_block, is_marked_after_apply};
 use engine_evaluate::removed::subject;
 use engine_model::hashing::HashSet;
 use engine_model::object::{DeposedKey, StoredObject};
+use engine_model::plan::PlanMode;
 use engine_model::plan::changes::{Action, ResourceInstanceChange};
-use engine_model::plan::{Plan, PlanMode};
 use language::Dialect;
 use language::diagnostics::{Diagnostic, Diagnostics};
 use language::module::{Configuration, RemovedSubject};
@@ -113,23 +113,6 @@ fn follows_removed_blocks(walk: &PlanWalk, address: &ResourceInstance) -> bool {
 
 fn is_marked(walk: &PlanWalk, address: &ResourceInstance, deposed: Option<&DeposedKey>) -> bool {
     walk.prior.instances.get(address).is_some_and(|instance| instance.is_kept(deposed))
-}
-
-/// The unchanged objects that applying the plan would mark as kept. Until then, deleting their
-/// blocks would destroy them.
-pub fn newly_kept<'p>(plan: &'p Plan, configuration: &Configuration) -> Vec<&'p ResourceInstance> {
-    let mut addresses = Vec::new();
-    for change in plan.changes.resources.iter().filter(|change| change.action == Action::NoOp) {
-        let recorded = plan.prior.instances.get(&change.address);
-        let is_unmarked = recorded.is_some_and(|instance| !instance.is_kept(None));
-        if is_unmarked
-            && !change.after.is_null()
-            && is_marked_after_apply(configuration, &change.address, false)
-        {
-            addresses.push(&change.address);
-        }
-    }
-    addresses
 }
 
 /// Errors for `removed` blocks whose subject is still declared.

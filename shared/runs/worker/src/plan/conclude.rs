@@ -9,10 +9,9 @@ use backends::RunError;
 use engine_model::plan::PlanMode;
 use engine_model::saved_plan::SavedPlan;
 use engine_model::verdict::{Outcome, Verdict};
-use engine_plan::planner::newly_kept;
+use engine_plan::planner::guard_changes;
 use handlers::drift::Coverage;
 use handlers::policy::PolicyGate;
-use language::diagnostics::Diagnostic;
 use modules::bundle::BundleFiles;
 use run_model::codes::TOO_LONG;
 use run_model::counts::PlanCounts;
@@ -26,7 +25,6 @@ use run_step::output::{StepOutput, counts};
 use run_step::step::Step;
 use run_store::artifact::{self, ArtifactError};
 use run_store::keys;
-use values::address::ResourceInstance;
 use views::PlanView;
 use views::verdicts::PlanVerdicts;
 
@@ -38,10 +36,10 @@ pub(super) async fn conclude(
     Planned { saved, mut diagnostics, mut verdicts }: Planned,
     runner: Option<&Runner>,
 ) -> Result<Answer, StepError> {
-    let newly_kept = newly_kept(&saved.plan, &prepared.source.configuration);
-    let stores_marks = !newly_kept.is_empty();
-    if stores_marks && purpose != Purpose::Check {
-        diagnostics.push(marks_warning(&newly_kept));
+    let guard_warning = guard_changes::warning(&saved.plan, &prepared.source.configuration);
+    let changes_guards = guard_warning.is_some();
+    if purpose != Purpose::Check {
+        diagnostics.extend(guard_warning);
     }
     let sources = &prepared.source.configuration.sources;
     let mut output = StepOutput::default().diagnostics(&diagnostics, sources, &step.redactor)?;
@@ -71,7 +69,7 @@ pub(super) async fn conclude(
     let has_changes = view.is_applyable();
     let is_read_only = prepared.checkout.settings.estate.read_only;
     let mut has_work =
-        has_changes || stores_marks || step.state.request.options.unresolved().is_some();
+        has_changes || changes_guards || step.state.request.options.unresolved().is_some();
     if !has_work && saved.plan.mode == PlanMode::Destroy {
         // An interrupted create may have left an object that only an apply can find.
         let reading = prepared.context.estate.read().await.map_err(RunError::from)?;
@@ -126,14 +124,6 @@ pub(super) async fn conclude(
     let output = show(step, &saved, output).await?;
     step.advance(output, Event::Planned { changes, result }).await?;
     Ok(answer)
-}
-
-fn marks_warning(addresses: &[&ResourceInstance]) -> Diagnostic {
-    let names: String = addresses.iter().map(|address| format!("\n - {address}")).collect();
-    let detail = format!(
-        "Applying this plan stores destroy = false with these objects, even if it changes nothing else. Until then, deleting their blocks would destroy them:{names}"
-    );
-    Diagnostic::warning("Objects will be marked as kept", detail)
 }
 
 async fn evaluate_policy(
