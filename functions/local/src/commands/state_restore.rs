@@ -67,6 +67,9 @@ fn write_preview(restore: &Restore, out: &mut dyn Write) -> io::Result<()> {
     let time = moment(restore.past.time);
     writeln!(out, "Plumbline will restore these records to {name} ({time}):\n")?;
     state_history::write_changes(&restore.changes, out)?;
+    for (address, guard) in &restore.lost_guards {
+        writeln!(out, "  ! {address} loses {guard}, until you apply a block that has it")?;
+    }
     for record in &restore.damaged {
         writeln!(out, "  ! {} is damaged, and its content will be discarded", record.key)?;
     }

@@ -3,9 +3,12 @@
 use crate::state_edits::edit::{Edited, Editor};
 use backends::RunError;
 use engine_model::environment::identifiers::RunId;
-use engine_model::state::InstanceState;
+use engine_model::object::kept::Guard;
+use engine_model::state::{InstanceState, State};
 use engine_transaction::editing::{EditError, restore};
-use engine_transaction::estate::history::{PastState, RecordChange, Selection, Subject};
+use engine_transaction::estate::history::{
+    ChangeKind, PastState, RecordChange, Selection, Subject,
+};
 use engine_transaction::estate::{DamagedRecord, Estate, EstateReading};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -17,6 +20,8 @@ pub struct Restore {
     pub past: PastState,
     /// The changes, if damaged records count as absent.
     pub changes: Vec<RecordChange>,
+    /// The objects that lose a stored protection, by their restored address.
+    pub lost_guards: Vec<(ResourceInstance, Guard)>,
     /// The damaged records that are discarded.
     pub damaged: Vec<DamagedRecord>,
     selection: Selection,
@@ -53,7 +58,11 @@ impl Restore {
             let restored: BTreeSet<_> = changes.iter().filter_map(key).collect();
             damaged.retain(|record| restored.contains(&record.key));
         }
-        Ok(Restore { past, changes, damaged, selection, vanished })
+        let lost_guards = changes
+            .iter()
+            .filter_map(|change| lost_guard(&reading.state, &past.state, change))
+            .collect();
+        Ok(Restore { past, changes, lost_guards, damaged, selection, vanished })
     }
 
     /// Whether the records already match the earlier state.
@@ -81,4 +90,23 @@ impl Restore {
         let (edited, run) = editor.edit_in_run(decide).await?;
         Ok(Edited { told: run, warnings: edited.warnings, errors: edited.errors })
     }
+}
+
+/// The protection that an object has now, and does not have in its restored record.
+fn lost_guard(
+    now: &State,
+    past: &State,
+    change: &RecordChange,
+) -> Option<(ResourceInstance, Guard)> {
+    let source = match &change.kind {
+        ChangeKind::Changed => &change.subject,
+        ChangeKind::MovedFrom(from) => &**from,
+        ChangeKind::Present | ChangeKind::Added | ChangeKind::Removed => return None,
+    };
+    let (Subject::Instance(from), Subject::Instance(to)) = (source, &change.subject) else {
+        return None;
+    };
+    let guard = Guard::from_object(now.instances.get(from)?.current.as_ref()?)?;
+    let restored = past.instances.get(to)?.current.as_ref()?;
+    (Guard::from_object(restored) != Some(guard)).then(|| (to.clone(), guard))
 }

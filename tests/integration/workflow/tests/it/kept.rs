@@ -265,3 +265,20 @@ fn a_new_object_triggers_a_replacement_with_a_warning() {
     assert!(text.contains("A new object triggers a replacement"), "{text}");
     assert!(text.contains("2 to add, 0 to change, 1 to destroy"), "{text}");
 }
+
+#[test]
+fn a_restore_names_the_protection_that_it_removes() {
+    for (lifecycle, guard) in
+        [(KEEP, "destroy = false"), ("lifecycle { prevent_destroy = true }", "prevent_destroy")]
+    {
+        let estate = opentofu(&thing("one", ""));
+        estate.succeed(APPLY);
+        let history = estate.succeed(&["state", "history", "-json"]).json();
+        let unguarded = history["history"].as_array().unwrap().last().unwrap()["run"].clone();
+        estate.configure(&thing("one", lifecycle));
+        estate.succeed(APPLY);
+        let to = format!("-to={}", unguarded.as_str().unwrap());
+        let preview = estate.succeed(&["state", "restore", "-dry-run", &to]).flat();
+        assert!(preview.contains(&format!("test_thing.a loses {guard},")), "{preview}");
+    }
+}
