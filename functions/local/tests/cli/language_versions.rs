@@ -117,3 +117,18 @@ fn a_null_in_contains_warns_only_inside_try() {
         assert_eq!(printed.contains("Result depends on the release"), warns, "{printed}");
     }
 }
+
+#[test]
+fn a_caught_unknown_function_warns_everywhere() {
+    for (file, main) in [
+        ("main.tf", r#"module "m" { source = try(newer("./b"), "./a") }"#),
+        ("main.tf", r#"output "o" { value = try(provider::terraform::newer(), 1) }"#),
+        ("main.tofu", "terraform {\nbackend \"local\" { path = try(newer(), \"state\") }\n}"),
+    ] {
+        let scene = Scene::new(&[(file, main), ("a/main.tf", "")]);
+        scene.succeed(&["init"]);
+        let planned = scene.succeed(&["plan"]);
+        let text = planned.stdout + &planned.stderr;
+        assert_eq!(text.matches("Caught call to unknown function").count(), 1, "{main}: {text}");
+    }
+}

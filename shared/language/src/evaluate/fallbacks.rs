@@ -21,6 +21,8 @@ pub(super) enum Support {
     OtherDialect,
     /// Neither has the function, but a later release may.
     Neither,
+    /// No installed provider has the function, but another version may.
+    NoProvider,
 }
 
 pub(super) struct UnsupportedCall {
@@ -50,6 +52,13 @@ impl UnsupportedCall {
                     "There is no function named {function:?}. {EFFECT}\n\nCorrect the name, or \
                      upgrade Plumbline if a newer release of {} has added the function.",
                     tool_name(dialect)
+                );
+                Diagnostic::warning("Caught call to unknown function", detail)
+            }
+            Support::NoProvider => {
+                let detail = format!(
+                    "The function {function:?} is not available. {EFFECT}\n\nCorrect the name, add \
+                     its provider to required_providers, or select a version that has the function."
                 );
                 Diagnostic::warning("Caught call to unknown function", detail)
             }

@@ -37,6 +37,8 @@ pub struct EarlyScope<'a> {
     given: OnceLock<(RootValues, Diagnostics)>,
     /// `None` while the value is being evaluated.
     values: Mutex<HashMap<Subject, Option<Evaluated>>>,
+    /// Shared with the caller, whose expressions give this module's variables their values.
+    warnings: Arc<Mutex<Diagnostics>>,
 }
 
 type Evaluated = Result<Value, Diagnostics>;
@@ -56,6 +58,7 @@ impl<'a> EarlyScope<'a> {
             caller: None,
             given: OnceLock::new(),
             values: Mutex::default(),
+            warnings: Arc::default(),
         })
     }
 
@@ -69,6 +72,7 @@ impl<'a> EarlyScope<'a> {
             caller: Some(self.clone()),
             given: OnceLock::new(),
             values: Mutex::default(),
+            warnings: self.warnings.clone(),
         })
     }
 
@@ -78,6 +82,11 @@ impl<'a> EarlyScope<'a> {
         let mut evaluation = Evaluation::new(self);
         let value = evaluation.expression_as(expression, ty);
         (value, evaluation.diagnostics)
+    }
+
+    /// The warnings of the evaluations since the last call.
+    pub(super) fn take_warnings(&self) -> Diagnostics {
+        distinct(std::mem::take(&mut *self.warnings.lock().unwrap_or_else(PoisonError::into_inner)))
     }
 
     /// Checks that every `const` variable has a known and valid value.
@@ -258,6 +267,10 @@ impl Scope for EarlyScope<'_> {
             }
             _ => Value::dynamic(),
         })
+    }
+
+    fn warn(&self, warning: Diagnostic) {
+        self.warnings.lock().unwrap_or_else(PoisonError::into_inner).push(warning);
     }
 
     /// No provider is installed yet, so every function accepts anything.

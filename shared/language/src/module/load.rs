@@ -117,7 +117,9 @@ pub fn load_for_saving(
     let (module, children) = if loader.diagnostics.has_errors() {
         (module, IndexMap::new())
     } else {
-        let module = EarlyScope::root(module, inputs, &sources).with_resolved_backend();
+        let scope = EarlyScope::root(module, inputs, &sources);
+        let module = scope.with_resolved_backend();
+        loader.diagnostics.extend(scope.take_warnings());
         loader.children(&EarlyScope::root(module, inputs, &sources), &mut Vec::new())
     };
     let mut diagnostics = loader.diagnostics;
@@ -294,6 +296,7 @@ impl Loader<'_> {
             let copy = Arc::make_mut(&mut module);
             diagnostics.extend(scope.resolve_providers(copy, entries, &mut self.computed));
         }
+        diagnostics.extend(scope.take_warnings());
         self.diagnostics.extend(distinct(diagnostics));
         ancestors.push(module.directory.clone());
         let mut calls: Vec<&ModuleCall> = module.module_calls.values().collect();

@@ -5,6 +5,7 @@ use values::{Marks, Type, Value};
 use super::site::{CallSite, convert_argument};
 use super::type_json;
 use crate::diagnostics::{FunctionCallNote, FunctionParameter, FunctionSignature};
+use crate::evaluate::fallbacks::Support;
 use crate::evaluate::{Evaluator, Locals};
 use crate::functions::check_arity;
 use crate::functions::failure::{Failure, FailureKind};
@@ -38,7 +39,11 @@ impl Evaluator<'_> {
             Ok(offered) => offered,
             Err(error) => {
                 let error = error.at(call.name_span).within(expression.span);
-                self.fail_as(kind(), error, expression, locals);
+                let kind = kind();
+                if kind == FailureKind::Invalid {
+                    self.note_unsupported(call, Support::NoProvider);
+                }
+                self.fail_as(kind, error, expression, locals);
                 return Value::dynamic();
             }
         };
