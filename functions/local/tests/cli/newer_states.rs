@@ -156,6 +156,23 @@ fn dependencies_by_instance_order_deletions() {
 }
 
 #[test]
+fn a_migration_from_opentofu_1_13_warns_of_base64gzip() {
+    for (version, registry, warns) in [
+        ("1.13.0", "opentofu.org", true),
+        ("1.12.6", "opentofu.org", false),
+        ("1.13.0", "terraform.io", false),
+    ] {
+        let mut object = resource("a", &Value::Null);
+        object["type"] = json!("null_resource");
+        object["provider"] = json!(format!("provider[\"registry.{registry}/hashicorp/null\"]"));
+        let mut state = state(&[object]);
+        state["terraform_version"] = json!(version);
+        let text = printed(&scene_with("", &state), &["migrate"]);
+        assert_eq!(text.contains("base64gzip"), warns, "{version}, {registry}: {text}");
+    }
+}
+
+#[test]
 fn stored_secrets_are_not_shown() {
     let main = r#"
 variable "secret" {

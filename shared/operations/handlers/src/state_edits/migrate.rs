@@ -5,8 +5,10 @@ use backends::RunError;
 use backends::state_content::parse;
 use backends::stores::ContractTerms;
 use engine_model::environment::identifiers::Principal;
+use engine_model::state::State;
 use engine_model::state_file;
 use engine_transaction::estate::Estate;
+use language::Dialect;
 use language::diagnostics::Diagnostic;
 
 /// A request to migrate a state file into an estate.
@@ -26,7 +28,7 @@ pub struct Migration<'a> {
 pub struct TakenOver {
     /// The number of records. `None` if this state was already migrated.
     pub records: Option<usize>,
-    /// Warnings about the store's contract and the state's unknown fields.
+    /// Warnings about the store's contract, and about a state of a newer release.
     pub warnings: Vec<Diagnostic>,
 }
 
@@ -51,8 +53,31 @@ impl Migration<'_> {
             warnings.extend(foreign.warning(self.name));
         }
         if let Some(Writer { terraform_version }) = parse(self.file) {
+            if records.is_some() {
+                warnings.extend(gzip_warning(&state, &terraform_version));
+            }
             self.to.record_terraform_version(&terraform_version).await?;
         }
         Ok(TakenOver { records, warnings })
     }
+}
+
+/// Warns if OpenTofu 1.13 or later wrote the state. A state names its writer's version, and only
+/// the providers' registry shows which tool that was.
+fn gzip_warning(state: &State, version: &str) -> Option<Diagnostic> {
+    let mut numbers = version.split('.').map(|number| number.parse::<u32>().ok());
+    let release = (numbers.next()??, numbers.next()??);
+    let mut objects = state.instances.values().filter_map(|instance| instance.current.as_ref());
+    let is_from_opentofu =
+        objects.any(|object| &*object.provider.provider.host == Dialect::OpenTofu.registry());
+    if !is_from_opentofu || release < (1, 13) {
+        return None;
+    }
+    let detail = format!(
+        "OpenTofu {version} wrote this state. Plumbline's base64gzip returns the bytes of OpenTofu \
+         1.12, which differ from those of later releases for the same text. If the configuration \
+         uses that function, the next plan updates or replaces the objects that have its result. \
+         To keep them, add the argument to ignore_changes."
+    );
+    Some(Diagnostic::warning("The results of base64gzip will change", detail))
 }
