@@ -366,6 +366,7 @@ impl Target {
         if !walk.may_begin() {
             return false;
         }
+        walk.recorder.log_forgetting(&self.address);
         let forget = |state: &mut InstanceState| state.current = None;
         let written = walk.records.write(&*walk.recorder, &self.address, Step::Between, forget);
         written.await.map_err(|error| self.fail(&error.summary, error.detail)).is_ok()

@@ -213,6 +213,12 @@ pub trait Recorder: Send + Sync {
         step: Step,
     ) -> Result<(), RecordError>;
 
+    /// Notes for the apply log that the next write forgets the object that a replacement keeps.
+    #[doc(hidden)]
+    fn log_forgetting(&self, address: &ResourceInstance) {
+        let _ = address;
+    }
+
     /// Records that the outcome of a create is unknown, so its object may exist. No more work is
     /// done on the instance, and its other objects stay as recorded.
     async fn doubt(&self, address: &ResourceInstance, claim: &Claim) -> Result<(), RecordError> {

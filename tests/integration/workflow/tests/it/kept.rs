@@ -282,3 +282,17 @@ fn a_restore_names_the_protection_that_it_removes() {
         assert!(preview.contains(&format!("test_thing.a loses {guard},")), "{preview}");
     }
 }
+
+#[test]
+fn the_apply_log_has_both_steps_of_a_kept_replacement() {
+    let estate = applied(&thing("one", KEEP));
+    estate.configure(&thing("two", KEEP));
+    estate.succeed(APPLY);
+    let listed = estate.succeed(&["runs", "list", "-json"]).json();
+    let mut logs = Vec::new();
+    for run in listed["runs"].as_array().unwrap() {
+        let entries = run["attempts"][0]["entries"].as_array().unwrap();
+        logs.push(Value::from_iter(entries.iter().map(|entry| entry["action"].clone())));
+    }
+    assert!(logs.contains(&json!([["forget"], ["create"]])), "{logs:?}");
+}

@@ -21,7 +21,8 @@ use engine_model::hashing::HashMap;
 use engine_model::record_format::body::fields::RecordedDefinition;
 use engine_model::record_format::body::transaction::InvocationStanding;
 use engine_model::record_format::body::{
-    Candidate, Claim, Doubt, JournalEntry, JournalOutcome, MovedFrom, WrittenBy,
+    Candidate, Claim, ClaimedAction, ClaimedObject, Doubt, JournalEntry, JournalOutcome, MovedFrom,
+    WrittenBy,
 };
 use engine_model::state::{InstanceState, OutputState, Revision, State};
 use journal::Journal;
@@ -240,6 +241,11 @@ impl Recorder for EstateRecorder {
             self.locks.keep(address, guard);
         }
         written
+    }
+
+    fn log_forgetting(&self, address: &ResourceInstance) {
+        let now = self.estate.clock.seconds();
+        lock(&self.journal).begin(address, &ClaimedObject::Current, ClaimedAction::Forget, now);
     }
 
     async fn doubt(&self, address: &ResourceInstance, claim: &Claim) -> Result<(), RecordError> {
