@@ -20,6 +20,7 @@ pub enum PackageError {
     #[error(
         "the registry's package is not a zip, tar.gz, tar.xz or tar.bz2 archive. Publish it again"
     )]
+    #[doc(hidden)]
     NotAnArchive,
     /// The network clients could not be created, or could not get a host's token.
     #[error("{0}")]

@@ -92,6 +92,7 @@ impl Context {
     /// Makes plans validate a provider block only when they configure it. An error in the block
     /// then stops its own resources and their dependents, and not the whole plan.
     #[must_use]
+    #[doc(hidden)]
     pub fn postponing_provider_validation(self) -> Context {
         Context { postpones_provider_validation: true, ..self }
     }

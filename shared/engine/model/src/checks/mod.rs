@@ -85,6 +85,7 @@ pub type CheckResults = BTreeMap<CheckedBlock, BlockResult>;
 
 impl CheckStatus {
     /// The status of a condition, and its message if it failed.
+    #[doc(hidden)]
     pub fn from_outcome(outcome: &RuleOutcome) -> (CheckStatus, Option<String>) {
         match outcome {
             RuleOutcome::Pass => (CheckStatus::Pass, None),

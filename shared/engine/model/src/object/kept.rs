@@ -49,6 +49,7 @@ impl fmt::Display for Guard {
     }
 }
 
+#[doc(hidden)]
 impl StoredObject {
     /// Whether the object is marked as kept.
     pub fn is_kept(&self) -> bool {

@@ -80,6 +80,7 @@ pub struct StoredIdentity {
 impl StoredIdentity {
     /// The stored form of an identity that a provider returned. `None` if it is null or not wholly
     /// known.
+    #[doc(hidden)]
     pub fn from_response(schema: &TypedSchema, answered: Option<&Value>) -> Option<StoredIdentity> {
         let schema = schema.identity()?;
         let value = answered.filter(|value| !value.is_null() && value.is_wholly_known())?;
@@ -115,6 +116,7 @@ pub struct Object {
 
 impl Object {
     /// A ready object with this value and no metadata.
+    #[doc(hidden)]
     pub fn from_value(value: Value) -> Object {
         Object {
             value,

@@ -142,11 +142,13 @@ pub struct ResourceInstanceChange {
 impl ResourceInstanceChange {
     /// Whether this replaces an object that has `destroy = false`. It makes the same calls as any
     /// other create, so [`Action::is_replace`] is false: nothing is deleted.
+    #[doc(hidden)]
     pub fn forgets_replaced(&self) -> bool {
         self.action == Action::Create && !self.before.is_null()
     }
 
     /// Whether a new object takes the place of another, which is deleted or forgotten.
+    #[doc(hidden)]
     pub fn replaces(&self) -> bool {
         self.action.is_replace() || self.forgets_replaced()
     }

@@ -121,6 +121,7 @@ pub fn null_store(state: &State) -> NullStore {
 
 impl InstanceState {
     /// Whether the current or a deposed object is [marked as kept](crate::object::kept).
+    #[doc(hidden)]
     pub fn is_kept(&self, deposed: Option<&DeposedKey>) -> bool {
         let object = match deposed {
             Some(key) => self.deposed.get(key),

@@ -51,6 +51,7 @@ impl Estate {
     }
 
     /// Records the version of Terraform that wrote the migrated state, unless one is recorded.
+    #[doc(hidden)]
     pub async fn record_terraform_version(&self, version: &str) -> Result<(), EstateError> {
         let Some(header) = self.read_header().await? else { return Ok(()) };
         let note = |header: &mut EstateHeader| {

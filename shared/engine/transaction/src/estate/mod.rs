@@ -220,6 +220,7 @@ impl Estate {
     /// Sets whether a new header records that the store uses the encryption of the state next to
     /// it.
     #[must_use]
+    #[doc(hidden)]
     pub fn writing_like_state(self, writes_like_state: bool) -> Estate {
         Estate { writes_like_state, ..self }
     }

@@ -122,6 +122,7 @@ impl Estate {
     }
 
     /// Like [`Estate::push`], and also stores the state's unknown fields.
+    #[doc(hidden)]
     pub async fn push_whole(
         &self,
         state: &State,

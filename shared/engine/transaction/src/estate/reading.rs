@@ -108,6 +108,7 @@ impl EstateReading {
     }
 
     /// The creates in doubt, with the unrecorded objects that they may have made.
+    #[doc(hidden)]
     pub fn doubts(&self) -> Doubts {
         let doubted = self.records.iter().filter(|(_, facts)| facts.doubt.is_some());
         let with_candidates = doubted.map(|(address, facts)| {

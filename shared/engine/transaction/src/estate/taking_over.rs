@@ -83,6 +83,7 @@ impl Estate {
     }
 
     /// Like [`Estate::take_over`], and also stores the state's unknown fields.
+    #[doc(hidden)]
     pub async fn take_over_whole(
         &self,
         state: &State,

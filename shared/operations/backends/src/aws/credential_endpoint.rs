@@ -86,6 +86,7 @@ impl CredentialEndpoint {
     }
 
     /// Starts to serve the process's own credentials, which it loads again for each request.
+    #[doc(hidden)]
     pub async fn for_process(
         process: Arc<dyn StoreEnvironment>,
         random: &dyn Random,

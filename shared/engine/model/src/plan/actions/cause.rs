@@ -59,6 +59,7 @@ const CONDITIONAL: usize = DESTROY >> 3;
 /// The instance is only the caller of an action that `-invoke` names.
 const COMMAND: usize = DESTROY >> 4;
 
+#[doc(hidden)]
 impl From<Cause> for InvocationTrigger {
     fn from(cause: Cause) -> InvocationTrigger {
         InvocationTrigger::Lifecycle(match cause {
@@ -89,6 +90,7 @@ fn released(triggered: Triggered) -> LifecycleTrigger {
     LifecycleTrigger { resource, event: event.released().unwrap_or(side), block, position }
 }
 
+#[doc(hidden)]
 impl From<&InvocationTrigger> for Cause {
     fn from(trigger: &InvocationTrigger) -> Cause {
         let InvocationTrigger::Lifecycle(trigger) = trigger else {

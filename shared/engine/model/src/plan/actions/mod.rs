@@ -52,11 +52,13 @@ impl ActionInvocation {
     }
 
     /// Why it is invoked.
+    #[doc(hidden)]
     pub fn cause(&self) -> Cause {
         Cause::from(&self.trigger)
     }
 
     /// The change that invokes it, unless `-invoke` does.
+    #[doc(hidden)]
     pub fn triggered(&self) -> Option<Triggered> {
         match self.cause() {
             Cause::Change(triggered) => Some(triggered),
@@ -65,6 +67,7 @@ impl ActionInvocation {
     }
 
     /// The instance that `caller` refers to.
+    #[doc(hidden)]
     pub fn caller(&self) -> Option<&ResourceInstance> {
         match &self.trigger {
             InvocationTrigger::Lifecycle(trigger) => Some(&trigger.resource),
@@ -73,6 +76,7 @@ impl ActionInvocation {
     }
 
     /// Whether the change or the deletion that invokes it is deferred.
+    #[doc(hidden)]
     pub fn is_deferred(&self, deferred: &DeferredChanges) -> bool {
         let Some(Triggered { resource, event, .. }) = self.triggered() else { return false };
         reason_of(deferred, &resource).is_some()
@@ -134,6 +138,7 @@ impl ActionInvocations {
     }
 
     /// The invocations before, or after, the create or update of an instance.
+    #[doc(hidden)]
     pub fn at_change<'i>(
         &'i self,
         resource: &'i ResourceInstance,
@@ -143,6 +148,7 @@ impl ActionInvocations {
     }
 
     /// The invocations before, or after, the deletion of the object that is current in the plan.
+    #[doc(hidden)]
     pub fn at_deletion<'i>(
         &'i self,
         resource: &'i ResourceInstance,
@@ -152,11 +158,13 @@ impl ActionInvocations {
     }
 
     /// The invocations that `-invoke` asks for, sorted by action and caller.
+    #[doc(hidden)]
     pub fn requested(&self) -> &[ActionInvocation] {
         &self.all[..self.all.partition_point(|invocation| invocation.triggered().is_none())]
     }
 
     /// The invocations of one action instance that `-invoke` asks for: one for each caller.
+    #[doc(hidden)]
     pub fn requested_of(&self, action: &ActionInstance) -> &[ActionInvocation] {
         let requested = self.requested();
         let first = requested.partition_point(|invocation| invocation.address < *action);

@@ -29,6 +29,7 @@ impl BackendSettings {
 
     /// The entries of a `[store.s3]` table that give records the encryption and the ACL of this
     /// backend's state. Empty if the backend is not `s3`, or those settings are invalid.
+    #[doc(hidden)]
     pub fn write_option_entries(&self) -> Vec<(&'static str, serde_json::Value)> {
         let mut entries = Vec::new();
         let ("s3", Ok(options)) = (self.kind.as_str(), self.write_options()) else {
