@@ -160,6 +160,7 @@ impl Cause {
         Cause { reason, after, chain, is_preview: false }
     }
 
+    #[doc(hidden)]
     pub fn from_planned_outputs(after: UpstreamRun, chain: BTreeSet<EstateReference>) -> Cause {
         Cause { is_preview: true, ..Cause::new(Reason::OutputsChanged, after, chain) }
     }
@@ -233,17 +234,20 @@ impl Blocker {
 pub struct Rollout(RunId);
 
 impl Rollout {
+    #[doc(hidden)]
     pub fn for_commit(commit: &Commit) -> Rollout {
         Rollout(derived_id(&["rollout", &commit.repository, &commit.sha]))
     }
 
     /// The previews of a commit in one pull request or merge group. They are ordered like runs.
+    #[doc(hidden)]
     pub fn for_previews(commit: &Commit) -> Rollout {
         let number = commit.pull_request.map(|number| number.to_string()).unwrap_or_default();
         Rollout(derived_id(&["previews", &commit.repository, &commit.sha, &commit.branch, &number]))
     }
 
     /// A rollout that only this run and its follow-ups belong to.
+    #[doc(hidden)]
     pub fn for_single_run(run: &RunId) -> Rollout {
         Rollout(run.clone())
     }

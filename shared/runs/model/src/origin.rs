@@ -110,9 +110,11 @@ pub struct Origin {
     /// Whether an earlier estate has raised an objection since its plan was shown. The next
     /// approval is refused, so that the approver sees it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[doc(hidden)]
     pub has_new_objection: bool,
     /// Whether it repeats the stale plan of a run that a person has submitted.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[doc(hidden)]
     pub repeats_request: bool,
     /// Whether `fetch` still has to replace the commit with the latest one of its pull request.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -175,6 +177,7 @@ pub enum OriginError {
 
 impl Origin {
     /// The origin of a run that was requested at this time, without options.
+    #[doc(hidden)]
     pub fn from_new_run(new: &NewRun, requested: i64) -> Origin {
         Origin {
             run: new.run.clone(),

@@ -25,6 +25,7 @@ pub enum UsedOutputs {
 
 impl UsedOutputs {
     /// Reads every expression in the configuration files that mention a remote state.
+    #[doc(hidden)]
     pub fn from_configuration(configuration: &Bundle) -> UsedOutputs {
         let sources = Sources::new();
         let mut traversals = Vec::new();
@@ -51,6 +52,7 @@ impl UsedOutputs {
     }
 
     /// The outputs of dependencies that these files of a Terragrunt unit refer to.
+    #[doc(hidden)]
     pub fn from_terragrunt<'t>(files: impl IntoIterator<Item = &'t str>) -> UsedOutputs {
         let sources = Sources::new();
         let mut names = BTreeSet::new();

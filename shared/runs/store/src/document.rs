@@ -53,6 +53,7 @@ impl RunStates {
 
     /// Writes a record unless it exists, so that a repeated step keeps what its first attempt
     /// wrote. Returns false if it existed. A store may report an identical record as created.
+    #[doc(hidden)]
     pub async fn create_record(&self, key: &Key, body: Bytes) -> Result<bool, StoreError> {
         match self.store().put_if_absent(key, body).await {
             Ok(_) => Ok(true),

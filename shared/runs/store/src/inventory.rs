@@ -89,6 +89,7 @@ impl Document for Inventory {}
 
 impl Inventory {
     /// Summarises an estate's records. `redactor` must know the secrets that outputs may repeat.
+    #[doc(hidden)]
     pub fn from_reading(
         run: RunId,
         now: i64,

@@ -170,6 +170,7 @@ impl Transaction {
     ///
     /// # Errors
     /// If the store fails.
+    #[doc(hidden)]
     pub async fn check_commit_order(
         &self,
         plan: &SavedPlan,

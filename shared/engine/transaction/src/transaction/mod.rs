@@ -158,6 +158,7 @@ impl Transaction {
     ///
     /// # Errors
     /// As [`Transaction::begin`].
+    #[doc(hidden)]
     pub async fn begin_commit(
         estate: &Estate,
         request: TransactionRequest,

@@ -166,6 +166,7 @@ impl Estate {
     ///
     /// # Errors
     /// If the store fails or a record cannot be read.
+    #[doc(hidden)]
     pub async fn running_transactions(
         &self,
         header: &EstateHeader,

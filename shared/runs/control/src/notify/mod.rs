@@ -93,6 +93,7 @@ impl Report {
 
     /// The report for a run's state and the output of its steps. `api` is the address of the
     /// deployment's API, if it has one.
+    #[doc(hidden)]
     pub fn from_run(state: &Run, text: String, api: Option<&str>) -> Report {
         let run = state.id.to_string();
         let estate = state.estate.0.to_string();

@@ -88,6 +88,7 @@ impl RunStates {
 
     /// Records which findings an applied plan reverted, so that they count as new if they are found
     /// again.
+    #[doc(hidden)]
     pub async fn record_applied(
         &self,
         estate: &EstateReference,

@@ -84,6 +84,7 @@ impl RunStates {
     }
 
     /// Notes the webhook of a push. Returns whether an earlier one was lost or is late.
+    #[doc(hidden)]
     pub async fn record_delivery(
         &self,
         deployment: &Deployment,

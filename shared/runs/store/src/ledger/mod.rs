@@ -218,6 +218,7 @@ impl RunStates {
 
     /// Holds the later estates if a run has ended while a person was asking to stop it. Otherwise
     /// its end does that.
+    #[doc(hidden)]
     pub async fn stop_in_ledger(&self, run: &Run) -> Result<(), RunStateError> {
         let now = self.clock().seconds();
         let stop = |ledger: &mut Ledger| {
