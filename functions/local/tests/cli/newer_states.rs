@@ -4,7 +4,6 @@ use crate::scene::{Scene, flat};
 use serde_json::{Value, json};
 
 const STATE: &str = "terraform.tfstate";
-const APPLY: [&str; 2] = ["apply", "-auto-approve"];
 const WARNING: &str = "The state has unknown fields";
 const CONFIGURATION: &str = r#"
 variable "value" { default = "old" }

@@ -97,7 +97,7 @@ module "m" {
   whole  = terraform_data.a
 }
 output "o" {
-  value = terraform_data.a.store == null && terraform_data.a["store"] == null ? module.m.names : ""
+  value = terraform_data.a.store == null && [terraform_data.a][0]["store"] == null ? module.m.names : ""
 }
 "#;
     let module = r#"
