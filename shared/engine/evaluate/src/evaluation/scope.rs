@@ -157,8 +157,8 @@ impl<'a> ModuleScope<'a> {
         withheld::mark(this.clone())
     }
 
-    /// The value of a resource in validation. That has no records, so it cannot know whether a whole
-    /// `terraform_data` has the attribute `store`.
+    /// The value of a resource in validation. That has no records, so it cannot know whether a
+    /// whole `terraform_data` has the attribute `store`.
     fn validated_resource(&self, reference: &Reference, resource: &Resource) -> Value {
         let is_whole = reference.remaining().is_empty();
         if is_whole && self.context.working.hides_store(&resource.absolute(self.module)) {

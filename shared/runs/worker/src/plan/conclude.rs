@@ -36,9 +36,10 @@ pub(super) async fn conclude(
     Planned { saved, mut diagnostics, mut verdicts }: Planned,
     runner: Option<&Runner>,
 ) -> Result<Answer, StepError> {
+    let is_read_only = prepared.checkout.settings.estate.read_only;
     let guard_warning = guard_changes::warning(&saved.plan, &prepared.source.configuration);
     let changes_guards = guard_warning.is_some();
-    if purpose != Purpose::Check {
+    if purpose != Purpose::Check && !is_read_only {
         diagnostics.extend(guard_warning);
     }
     let sources = &prepared.source.configuration.sources;
@@ -67,7 +68,6 @@ pub(super) async fn conclude(
     let view = PlanView::new(&saved.plan);
     let changes = counts(&view);
     let has_changes = view.is_applyable();
-    let is_read_only = prepared.checkout.settings.estate.read_only;
     let mut has_work =
         has_changes || changes_guards || step.state.request.options.unresolved().is_some();
     if !has_work && saved.plan.mode == PlanMode::Destroy {
