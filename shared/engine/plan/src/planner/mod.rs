@@ -13,6 +13,7 @@ pub mod fresh_inputs;
 mod generated;
 mod generated_text;
 mod graph;
+pub mod guard_changes;
 mod ignored;
 mod import;
 mod import_key;
@@ -71,7 +72,7 @@ use engine_model::plan::moves::moved_state;
 use engine_model::plan::query::QueryOptions;
 use engine_model::plan::reads::Reads;
 use engine_model::plan::{Plan, PlanMode, Schemas, Seen};
-use engine_model::state::State;
+use engine_model::state::{State, null_store};
 use engine_model::target::Target;
 use graph::PlanGraph;
 use language::diagnostics::{Diagnostic, Diagnostics};
@@ -81,7 +82,6 @@ pub use planned_values::PlannedValues;
 pub(crate) use read_set::Readers;
 pub use rehearsal::{Rehearsed, rehearse};
 pub(crate) use removal::RemovedBlocks;
-pub use removal::newly_kept;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use values::address::{ActionInstance, ModuleInstance, ModulePath, ResourceInstance};
@@ -346,6 +346,7 @@ async fn walked(
     context.conditions_warn = rehearsed.is_under_way
         || mode == PlanMode::RefreshOnly
             && options.conditions == UnmetConditions::WarnWhereNothingChanges;
+    context.working.null_store = null_store(&previous);
     context.deferrals.permission = options.deferral;
     context.provider_fingerprints = clean.is_some().then(Default::default);
     let (plan_graph, mut graph) = graph::build(&context, &options, &prior, &rehearsed);
