@@ -10,7 +10,7 @@ use bytes::Bytes;
 use engine_model::state::existing_state::WORKSPACES_BESIDE;
 use engine_transaction::estate::Estate;
 use language::diagnostics::Diagnostic;
-use project_settings::MirrorTable;
+use project_settings::{MirrorObjectTable, MirrorTable};
 use records::Opening;
 use std::io;
 use std::path::PathBuf;
@@ -65,8 +65,10 @@ pub(crate) async fn keep_after(session: &Session, command: &str) {
     let guarded = async {
         if table.is_backend() {
             terraform.as_mirror(&estate).await
+        } else if let Some(object) = &table.s3 {
+            terraform.guard_mirror(connect(session, object).await?).await
         } else {
-            terraform.guard_mirror(place(session, &table).await?).await
+            place(session, &table).await
         }
     };
     let kept = match Box::pin(guarded).await {
@@ -83,15 +85,21 @@ pub(crate) async fn keep_after(session: &Session, command: &str) {
     }
 }
 
+async fn connect(
+    session: &Session,
+    object: &MirrorObjectTable,
+) -> Result<MirrorObject, MirrorError> {
+    let workspace = (!session.workspace.is_default()).then(|| session.workspace.as_str());
+    MirrorObject::connect(object, workspace, &*session.store_environment()).await
+}
+
 async fn place(
     session: &Session,
     table: &MirrorTable,
 ) -> Result<Box<dyn MirrorPlace>, MirrorError> {
     let workspace = &session.workspace;
     if let Some(object) = &table.s3 {
-        let workspace = (!workspace.is_default()).then(|| workspace.as_str());
-        let store_environment = session.store_environment();
-        return Ok(Box::new(MirrorObject::connect(object, workspace, &*store_environment).await?));
+        return Ok(Box::new(connect(session, object).await?));
     }
     let path = table.path.clone().unwrap_or_default();
     let state_file = workspace.state_file(&path.to_string_lossy(), WORKSPACES_BESIDE);

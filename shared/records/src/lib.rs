@@ -49,6 +49,7 @@ mod key;
 pub mod kubernetes;
 mod memory;
 mod method;
+mod object_writer;
 mod record_store;
 mod remedy;
 #[cfg(feature = "s3")]
@@ -66,6 +67,8 @@ pub use file_range::read_file_range;
 pub use key::{Key, KeyFault, MAX_KEY_LENGTH};
 pub use memory::{MemoryArtifacts, MemoryStore};
 pub use method::Method;
+#[doc(hidden)]
+pub use object_writer::{Encryption, ObjectWriter};
 pub use record_store::{BulkRead, Entry, Hold, HoldGuard, Record, RecordStore};
 pub use service_refusal::{
     Blame, BlameKind, Denial, KeyProblem, PolicyKind, RefusalCause, ServiceRefusal,

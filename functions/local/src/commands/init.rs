@@ -91,6 +91,8 @@ async fn init(session: &Session, flags: &Flags) -> Result<u8, Failure> {
         session.initialize_storage(&mut root, &sources, may_switch)?;
         check_backend(&root.settings, &sources)?;
         configure_backend(session, &root.settings, flags).await?;
+        let checked = session.estate_backend()?.check_acl();
+        checked.map_err(|detail| Failure::error("Invalid backend setting", detail))?;
         if flags.switch("keep-records", false) {
             session.keep_records().await?;
             for workspace in keep_records::all_workspaces(session).await? {

@@ -1,5 +1,6 @@
 //! `plumb migrate`: copies a Terraform state into the record store.
 
+use super::dropped_encryption;
 use super::keep_records::all_workspaces;
 use crate::environment::ProcessEnvironment;
 use crate::failure::Failure;
@@ -22,6 +23,7 @@ use handlers::state_edits::migrate::{Migration, TakenOver};
 use language::diagnostics::Diagnostic;
 use records::Opening;
 use records::contract::ContractError;
+use std::collections::BTreeSet;
 use values::remedy::{PLUMB, Remedy};
 
 const FAILED: &str = "Failed to migrate the state";
@@ -277,6 +279,10 @@ async fn hand_over(
     }
     session.list_workspace().await?;
     session.reporter.report(taken.warnings);
+    if taken.records.is_some() {
+        let store = session.default_project()?.project.store;
+        session.reporter.report(dropped_encryption::warning(&store, settings, BTreeSet::new()));
+    }
     let (pointer, missing) = match locked {
         Some(Ok(backend)) => match point_to(session, &**backend, &to, is_file).await? {
             Ok(message) => (message, None),

@@ -1,5 +1,6 @@
 //! `plumb migrate-store`: moves an estate's records to another store.
 
+use super::dropped_encryption;
 use crate::environment::ProcessEnvironment;
 use crate::failure::Failure;
 use crate::flags::{Flags, UsageError};
@@ -13,11 +14,12 @@ use backends::resolver::{Claim, Location, Occasion, Resolution, RootModule, esta
 use backends::terraform::NEXT_TO_STATE;
 use engine_model::record_format::key::{EstateName, encode};
 use engine_model::state::existing_state::DEFAULT_WORKSPACE;
-use engine_transaction::estate::Estate;
+use engine_transaction::estate::{Estate, EstateError};
 use handlers::state_edits::migrate_store::StoreMigration;
 use project_settings::workspace::SEPARATOR;
 use project_settings::{Project, unnamed_estate};
-use records::Opening;
+use records::{Encryption, Opening};
+use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::Arc;
 
@@ -61,7 +63,12 @@ async fn migrate(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     if destination.is_next_to_state() {
         Box::pin(session.terraform_state()?.refuse_unrelated(&from)).await?;
     }
-    let migrated = migration.run().await?;
+    let encryptions = encryptions_of(&from).await?;
+    let mut migrated = migration.run().await?;
+    if migrated.records.is_some() {
+        let store = &module.project.store;
+        migrated.warnings.extend(dropped_encryption::warning(store, &module.backend, encryptions));
+    }
     // Records that were next to a state do not name their backend. They must now, because
     // `terraform_remote_state` in other estates finds them by it.
     if to.origin().await.map_err(RunError::from)?.is_some_and(|origin| origin.backend.is_none()) {
@@ -90,6 +97,15 @@ async fn migrate(session: &Session, flags: &Flags) -> Result<u8, Failure> {
         ),
     });
     Ok(0)
+}
+
+/// The encryptions of the records. Those of a copy that has begun are not known.
+async fn encryptions_of(estate: &Estate) -> Result<BTreeSet<Encryption>, RunError> {
+    match estate.read_header().await {
+        Ok(Some(header)) => Ok(header.encryptions()),
+        Ok(None) | Err(EstateError::Sealed { .. }) => Ok(BTreeSet::new()),
+        Err(error) => Err(error.into()),
+    }
 }
 
 fn place(estate: &Estate) -> String {

@@ -10,6 +10,7 @@ mod declared_modules;
 mod dismiss;
 mod doctor;
 mod drift;
+mod dropped_encryption;
 mod estate_directory;
 mod explain;
 mod fmt;

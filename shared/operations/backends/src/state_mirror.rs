@@ -12,7 +12,7 @@ use bytes::Bytes;
 use engine_transaction::estate::{Estate, EstateHeader, KnownState};
 use project_settings::MirrorObjectTable;
 use records::StoreError;
-use records::s3::{S3Connection, S3Settings};
+use records::s3::{S3Connection, S3Settings, WriteOptions};
 use retries::Retries;
 
 /// The maximum number of writes while other runs keep changing the estate. After that, updating the
@@ -179,6 +179,7 @@ pub struct MirrorObject {
     bucket: String,
     key: String,
     owner: Option<String>,
+    write_options: WriteOptions,
 }
 
 impl MirrorObject {
@@ -207,7 +208,12 @@ impl MirrorObject {
             bucket: table.bucket.clone(),
             key,
             owner: table.bucket_owner.clone(),
+            write_options: WriteOptions::default(),
         })
+    }
+
+    pub(crate) fn with_write_options(self, write_options: WriteOptions) -> MirrorObject {
+        MirrorObject { write_options, ..self }
     }
 
     fn unreachable(&self, verb: &'static str, failure: &SdkFailure) -> MirrorError {
@@ -228,7 +234,8 @@ impl MirrorPlace for MirrorObject {
 
     async fn write(&self, content: Bytes, over: Option<Held>) -> Result<bool, MirrorError> {
         let written = retrying::send(Retries::for_write(), || async {
-            let request = self.connection.s3().put_object().bucket(&self.bucket).key(&self.key);
+            let request = self.write_options.apply(self.connection.s3().put_object());
+            let request = request.bucket(&self.bucket).key(&self.key);
             let request = request.set_expected_bucket_owner(self.owner.clone());
             let request = match &over {
                 None => request.if_none_match("*"),

@@ -10,7 +10,7 @@ use crate::pointer::Pointer;
 use crate::state_check::{Caveat, check};
 use crate::state_comparison::{has_lineage_of, is_superseded, require_own_pointer};
 use crate::state_content::{StateVersion, fingerprint, has_content, is_empty, parse};
-use crate::state_mirror::{MirrorError, MirrorPlace};
+use crate::state_mirror::{MirrorError, MirrorObject, MirrorPlace};
 use crate::terraform::{
     Absence, BackendError, BackendReader, BackendSettings, BackendState, LockHolder, StateBackend,
     StateObjects,
@@ -322,16 +322,20 @@ impl TerraformState {
         }
     }
 
-    /// If the mirror is this state's own object, wraps it so that writes honor the backend's locks
-    /// and digest.
+    /// If the mirror is this state's own object, wraps it so that writes honor the backend's
+    /// encryption, ACL, locks and digest.
     pub async fn guard_mirror(
         &self,
-        mirror: Box<dyn MirrorPlace>,
+        mirror: MirrorObject,
     ) -> Result<Box<dyn MirrorPlace>, MirrorError> {
         let workspace = self.workspace.as_str();
         let is_state = StateObjects::of(&self.backend).map(|objects| objects.url(workspace))
             == Some(mirror.name());
-        if !is_state || !self.backend.has_s3_locks() {
+        if !is_state {
+            return Ok(Box::new(mirror));
+        }
+        let mirror = Box::new(mirror.with_write_options(self.backend.write_options()?));
+        if !self.backend.has_s3_locks() {
             return Ok(mirror);
         }
         let state = self.reader.open_s3(&self.backend, workspace, self.mirror_holder()).await?;

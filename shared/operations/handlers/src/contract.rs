@@ -48,7 +48,7 @@ pub async fn first_contact(
     }
 }
 
-fn warnings(notes: Vec<Note>) -> Vec<Diagnostic> {
+pub(crate) fn warnings(notes: Vec<Note>) -> Vec<Diagnostic> {
     let warning = |Note { setting, text, .. }| {
         Diagnostic::warning(format!("Record store requirement: {setting}"), text)
     };

@@ -9,6 +9,7 @@
 #![allow(missing_docs, reason = "internal: items have a comment if it adds something")]
 
 pub mod apply;
+pub mod bucket_upkeep;
 mod context;
 pub mod contract;
 pub mod drift;

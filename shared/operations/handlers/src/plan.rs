@@ -1,5 +1,6 @@
 //! Plans a configuration against an estate's records, and builds the saved plan.
 
+use crate::bucket_upkeep;
 use crate::context::OperationContext;
 use crate::contract::first_contact;
 use crate::drift::{ConfiguredCollector, complete_plan};
@@ -265,6 +266,8 @@ pub(crate) async fn first_reading(
             reading.state = Arc::new(state);
         }
         reading.header = header;
+    } else if let Some(header) = &reading.header {
+        noticed.extend(bucket_upkeep::before_writing(&context.estate, header).await?);
     }
     Ok((reading, noticed))
 }

@@ -87,7 +87,7 @@ pub fn prefix_of(table: &S3Table, part: &str) -> String {
 
 impl From<working::Stores> for Stores {
     fn from(stores: working::Stores) -> Stores {
-        let working::Stores { records, artifacts, journals, contract } = stores;
+        let working::Stores { records, artifacts, journals, contract, .. } = stores;
         Stores { records, artifacts, journals, contract }
     }
 }
@@ -99,6 +99,7 @@ impl From<&Stores> for working::Stores {
             artifacts: stores.artifacts.clone(),
             journals: stores.journals,
             contract: stores.contract.clone(),
+            object_writer: None,
         }
     }
 }

@@ -185,7 +185,12 @@ impl S3Connection {
 
     /// The kind to tag a new object with.
     pub(super) fn kind_to_tag(&self) -> Option<ObjectKind> {
-        if self.inner.refuses_tags.load(Ordering::Relaxed) { None } else { self.kind }
+        if self.refuses_tags() { None } else { self.kind }
+    }
+
+    /// Whether a write has succeeded only without its tag.
+    pub(super) fn refuses_tags(&self) -> bool {
+        self.inner.refuses_tags.load(Ordering::Relaxed)
     }
 
     /// Notes that a write has succeeded only without its tag.

@@ -49,4 +49,4 @@ pub use object_kind::ObjectKind;
 pub use records::S3Store;
 pub use settings::{S3Settings, S3Timeouts};
 #[doc(hidden)]
-pub use write_options::{Encryption, WriteOptions, WriteOptionsSource};
+pub use write_options::{WriteOptions, WriteOptionsSource};

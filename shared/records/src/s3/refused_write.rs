@@ -5,10 +5,10 @@ use super::commands::Commands;
 use super::connection::S3Connection;
 use super::failure::remedy;
 use super::policy::{BucketPolicy, RequiredHeader};
-use super::write_options::{Encryption, Header, WriteOptions};
+use super::write_options::{Header, WriteOptions};
 use crate::contract::Remedy;
 use crate::service_refusal::{BlameKind, KeyProblem, PolicyKind, RefusalCause, ServiceRefusal};
-use crate::{Key, StoreError};
+use crate::{Encryption, Key, StoreError};
 
 /// Improves the remedy in the error of a write, if the write's options may be the cause.
 pub(super) async fn explain(

@@ -62,6 +62,30 @@ pub(super) async fn put<'a>(
     }
 }
 
+/// Writes an object's own body again, if it still has this version. Reading it back would prove
+/// nothing, so only S3's response counts.
+pub(super) async fn put_again<'a>(
+    objects: &Objects,
+    key: &Key,
+    body: impl Into<Payload<'a>>,
+    version: &Version,
+) -> Result<(), StoreError> {
+    let name = objects.name(key)?;
+    let body = body.into();
+    let condition = Condition::from_version(version);
+    let mut attempts = Attempts::new(objects);
+    loop {
+        let Err(failure) = objects.put_once(&name, body, Some(&condition)).await else {
+            return Ok(());
+        };
+        // An earlier attempt or another writer has replaced the object.
+        if matches!(failure.meaning, Meaning::Precondition | Meaning::NoSuchKey) {
+            return Ok(());
+        }
+        attempts.wait(objects, PUT, key, failure).await?;
+    }
+}
+
 /// Removes the object if it has the version `expected`.
 pub(super) async fn delete(
     objects: &Objects,

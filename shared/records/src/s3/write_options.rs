@@ -3,19 +3,18 @@
 use async_trait::async_trait;
 use aws_sdk_s3::operation::put_object::builders::PutObjectFluentBuilder;
 
-use crate::StoreError;
+use crate::{Encryption, StoreError};
 
-/// How a new object is encrypted.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub enum Encryption {
-    /// The write sends no header.
-    #[default]
-    BucketDefault,
-    /// With keys that S3 manages.
-    S3Managed,
-    /// With the KMS key of this ARN, ID or alias.
-    Kms(String),
-}
+/// The canned ACLs that S3 accepts for an object.
+const ACLS: [&str; 7] = [
+    "private",
+    "public-read",
+    "public-read-write",
+    "authenticated-read",
+    "aws-exec-read",
+    "bucket-owner-read",
+    "bucket-owner-full-control",
+];
 
 /// The options of every write to a store.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -54,6 +53,13 @@ impl WriteOptions {
             Encryption::Kms(key) => Some(key),
             Encryption::BucketDefault | Encryption::S3Managed => None,
         }
+    }
+
+    /// Why S3 would refuse every write with this ACL, as the end of a sentence about the setting.
+    #[must_use]
+    pub fn acl_problem(&self) -> Option<String> {
+        let acl = self.acl.as_deref().filter(|acl| !ACLS.contains(acl))?;
+        Some(format!("is {acl:?}, which is not a canned ACL of S3. Use one of {}", ACLS.join(", ")))
     }
 
     /// Adds the options to a request.

@@ -67,7 +67,7 @@ pub(crate) async fn keep(
     let kept = async {
         let place = match &mirror.s3 {
             Some(object) => {
-                Box::pin(terraform.guard_mirror(Box::new(connect(object, inputs).await?))).await?
+                Box::pin(terraform.guard_mirror(connect(object, inputs).await?)).await?
             }
             None => terraform.as_mirror(&context.estate).await?,
         };

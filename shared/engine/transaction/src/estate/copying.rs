@@ -3,8 +3,8 @@
 
 use super::{Estate, EstateError, EstateHeader, Journals, Swapped, swap, swap_instance};
 use bytes::Bytes;
-use engine_model::environment::identifiers::{PlanId, WriteId};
-use engine_model::record_format::body::{Seal, encode};
+use engine_model::environment::identifiers::PlanId;
+use engine_model::record_format::body::Seal;
 use futures::stream::{self, StreamExt, TryStreamExt};
 use records::{Key, Record, StoreError, Version};
 use std::collections::BTreeMap;
@@ -366,7 +366,7 @@ impl Estate {
     ) -> Result<EstateHeader, EstateError> {
         let key = self.keys.estate()?;
         let mut header = EstateHeader { sealed: seal, ..header };
-        let body = encode(&key, &header.to_body(WriteId::new(&*self.random)))?;
+        let body = self.encode_header(&mut header).await?;
         match swap(&*self.store, &key, body, &header.version).await? {
             Swapped::Written(version) => {
                 header.version = version;

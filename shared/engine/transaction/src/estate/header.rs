@@ -1,17 +1,18 @@
 use super::{Estate, EstateError, Swapped, swap};
+use bytes::Bytes;
 use engine_model::durations::RecordedDurations;
 use engine_model::environment::identifiers::{PlanId, WriteId, hexadecimal};
 use engine_model::plan::dependents::SelfReferringModules;
 use engine_model::record_format::body::fields::{
-    APPLIED_COMMITS, AppliedCommits, DURATIONS, OUTPUT_DEFINITIONS, RecordedDefinition,
-    WRITES_LIKE_STATE,
+    APPLIED_COMMITS, AppliedCommits, DURATIONS, ENCRYPTIONS, OUTPUT_DEFINITIONS,
+    RecordedDefinition, UNTAGGED_WRITES, WRITES_LIKE_STATE,
 };
 use engine_model::record_format::body::{EstateBody, FORMAT, Seal, UnknownFields, decode, encode};
 use engine_model::state::Lineage;
 use engine_model::state::backend_location::BackendLocation;
 use records::contract::{self, ContractError, Note, StoreContract, Waivers};
-use records::{Key, Record, StoreError, Version};
-use std::collections::BTreeMap;
+use records::{Encryption, Key, Record, StoreError, Version};
+use std::collections::{BTreeMap, BTreeSet};
 
 /// How many write conflicts are tolerated before giving up.
 const ATTEMPTS: u32 = 32;
@@ -110,7 +111,19 @@ impl EstateHeader {
     pub(super) fn replacing(&self, present: &EstateHeader) -> EstateHeader {
         let mut header = EstateHeader { version: present.version.clone(), ..self.clone() };
         WRITES_LIKE_STATE.copy(&present.unknown, &mut header.unknown);
+        ENCRYPTIONS.copy(&present.unknown, &mut header.unknown);
+        UNTAGGED_WRITES.copy(&present.unknown, &mut header.unknown);
         header
+    }
+
+    /// Each encryption that a record may have, if the store is a bucket.
+    pub fn encryptions(&self) -> BTreeSet<Encryption> {
+        ENCRYPTIONS.read(&self.unknown).unwrap_or_else(|| [Encryption::BucketDefault].into())
+    }
+
+    pub(super) fn set_encryptions(&mut self, encryptions: &BTreeSet<Encryption>) {
+        let is_needed = encryptions.iter().any(|one| *one != Encryption::BucketDefault);
+        ENCRYPTIONS.write(&mut self.unknown, is_needed.then_some(encryptions));
     }
 
     fn from_body(body: EstateBody, version: Version) -> EstateHeader {
@@ -238,8 +251,7 @@ impl Estate {
         waivers: &Waivers,
     ) -> Result<Vec<Note>, FirstContactError> {
         let key = self.keys.estate()?;
-        let body = encode(&key, &self.fresh_header().to_body(WriteId::new(&*self.random)))
-            .map_err(EstateError::from)?;
+        let body = self.encode_header(&mut self.fresh_header()).await?;
         match contract::first_contact(&*self.store, contract, waivers, &key, body).await {
             Ok(contact) => Ok(contact.notes),
             // Another run created the header first, and has checked the store's settings itself.
@@ -268,6 +280,24 @@ impl Estate {
         }
     }
 
+    /// The body to write for a header. It records how this process writes objects, so that is known
+    /// before a run changes any other record.
+    pub(super) async fn encode_header(
+        &self,
+        header: &mut EstateHeader,
+    ) -> Result<Bytes, EstateError> {
+        if let Some(writer) = &self.object_writer {
+            let mut encryptions =
+                if header.version.is_absent() { BTreeSet::new() } else { header.encryptions() };
+            encryptions.insert(writer.encryption().await?);
+            header.set_encryptions(&encryptions);
+            if writer.has_omitted_tags() {
+                UNTAGGED_WRITES.write(&mut header.unknown, Some(&true));
+            }
+        }
+        Ok(encode(&self.keys.estate()?, &header.to_body(WriteId::new(&*self.random)))?)
+    }
+
     /// Changes the header by compare-and-swap, starting from `known` and retrying on conflicts.
     /// Creates it if there is none.
     pub(crate) async fn change_header(
@@ -285,7 +315,7 @@ impl Estate {
                 return Ok(header);
             }
             header.backend = header.backend.or_else(|| self.backend.clone());
-            let body = encode(&key, &header.to_body(WriteId::new(&*self.random)))?;
+            let body = self.encode_header(&mut header).await?;
             match swap(&*self.store, &key, body, &header.version).await? {
                 Swapped::Written(version) => {
                     header.version = version;

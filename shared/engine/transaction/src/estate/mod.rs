@@ -20,6 +20,7 @@ mod plan_key;
 mod pushing;
 mod reading;
 mod removing;
+mod rewriting;
 mod run_history;
 mod saved_results;
 mod snapshot;
@@ -39,6 +40,7 @@ pub use origin::{EstateOrigin, KnownState, Owner};
 pub use pushing::{PushError, PushRules};
 pub use reading::{DamagedRecord, EstateReading, RecordFacts, StrayFacts};
 pub use removing::RemovalError;
+pub use rewriting::Rewritten;
 pub use run_history::RunHistory;
 pub use saved_results::{SavedResult, SavedResultStatus};
 pub use taking_over::TakeOverError;
@@ -53,7 +55,7 @@ use engine_model::record_format::body::{BodyError, Seal};
 use engine_model::record_format::key::{EstateKeys, EstateName};
 use engine_model::state::backend_location::BackendLocation;
 use reading::OnDamage;
-use records::{ArtifactStore, Key, RecordStore, StoreError};
+use records::{ArtifactStore, Key, ObjectWriter, RecordStore, StoreError};
 use std::sync::Arc;
 use values::address::ResourceInstance;
 use values::quote::shell_quoted;
@@ -153,6 +155,8 @@ pub struct Estate {
     backend: Option<BackendLocation>,
     owner: Option<Arc<Owner>>,
     writes_like_state: bool,
+    /// Set if the store is a bucket.
+    object_writer: Option<Arc<dyn ObjectWriter>>,
     on_damage: OnDamage,
     pub(crate) commit: Option<CommitSource>,
     pub(crate) renews_leases: bool,
@@ -186,6 +190,7 @@ impl Estate {
             backend: None,
             owner: None,
             writes_like_state: false,
+            object_writer: None,
             on_damage: OnDamage::Fail,
             commit: None,
             renews_leases: false,
@@ -222,6 +227,11 @@ impl Estate {
     #[must_use]
     pub fn writing_like_state(self, writes_like_state: bool) -> Estate {
         Estate { writes_like_state, ..self }
+    }
+    /// Sets the writer of a store in a bucket. The header then records how objects are written.
+    #[must_use]
+    pub fn with_object_writer(self, object_writer: Option<Arc<dyn ObjectWriter>>) -> Estate {
+        Estate { object_writer, ..self }
     }
     /// The estate with a way to name the commit in the history entries that it writes.
     #[must_use]

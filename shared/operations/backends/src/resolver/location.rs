@@ -206,7 +206,7 @@ impl Resolver {
                 Stores::next_to_state(&bucket, workspace.as_str(), table)
             }
         };
-        let Stores { records, artifacts, journals, contract } = match stores {
+        let Stores { records, artifacts, journals, contract, object_writer } = match stores {
             Err(StoresError::Store(StoreError::RootMissing { .. })) => return Ok(None),
             stores => stores?,
         };
@@ -218,6 +218,7 @@ impl Resolver {
             Estate::open(records, "", name.clone(), self.clock.clone(), self.random.clone())
                 .map_err(StoresError::from)?;
         let estate = estate.with_artifacts(artifacts).with_journals(journals);
+        let estate = estate.with_object_writer(object_writer);
         let estate = estate.for_owner(location.owner.clone());
         let estate = estate.writing_like_state(location.is_next_to_object());
         let estate = match &location.stands_for {

@@ -5,7 +5,7 @@
 //! header tells the two kinds of store apart.
 
 use async_trait::async_trait;
-use engine_model::record_format::body::fields::WRITES_LIKE_STATE;
+use engine_model::record_format::body::fields::{UNTAGGED_WRITES, WRITES_LIKE_STATE};
 use engine_model::record_format::body::{EstateBody, decode};
 use records::contract::{Access, Finding, Outcome, Remedy, Setting, StoreContract};
 use records::s3::contract::BucketContract;
@@ -55,6 +55,19 @@ impl LikeState {
         })
     }
 
+    /// Whether the store is known to have objects without a tag. Earlier releases wrote none.
+    async fn has_untagged_objects(&self) -> bool {
+        let record = self.records.get(&self.header_key).await.unwrap_or_else(|error| {
+            tracing::warn!(%error, "cannot read the header, so all objects count as tagged");
+            None
+        });
+        let Some(record) = record else { return false };
+        decode::<EstateBody>(&self.header_key, &record.body).is_ok_and(|header| {
+            UNTAGGED_WRITES.read(&header.unknown) == Some(true)
+                || WRITES_LIKE_STATE.read(&header.unknown) != Some(true)
+        })
+    }
+
     /// Whether the store is known to ignore options that the backend has.
     async fn ignores_backend(&self) -> bool {
         matches!(self.follows_backend().await, Ok(false))
@@ -90,7 +103,9 @@ impl StoreContract for LikeStateContract {
     }
 
     async fn check(&self, access: Access) -> Vec<Finding> {
-        let mut findings = self.bucket.check(access).await;
+        let has_untagged_objects = self.options.has_untagged_objects().await;
+        let bucket = self.bucket.clone().with_untagged_objects(has_untagged_objects);
+        let mut findings = bucket.check(access).await;
         // `encrypt` alone adds nothing to a bucket's default, and would replace its KMS key.
         let wanted = &self.options.backend_options;
         let adds_something = wanted.kms_key().is_some() || wanted.acl.is_some();

@@ -25,10 +25,8 @@ use records::kubernetes::{
     UnknownManagedCluster,
 };
 use records::s3::contract::{BucketContract, Prefixes};
-use records::s3::{
-    Encryption, ObjectKind, S3Artifacts, S3Connection, S3Settings, S3Store, WriteOptions,
-};
-use records::{ArtifactStore, Key, Opening, RecordStore, StoreError};
+use records::s3::{ObjectKind, S3Artifacts, S3Connection, S3Settings, S3Store, WriteOptions};
+use records::{ArtifactStore, Encryption, Key, ObjectWriter, Opening, RecordStore, StoreError};
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
@@ -52,6 +50,8 @@ pub struct Stores {
     pub journals: Journals,
     /// The settings that the stores must have. `None` if both are directories.
     pub contract: Option<ContractTerms>,
+    /// Set if the records are in a bucket.
+    pub object_writer: Option<Arc<dyn ObjectWriter>>,
 }
 
 /// A store's contract, and the requirements in it that the user has waived.
@@ -143,8 +143,10 @@ impl Stores {
         let contract =
             LikeStateContract { bucket: BucketContract::new(records.clone(), prefixes), options };
         let waivers = Waivers::parse(&table.allow_insecure, &contract.settings())?;
+        let records = Arc::new(S3Store::new(records)?);
         Ok(Stores {
-            records: Arc::new(S3Store::new(records)?),
+            object_writer: Some(records.clone()),
+            records,
             artifacts: Arc::new(S3Artifacts::new(artifacts)?),
             journals: Journals::Records,
             contract: Some(ContractTerms { contract: Arc::new(contract), waivers }),
@@ -171,6 +173,7 @@ impl Stores {
             };
             let mut contracts = Vec::<Arc<dyn StoreContract>>::new();
             let mut waived = Vec::new();
+            let mut object_writer: Option<Arc<dyn ObjectWriter>> = None;
             let records: Arc<dyn RecordStore> = match &project.store {
                 StoreTable::Dir(table) => {
                     environment.directories().records(directory(table), opening).await?
@@ -184,7 +187,9 @@ impl Stores {
                     };
                     let prefixes = Prefixes::new([prefix_of(table, RECORDS)], artifacts);
                     contracts.push(Arc::new(BucketContract::new(connection.clone(), prefixes)));
-                    Arc::new(S3Store::new(connection)?)
+                    let store = Arc::new(S3Store::new(connection)?);
+                    object_writer = Some(store.clone());
+                    store
                 }
                 StoreTable::Kubernetes(table) => {
                     let cluster = cluster(table, directories.root, environment).await?;
@@ -228,7 +233,7 @@ impl Stores {
                 StoreTable::Kubernetes(_) => Journals::Artifacts,
                 StoreTable::Dir(_) | StoreTable::S3(_) => Journals::Records,
             };
-            Ok(Stores { records, artifacts, journals, contract })
+            Ok(Stores { records, artifacts, journals, contract, object_writer })
         })
     }
 }
@@ -251,7 +256,13 @@ pub async fn connect(
         parallelism: table.parallelism,
         ..S3Settings::new(&*table.bucket)
     };
-    Ok(S3Connection::new(settings, &sdk)?.with_write_options(Arc::new(write_options(table))))
+    let connection = S3Connection::new(settings, &sdk)?;
+    let options = write_options(table);
+    if let Some(problem) = options.acl_problem() {
+        let problem = format!("acl in plumb.toml {problem}");
+        return Err(StoreError::Unsuitable { location: connection.location(), problem });
+    }
+    Ok(connection.with_write_options(Arc::new(options)))
 }
 
 /// The encryption and the ACL that a table requests.

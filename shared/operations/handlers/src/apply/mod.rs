@@ -5,6 +5,7 @@ mod attempt;
 mod check;
 mod estate_turn;
 
+use crate::bucket_upkeep;
 use crate::context::OperationContext;
 use crate::contract;
 use crate::early_starts::EarlyStarts;
@@ -233,6 +234,14 @@ async fn check_and_apply(
     if outage_report == OutageReport::Once && store_outage(&outcome).is_some() {
         let diagnostics = outcome.diagnostics.into_iter();
         outcome.diagnostics = diagnostics.filter(|error| !outage_errors.contains(error)).collect();
+    }
+    let is_interrupted =
+        outcome.applied.as_ref().is_some_and(|applied| applied.ending == Ending::Interrupted);
+    if !is_interrupted && let Some(header) = &outcome.header {
+        let terms = context.contract.as_ref();
+        outcome
+            .diagnostics
+            .extend(bucket_upkeep::after_writing(&context.estate, header, terms).await);
     }
     Ok(outcome)
 }

@@ -153,13 +153,24 @@ pub fn judge(rules: &[Rule], prefixes: &Prefixes, commands: &Commands) -> Findin
     judge_tagged(&rules, prefixes, commands)
 }
 
-/// The finding if only rules with tags cover a store, and its objects cannot be tagged.
-pub(super) fn untagged_warning(commands: &Commands) -> Finding {
-    let message = format!(
-        "The lifecycle rules of bucket {} select objects by tag, but this identity cannot tag them, so the artifacts and old versions that it writes never expire.",
-        commands.bucket
-    );
-    let remedy = Remedy::advice("Grant it s3:PutObjectTagging wherever it has s3:PutObject.");
+/// The finding if only rules with tags cover a store, and some of its objects have none.
+/// `by_prefix` is the finding without those rules.
+pub(super) fn untagged_warning(
+    cannot_tag: bool,
+    by_prefix: Finding,
+    commands: &Commands,
+) -> Finding {
+    let problem = if cannot_tag {
+        "this identity cannot tag them, so the artifacts and old versions that it writes never expire. It needs s3:PutObjectTagging"
+    } else {
+        "some were written without it, by a release before 0.1.5 or by an identity without s3:PutObjectTagging. Those artifacts and old versions never expire"
+    };
+    let bucket = &commands.bucket;
+    let message =
+        format!("The lifecycle rules of bucket {bucket} select objects by tag, but {problem}.");
+    let advice = "Grant s3:PutObjectTagging wherever an identity has s3:PutObject. For the objects that this store already has, add rules for its prefixes.";
+    let mut remedy = Remedy::advice(advice);
+    remedy.commands = by_prefix.remedy.map(|remedy| remedy.commands).unwrap_or_default();
     Finding::warned(Setting::Lifecycle, message, remedy)
 }
 

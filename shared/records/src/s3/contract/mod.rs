@@ -33,6 +33,7 @@ pub struct BucketContract {
     connection: S3Connection,
     prefixes: Prefixes,
     commands: Commands,
+    has_untagged_objects: bool,
 }
 
 impl BucketContract {
@@ -40,7 +41,15 @@ impl BucketContract {
     #[must_use]
     pub fn new(connection: S3Connection, prefixes: Prefixes) -> Self {
         let commands = Commands::for_settings(connection.settings());
-        Self { connection, prefixes, commands }
+        Self { connection, prefixes, commands, has_untagged_objects: false }
+    }
+
+    /// Sets whether another process has written objects without their tag, which only rules by
+    /// prefix remove.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_untagged_objects(self, has_untagged_objects: bool) -> Self {
+        Self { has_untagged_objects, ..self }
     }
 
     fn versioning(&self, read: Result<Option<BucketVersioningStatus>, Unread>) -> Finding {
@@ -87,12 +96,13 @@ impl BucketContract {
             rules.iter_mut().for_each(|rule| rule.kind = None);
         }
         let finding = lifecycle::judge_tagged(&rules, &self.prefixes, &self.commands);
-        let cannot_tag = self.prefixes.are_tagged() && self.connection.kind_to_tag().is_none();
-        if cannot_tag && finding.outcome == Outcome::Passed {
+        let cannot_tag = self.connection.refuses_tags();
+        let lacks_tags = self.prefixes.are_tagged() && (cannot_tag || self.has_untagged_objects);
+        if lacks_tags && finding.outcome == Outcome::Passed {
             let untagged =
                 lifecycle::judge_tagged(&rules, &self.prefixes.untagged(), &self.commands);
             if untagged.outcome != Outcome::Passed {
-                return lifecycle::untagged_warning(&self.commands);
+                return lifecycle::untagged_warning(cannot_tag, untagged, &self.commands);
             }
         }
         finding

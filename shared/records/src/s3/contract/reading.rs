@@ -8,7 +8,6 @@ use aws_sdk_s3::types::{BucketVersioningStatus, PublicAccessBlockConfiguration};
 
 use super::encryption_key::{Rotation, is_rotated_by_kms};
 use super::lifecycle::TaggedRule;
-use crate::StoreError;
 use crate::contract::{Finding, Remedy, Setting};
 use crate::s3::answer::Failure;
 use crate::s3::commands::{self, Commands};
@@ -16,8 +15,8 @@ use crate::s3::connection::S3Connection;
 use crate::s3::failure::{self, Request};
 use crate::s3::policy::BucketPolicy;
 use crate::s3::refused_write::missing_key_remedy;
-use crate::s3::write_options::Encryption;
 use crate::service_refusal::{KeyProblem, RefusalCause, ServiceRefusal};
+use crate::{Encryption, StoreError};
 
 /// Attempts at a read before it counts as unreadable.
 const ATTEMPTS: u32 = 4;

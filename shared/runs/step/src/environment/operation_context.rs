@@ -183,6 +183,7 @@ impl FunctionEnvironment {
         let records = stores.records.clone();
         let opened = Estate::open(records, "", name, clock.clone(), random.clone())
             .map_err(EstateError::from)?
+            .with_object_writer(stores.object_writer.clone())
             .taking_turns(bundle.settings.take_turns);
         Ok(OperationContext {
             estate: opened.with_artifacts(stores.artifacts.clone()).with_journals(stores.journals),

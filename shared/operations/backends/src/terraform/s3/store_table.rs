@@ -2,7 +2,8 @@
 
 use super::credentials;
 use crate::terraform::{BackendError, BackendSettings};
-use records::s3::{Encryption, WriteOptions};
+use records::Encryption;
+use records::s3::WriteOptions;
 
 impl BackendSettings {
     /// The entries of a `[store.s3]` table that reach this backend's bucket, as names and
@@ -42,8 +43,21 @@ impl BackendSettings {
         entries
     }
 
+    /// Checks the ACL of an `s3` backend, which S3 would refuse only at the first write.
+    ///
+    /// # Errors
+    /// If it is not a canned ACL.
+    pub fn check_acl(&self) -> Result<(), String> {
+        let acl = self.string("acl").map(str::to_owned);
+        let options = WriteOptions { acl, ..WriteOptions::default() };
+        match options.acl_problem() {
+            Some(problem) if self.kind == "s3" => Err(format!("The s3 backend's acl {problem}.")),
+            _ => Ok(()),
+        }
+    }
+
     /// As in Terraform, `kms_key_id` has no effect without `encrypt`.
-    pub(super) fn write_options(&self) -> Result<WriteOptions, BackendError> {
+    pub(crate) fn write_options(&self) -> Result<WriteOptions, BackendError> {
         let encryption = match self.text("kms_key_id")? {
             _ if !self.switch("encrypt")? => Encryption::BucketDefault,
             Some(key) => Encryption::Kms(key.to_owned()),

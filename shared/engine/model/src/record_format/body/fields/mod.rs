@@ -35,6 +35,7 @@ use super::{Destination, UnknownFields};
 use crate::durations::RecordedDurations;
 use crate::foreign_fields::{FileFields, InstanceFields};
 use crate::impure_inputs::ImpureInputs;
+use records::Encryption;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Declares the fields of one kind of record, and the function that lists the unreadable ones.
@@ -69,6 +70,12 @@ fields! { unreadable_in_estate:
     /// `true` if the store is next to a state in S3, and uses that backend's encryption and ACL.
     WRITES_LIKE_STATE: bool = "writes_like_state", Essential,
         "records get the bucket's default encryption, unless plumb.toml sets encrypt_like_state";
+    /// Each encryption that a record in a bucket may have. If absent, all have the default one.
+    ENCRYPTIONS: BTreeSet<Encryption> = "encryptions", Optional,
+        "the next apply may write all records again";
+    /// `true` once a process has written to the store without the tag that lifecycle rules select.
+    UNTAGGED_WRITES: bool = "untagged_writes", Optional,
+        "the check of the bucket's lifecycle rules overlooks objects that never expire";
     /// The version of Terraform that wrote the migrated state.
     TERRAFORM_VERSION: String = "migrated_terraform_version", Optional,
         "Terraform before 1.6 may refuse a state that is written from these records";
