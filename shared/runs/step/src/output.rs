@@ -1,6 +1,7 @@
 //! A step's output, both as text and as a part of the run's report. The views mask sensitive
 //! values.
 
+use crate::environment::tools;
 use crate::error::StepError;
 use engine_model::saved_plan::SavedPlan;
 use engine_model::verdict::Verdict;
@@ -49,7 +50,10 @@ impl StepOutput {
         StepOutput::default().and_error(text)
     }
 
-    pub fn and_error(mut self, text: String) -> StepOutput {
+    pub fn and_error(mut self, mut text: String) -> StepOutput {
+        if let Some(advice) = tools::advice_for(&text) {
+            text = format!("{text}\n\n{advice}");
+        }
         self.part().messages.push(Message { error: true, text: text.clone() });
         self.line(&text)
     }
@@ -121,9 +125,16 @@ impl StepOutput {
         let concealed = redactor.conceal_diagnostics(diagnostics);
         write_text(&concealed, sources, options, &mut self.text)
             .map_err(failed("the diagnostics"))?;
+        let advice =
+            concealed.iter().filter(|diagnostic| diagnostic.is_error()).find_map(|error| {
+                tools::advice_for(&error.summary).or_else(|| tools::advice_for(&error.detail))
+            });
         for diagnostic in concealed.sorted(sources).iter() {
             let text = render(diagnostic, sources, 0, Layout::Plain);
             self.part().messages.push(Message { error: diagnostic.is_error(), text });
+        }
+        if let Some(advice) = advice {
+            self = self.message(advice.to_owned());
         }
         Ok(self)
     }

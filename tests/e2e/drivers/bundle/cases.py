@@ -418,6 +418,14 @@ def confined(scene, estate):
     return "file functions stay in the source archive; children get no runtime API, and an empty HOME"
 
 
+def lacking(scene, estate):
+    """This machine has git and python3, and Lambda does not."""
+    waiting, _ = scene.planned(estate, 'resource "terraform_data" "a" {\n  provisioner "local-exec" { command = "git --version || python3 -V" }\n}\n')
+    failed = scene.wait(estate, scene.approve(waiting), "failed")
+    assert "List it under [tools]" in failed["text"], failed
+    return "a program that Lambda lacks fails the run, whose error points to [tools]"
+
+
 def unconfigured(scene, _estate):
     """A rate schedule fires when the stack is created, before deployment.toml can be uploaded."""
     before = len(scene.cloud.executions())
@@ -458,6 +466,7 @@ CASES = {
     "scheduled": (scheduled, ""),
     "bundles": (named_like_a_folder, ""),
     "confined": (confined, ""),
+    "lacking": (lacking, ""),
     "unconfigured": (unconfigured, ""),
     "preview-role": (isolation.preview_role, 'branch = "preview-role"\n'),
     "plan-role": (isolation.plan_role, 'branch = "plan-role"\n'),

@@ -11,6 +11,7 @@ import os
 import pathlib
 import re
 import shlex
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -249,6 +250,22 @@ def fail_waiting_tasks():
     stepfunctions._call_lambda = call_or_fail
 
 
+def restrict_programs():
+    """MiniStack gives a function this machine's PATH. It gets only the programs that doctor knows Lambda to have."""
+    listing = pathlib.Path(__file__).parents[4] / "functions/local/src/commands/doctor/programs/lambda.txt"
+    names = [name for line in listing.read_text().splitlines() if not line.startswith("#") for name in line.split()]
+    folder = tempfile.TemporaryDirectory(prefix="lambda-programs-")
+    for name in names:
+        if program := shutil.which(name):
+            pathlib.Path(folder.name, name).symlink_to(program)
+    environment = lambda_svc._provided_worker_env
+
+    def with_lambda_programs(*arguments):
+        return {**environment(*arguments), "PATH": folder.name}
+
+    lambda_svc._provided_worker_env = with_lambda_programs
+
+
 if __name__ == "__main__":
     # Suites that break connections on purpose keep MiniStack's own server.
     emulator_speed.install(own_server="EMULATOR_PLAIN_HTTP" in os.environ)
@@ -260,5 +277,6 @@ if __name__ == "__main__":
     authorize_builds_by_project()
     limit_distributed_maps()
     fail_waiting_tasks()
+    restrict_programs()
     stepfunctions._SERVICE_DISPATCH["arn:aws:states:::codebuild:startBuild"] = run_build
     app.main()

@@ -9,6 +9,7 @@ use aws_lc_rs::digest::{SHA256, digest};
 use records::{Key, StoreError};
 use run_model::deployment::{Sha256, Tool};
 use run_model::reference::Mode;
+use std::collections::BTreeSet;
 use std::ffi::OsString;
 use std::fs::{self, Permissions};
 use std::io::{self, Cursor, Read};
@@ -18,6 +19,24 @@ use std::path::{Path, PathBuf};
 /// The size limit of a tool's archive, in bytes. It is held in memory.
 pub const MAX_ARCHIVE_BYTES: u64 = 256 << 20;
 const DEFAULT_PATH: &str = "/usr/local/bin:/usr/bin:/bin";
+
+/// How shells, Go's `os/exec` and Kubernetes clients report a missing program. A provider passes on
+/// only their text.
+const NOT_FOUND: [&str; 5] = [
+    "command not found",
+    "exit code 127",
+    "exit status 127",
+    "executable file not found",
+    "exec: executable ",
+];
+
+/// The advice for an error that reports a missing program, unless it has that already.
+pub fn advice_for(error: &str) -> Option<&'static str> {
+    let is_missing = NOT_FOUND.iter().any(|phrase| error.contains(phrase));
+    (is_missing && !error.contains("[tools]")).then_some(
+        "A program seems to be missing, and Lambda has few. List it under [tools] in deployment.toml.",
+    )
+}
 
 /// A tool cannot be mirrored or installed.
 #[derive(Debug, thiserror::Error)]
@@ -147,13 +166,32 @@ async fn download(
         ToolError::new(tool, problem)
     })?;
     let owned = tool.clone();
-    let unpacking = tokio::task::spawn_blocking(move || {
-        verify(&owned, &archive)?;
-        unpack(&owned.name, &archive, &folder).map_err(|error| {
-            ToolError::new(&owned, format!("its archive cannot be unpacked: {error}"))
-        })
-    });
+    let unpacking = tokio::task::spawn_blocking(move || unpack_verified(&owned, &archive, &folder));
     unpacking.await.map_err(|error| ToolError::new(tool, error.to_string()))?
+}
+
+/// The names of the programs that a tool puts on `PATH`. None is run.
+pub fn programs_in(tool: &Tool, archive: &[u8]) -> Result<BTreeSet<String>, ToolError> {
+    let scratch = tempfile::tempdir()?;
+    let folder = scratch.path().join("tool");
+    unpack_verified(tool, archive, &folder)?;
+    let mut programs = BTreeSet::new();
+    for directory in program_folders(tool, &folder)? {
+        for path in entries(&directory)? {
+            if path.is_file()
+                && let Some(name) = path.file_name()
+            {
+                programs.insert(name.to_string_lossy().into_owned());
+            }
+        }
+    }
+    Ok(programs)
+}
+
+fn unpack_verified(tool: &Tool, archive: &[u8], folder: &Path) -> Result<(), ToolError> {
+    verify(tool, archive)?;
+    unpack(&tool.name, archive, folder)
+        .map_err(|error| ToolError::new(tool, format!("its archive cannot be unpacked: {error}")))
 }
 
 /// Creates `folder` whole or not at all. Links are kept, because programs such as `npm` find their
