@@ -53,7 +53,7 @@ pub(super) const COMMANDS: &[Command] = &[
             ),
             FlagEntry::switch(
                 "workspaces",
-                "Ask remote backends for their workspaces, and make an estate of each. Needs their credentials.",
+                "Ask remote backends which states exist. Makes an estate of each workspace, and leaves out environments without a state. Needs their credentials.",
             ),
             NO_COLOR,
         ]],

@@ -118,7 +118,7 @@ impl EstateSurvey {
 
 /// In OpenTofu's dialect, early evaluation may use every variable that has a value, and not only
 /// `const` ones.
-fn with_early_variables(module: &Module) -> Arc<Module> {
+pub(crate) fn with_early_variables(module: &Module) -> Arc<Module> {
     Arc::new(Module { dialect: Dialect::OpenTofu, ..module.clone() })
 }
 

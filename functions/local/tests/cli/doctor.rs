@@ -56,6 +56,22 @@ fn commit(scene: &Scene, name: &str, text: &str) {
 }
 
 #[test]
+fn setup_is_not_advised_if_it_finds_no_estate() {
+    let backend = "terraform {\n  backend \"s3\" {}\n}\nvariable \"size\" {}\n";
+    let guessed = repository(&[
+        ("app/main.tf", backend),
+        ("app/dev.tfvars", "size = 1\n"),
+        ("app/prod.tfvars", "size = 2\n"),
+    ]);
+    as_ada(&guessed, &["setup"]);
+    let library = repository(&[("examples/small/main.tf", backend)]);
+    for (scene, advice) in [(guessed, "Uncomment the guesses"), (library, "no root module")] {
+        assert_failures(&scene, &[], &[advice]);
+        assert!(!scene.run_with(&["doctor"], &ada(), "").stdout.contains("plumb setup"));
+    }
+}
+
+#[test]
 fn its_fixes_lead_to_a_set_up_that_passes() {
     let scene = repository(&CHAIN);
     assert_failures(&scene, &[], &["plumb setup"]);

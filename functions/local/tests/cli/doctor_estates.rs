@@ -100,7 +100,7 @@ pub(crate) fn doctor(scene: &Scene, environment: &[(&str, &str)]) -> Report {
 
 impl Report {
     /// The findings with this outcome that are about estates: their names, and the text.
-    fn with(&self, outcome: &str) -> Vec<(String, String)> {
+    pub(crate) fn with(&self, outcome: &str) -> Vec<(String, String)> {
         self.0
             .iter()
             .filter(|finding| finding["outcome"] == outcome)

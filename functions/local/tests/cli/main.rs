@@ -19,6 +19,7 @@ mod conformance;
 mod doctor;
 mod doctor_estates;
 mod doctor_findings;
+mod doctor_lambda;
 mod doctor_units;
 mod environments;
 mod error_locations;

@@ -2,9 +2,11 @@
 
 mod adding;
 mod atlantis;
+mod existing_states;
 mod guesses;
 mod layouts;
 mod migrate_all;
+mod names;
 pub(crate) mod next_steps;
 mod programs;
 
@@ -150,16 +152,16 @@ fn backends_are_matched_and_what_cannot_be_is_reported() {
     assert_has(
         &text(&scene, "plumb.toml"),
         &[
-            r#"[estates.envs-a] directory = "envs/a" depends_on = ["envs-b"]"#,
-            r#"[estates.envs-a-2] directory = "envs-a" # backend_config = { bucket = "" }"#,
+            r#"[estates.a] directory = "envs/a" depends_on = ["b"]"#,
+            r#"[estates.envs-a] directory = "envs-a" # backend_config = { bucket = "" }"#,
         ],
     );
-    assert_has(&printed, &["set backend_config of envs-a, envs-a-2 and envs-b"]);
+    assert_has(&printed, &["set backend_config of a, b and envs-a"]);
     assert_has(
         &comments(&scene),
         &[
-            "envs-b reads the state of envs-a, which would make a cycle",
-            "envs-a-2 has data.terraform_remote_state.other, which was not matched",
+            "b reads the state of a, which would make a cycle",
+            "envs-a has data.terraform_remote_state.other, which was not matched",
         ],
     );
 }

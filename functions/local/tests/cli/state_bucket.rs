@@ -267,7 +267,167 @@ fn writes_succeed_if_tags_are_refused() {
         let printed =
             flat(&[created.stdout, created.stderr, applied.stdout, applied.stderr].concat());
         assert!(printed.contains("cannot tag them"), "{printed}");
-        apply(&scene, "1");
+        let later = flat(&scene.succeed(&["apply", "-auto-approve", "-var=v=1"]).stdout);
+        assert!(later.contains("cannot tag them"), "{later}");
         assert_eq!(output(&scene), "1");
+
+        team.bucket().pass_all();
+        let report = flat(&scene.run(&["contract", "check"]).stdout);
+        assert!(report.contains("some were written without it"), "{report}");
+        assert!(report.contains("env:/pr-1/net.plumb/artifacts/"), "{report}");
     }
+}
+
+#[test]
+fn rules_by_tag_do_not_cover_a_released_store() {
+    let team = prepared_bucket();
+    let scene = released_store(&team);
+    let report = flat(&scene.run(&["contract", "check"]).stdout);
+    assert!(report.contains("some were written without it"), "{report}");
+}
+
+const NEW_KEY: &str = "arn:aws:kms:us-east-1:111122223333:key/new";
+const FORMER: &str = "still have their former encryption";
+
+/// A checkout with a hundred objects, whose backend has since changed its key.
+fn with_new_key(team: &Team, project: &str) -> Scene {
+    let scene = team.checkout(project);
+    scene.write("things.tf", b"resource \"terraform_data\" \"a\" { count = 100 }\n");
+    scene.succeed(&["migrate"]);
+    apply(&scene, "0");
+    scene.write("main.tf", team.main_tf().replace(KEY, NEW_KEY).as_bytes());
+    scene.write("plumb.toml", project.replace(KEY, NEW_KEY).as_bytes());
+    team.bucket().take_received();
+    scene
+}
+
+/// The records that were not written with the new key since the last call.
+fn not_rewritten(bucket: &BucketServer) -> Vec<String> {
+    let mut keys = bucket.keys();
+    keys.retain(|key| key.contains("records/") && !key.contains('~'));
+    for upload in uploads(bucket) {
+        if header(&upload, KEY_HEADER) == Some(NEW_KEY) {
+            keys.retain(|key| *key != upload.key);
+        }
+    }
+    keys
+}
+
+fn store_table(team: &Team, settings: &str) -> String {
+    format!(
+        "[store.s3]\nbucket = \"records\"\nendpoint = {:?}\npath_style = true\n{WAIVERS}{settings}\n[estates.net]\ndirectory = \".\"\n",
+        team.bucket().endpoint()
+    )
+}
+
+#[test]
+fn a_new_key_reaches_unchanged_records() {
+    for has_own_store in [false, true] {
+        let team = Team::s3("default", ENCRYPTED);
+        let beside = format!("[backend_store]\n{WAIVERS}");
+        let project = if has_own_store { store_table(&team, ENCRYPTED) } else { beside };
+        let scene = with_new_key(&team, &project);
+        let planned = flat(&scene.succeed(&["plan", "-out=saved"]).stdout);
+        assert!(planned.contains(FORMER) && planned.contains(KEY), "{planned}");
+        let before = scene.succeed(&["state", "pull"]).json();
+
+        apply(&scene, "0");
+        assert_eq!(not_rewritten(team.bucket()), Vec::<String>::new());
+        assert_eq!(scene.succeed(&["state", "pull"]).json()["resources"], before["resources"]);
+        assert!(!flat(&scene.succeed(&["plan"]).stdout).contains(FORMER));
+        apply(&scene, "1");
+        assert!(uploads(team.bucket()).len() < 50);
+    }
+}
+
+#[test]
+fn an_unfinished_rewrite_is_reported_and_repeated() {
+    let team = Team::s3("default", ENCRYPTED);
+    let scene = with_new_key(&team, &format!("[backend_store]\n{WAIVERS}"));
+    let stuck = team.bucket().keys().into_iter().find(|key| key.contains("/r/i/")).unwrap();
+    // Reading the record back shows the same bytes, which must not count as success.
+    team.bucket().intercept(move |request| {
+        let fails = request.method == "PUT" && request.key == stuck;
+        fails.then(|| Answer::s3_error(500, "InternalError", "Try again"))
+    });
+    let applied = flat(&scene.succeed(&["apply", "-auto-approve"]).stdout);
+    assert!(applied.contains("They were not all written again"), "{applied}");
+    let report = flat(&scene.run_with(&["doctor"], &ada(), "").stdout);
+    assert!(report.contains(FORMER) && report.contains(KEY), "{report}");
+
+    team.bucket().pass_all();
+    team.bucket().take_received();
+    apply(&scene, "0");
+    assert_eq!(not_rewritten(team.bucket()), Vec::<String>::new());
+}
+
+#[test]
+fn no_record_is_rewritten_under_another_run() {
+    let team = Team::s3("default", ENCRYPTED);
+    let scene = with_new_key(&team, &format!("[backend_store]\n{WAIVERS}"));
+    let other = team.checkout(&format!("[backend_store]\n{WAIVERS}"));
+    let plumb = env!("CARGO_BIN_EXE_plumb");
+    let inner = format!(
+        "{plumb} -chdir={} apply -no-color -auto-approve -target=terraform_data.a >inner.log 2>&1",
+        scene.path().display()
+    );
+    let slow = format!(
+        "resource \"terraform_data\" \"b\" {{\nprovisioner \"local-exec\" {{ command = {inner:?} }}\n}}\n"
+    );
+    other.write("slow.tf", slow.as_bytes());
+    other.succeed(&["apply", "-auto-approve", "-target=terraform_data.b"]);
+    let printed = flat(&String::from_utf8(other.read("inner.log")).unwrap());
+    assert!(printed.contains("another run is using the estate"), "{printed}");
+}
+
+#[test]
+fn a_move_names_the_key_that_it_drops() {
+    for (settings, warns) in [("", true), (ENCRYPTED, false)] {
+        let team = Team::s3("default", ENCRYPTED);
+        let scene = team.checkout(&format!("[backend_store]\n{WAIVERS}"));
+        scene.succeed(&["migrate"]);
+        scene.write("plumb.toml", store_table(&team, settings).as_bytes());
+        let moved = scene.succeed(&["migrate-store", "-from=s3://records/net.plumb"]);
+
+        let direct = Team::s3("default", ENCRYPTED);
+        let migrated = direct.checkout(&store_table(&direct, settings)).succeed(&["migrate"]);
+        for output in [moved, migrated] {
+            let printed = flat(&(output.stdout + &output.stderr));
+            assert_eq!(printed.contains(&format!("kms_key_id = \"{KEY}\"")), warns, "{printed}");
+        }
+    }
+}
+
+#[test]
+fn a_mirror_over_the_state_keeps_its_key() {
+    let team = Team::s3("default", ENCRYPTED);
+    let project = format!(
+        "[backend_store]\n{WAIVERS}[estates.net]\ndirectory = \".\"\n[estates.net.mirror.s3]\nbucket = \"records\"\nkey = \"net\"\nendpoint = {:?}\npath_style = true\n",
+        team.bucket().endpoint()
+    );
+    let scene = team.checkout(&project);
+    scene.succeed(&["migrate"]);
+    require_key(team.bucket());
+    apply(&scene, "1");
+    assert_eq!(team.state()["outputs"]["o"]["value"], "1");
+}
+
+#[test]
+fn doctor_checks_stores_next_to_states() {
+    let team = Team::s3("default", ENCRYPTED);
+    let scene = released_store(&team);
+    for estates in ["", "[estates.net]\ndirectory = \".\"\n"] {
+        scene.write("plumb.toml", format!("[backend_store]\n{WAIVERS}{estates}").as_bytes());
+        let report = flat(&scene.run_with(&["doctor"], &ada(), "").stdout);
+        assert!(report.contains("encrypt_like_state = true"), "{report}");
+    }
+}
+
+#[test]
+fn init_names_a_misspelt_acl() {
+    let misspelt = "acl = \"bucket-owner-full-controll\"";
+    let team = Team::s3("default", misspelt);
+    team.checkout(NEXT_TO_STATE).run(&["init"]).assert_refused("not a canned ACL");
+    let team = Team::s3("default", "");
+    team.checkout(&store_table(&team, misspelt)).run(&["init"]).assert_refused("not a canned ACL");
 }

@@ -102,19 +102,19 @@ impl Findings {
     }
 
     pub(super) fn pass(&mut self, area: Area, message: impl Into<String>) {
-        self.all.push(Finding { cause: area.passed(message), details: BTreeMap::new() });
+        self.add(area.passed(message));
     }
 
     pub(super) fn warn(&mut self, area: Area, message: impl Into<String>, fix: impl Into<String>) {
-        self.add(area, Outcome::Warned, message.into(), fix.into());
+        self.add(area.cause(Outcome::Warned, message, fix));
     }
 
     pub(super) fn fail(&mut self, area: Area, message: impl Into<String>, fix: impl Into<String>) {
-        self.add(area, Outcome::Failed, message.into(), fix.into());
+        self.add(area.cause(Outcome::Failed, message, fix));
     }
 
     pub(super) fn skip(&mut self, area: Area, message: impl Into<String>, fix: impl Into<String>) {
-        self.add(area, Outcome::NotChecked, message.into(), fix.into());
+        self.add(area.cause(Outcome::NotChecked, message, fix));
     }
 
     /// Adds a failure from an error of the form "what failed; how to fix it". `fix` is used if the
@@ -131,9 +131,8 @@ impl Findings {
         }
     }
 
-    pub(super) fn add(&mut self, area: Area, outcome: Outcome, message: String, fix: String) {
-        self.all
-            .push(Finding { cause: area.cause(outcome, message, fix), details: BTreeMap::new() });
+    pub(super) fn add(&mut self, cause: Cause) {
+        self.all.push(Finding { cause, details: BTreeMap::new() });
     }
 
     pub(super) fn count(&self, outcome: Outcome) -> usize {

@@ -2,6 +2,8 @@
 
 mod estates;
 mod findings;
+mod next_to_state;
+mod programs;
 mod progress;
 mod providers;
 mod repositories;
@@ -44,12 +46,13 @@ async fn check(session: &Session, flags: &Flags) -> Result<u8, Failure> {
         let hosts = repositories::hosts(session, target);
         let heads = repositories::check(&hosts, target, &mut findings).await;
         let tried = estates::check(session, target, store, (&hosts, heads), &mut findings);
-        let packages = Box::pin(tried).await?;
+        let needs = Box::pin(tried).await?;
         progress::say("Checking providers, tools and local states...");
-        providers::check(session, target, packages, &mut findings).await?;
-        tools::check(session, target, &mut findings).await;
+        providers::check(session, target, needs.packages, &mut findings).await?;
+        tools::check(session, target, needs.programs, &mut findings).await;
         Box::pin(stores::check_states(session, target, store, &mut findings)).await;
     }
+    Box::pin(next_to_state::check(session, &mut findings)).await?;
     let has_estates = target.as_ref().is_none_or(|target| !target.deployment.estates.is_empty());
     check_api(session, flags, has_estates, &mut findings).await?;
     match (trial_api, &target) {

@@ -1,18 +1,17 @@
 //! Checks the contract of the record store, and that no estate's state is left behind on this
 //! machine.
 
-use super::findings::{Area, Findings, Outcome};
+use super::findings::{Area, Cause, Findings, Outcome};
 use super::target::Target;
+use crate::commands::dropped_encryption;
 use crate::commands::setup::unmigrated_state;
 use crate::session::Session;
 use crate::survey::EstateSurvey;
 use crate::working_directory::STORE;
 use backends::stores::{StoreDirectories, Stores, StoresError};
-use backends::terraform::BackendSettings;
-use project_settings::{StoreTable, unnamed_estate};
-use records::contract::{self, Report};
+use project_settings::unnamed_estate;
+use records::contract::{self, ReportedFinding};
 use records::{Opening, StoreError};
-use run_model::toml_text;
 
 const RUN: &str = "Run the command next to each estate's name.";
 
@@ -41,7 +40,7 @@ pub(super) async fn check_states(
         let dialect = target.project.language.dialect;
         let sources = target.sources.clone();
         let estate = &EstateSurvey::read_into(sources, &target.root, table, dialect);
-        let missing = missing_write_options(&target.project.store, &estate.backend);
+        let missing = dropped_encryption::missing_settings(&target.project.store, &estate.backend);
         if !missing.is_empty() {
             let message = "The records of these estates are in the bucket of their states, but lack the encryption or the ACL that their backends set.";
             let fix = "Give all readers of the records access to the key, if there is one. Then add the settings next to each estate's name to [store.s3] in plumb.toml. A store has one key, so choose one if they differ.";
@@ -73,27 +72,6 @@ pub(super) async fn check_states(
     }
 }
 
-/// The lines that a store in a backend's bucket lacks to write as that backend does.
-fn missing_write_options(store: &StoreTable, backend: &BackendSettings) -> Vec<String> {
-    let StoreTable::S3(table) = store else { return Vec::new() };
-    if backend.string("bucket") != Some(&table.bucket) {
-        return Vec::new();
-    }
-    let mut missing = Vec::new();
-    for (name, value) in backend.write_option_entries() {
-        let is_set = match name {
-            "kms_key_id" => table.kms_key_id.is_some(),
-            "acl" => table.acl.is_some(),
-            // `encrypt` alone adds nothing to a bucket's default, and would replace its KMS key.
-            _ => true,
-        };
-        if !is_set {
-            missing.push(format!("{name} = {}", toml_text::value(&value)));
-        }
-    }
-    missing
-}
-
 /// Checks the store's settings. All estates of a deployment share it, so any estate name will do.
 pub(super) async fn check(session: &Session, target: &Target, findings: &mut Findings) -> Store {
     const FIX: &str = "Correct the store in plumb.toml.";
@@ -115,7 +93,9 @@ pub(super) async fn check(session: &Session, target: &Target, findings: &mut Fin
                 findings.fail_with(Area::Store, &error, FIX);
                 return Store::Unavailable;
             }
-            add_report(&terms.inspect().await, findings);
+            for reported in terms.inspect().await.findings() {
+                findings.add(cause_of(reported));
+            }
         }
         Ok(_) | Err(StoresError::Store(StoreError::RootMissing { .. })) => {
             findings.pass(Area::Store, "The store is a directory, which needs no settings.");
@@ -128,25 +108,21 @@ pub(super) async fn check(session: &Session, target: &Target, findings: &mut Fin
     Store::Readable
 }
 
-fn add_report(report: &Report, findings: &mut Findings) {
-    for reported in report.findings() {
-        let finding = &reported.finding;
-        let message = format!("{}: {}", finding.setting, finding.found);
-        if finding.outcome == contract::Outcome::Passed {
-            findings.pass(Area::Store, message);
-            continue;
+/// A finding of a store's contract, as one of doctor's.
+pub(super) fn cause_of(reported: &ReportedFinding) -> Cause {
+    let finding = &reported.finding;
+    let message = format!("{}: {}", finding.setting, finding.found);
+    let outcome = match finding.outcome {
+        contract::Outcome::Passed => return Area::Store.passed(message),
+        _ if reported.refuses() => Outcome::Failed,
+        contract::Outcome::NotChecked => Outcome::NotChecked,
+        _ => Outcome::Warned,
+    };
+    let fix = match &finding.remedy {
+        Some(remedy) => {
+            [std::slice::from_ref(&remedy.advice), &remedy.commands].concat().join("\n  ")
         }
-        let fix = match &finding.remedy {
-            Some(remedy) => {
-                [std::slice::from_ref(&remedy.advice), &remedy.commands].concat().join("\n  ")
-            }
-            None => "Check this setting yourself.".to_owned(),
-        };
-        let outcome = match finding.outcome {
-            _ if reported.refuses() => Outcome::Failed,
-            contract::Outcome::NotChecked => Outcome::NotChecked,
-            _ => Outcome::Warned,
-        };
-        findings.add(Area::Store, outcome, message, fix);
-    }
+        None => "Check this setting yourself.".to_owned(),
+    };
+    Area::Store.cause(outcome, message, fix)
 }

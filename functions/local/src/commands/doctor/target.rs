@@ -2,6 +2,7 @@
 
 use super::findings::{Area, Findings};
 use crate::commands::serve;
+use crate::commands::setup::{self, Obstacle};
 use crate::failure::Failure;
 use crate::flags::{Flags, UsageError};
 use crate::session::Session;
@@ -102,7 +103,20 @@ impl Target {
         let Resources { settings, protected, secrets, mirror, store_refusal } = match opened {
             Ok(resources) => resources,
             Err(error) => {
-                findings.fail(Area::Settings, backends::error::sentence(&error.to_string()), fix);
+                let message = backends::error::sentence(&error.to_string());
+                match (setup::obstacle(&root, &project), &bucket) {
+                    (None, _) => findings.fail(Area::Settings, message, fix),
+                    (Some(Obstacle { problem, fix }), None) => {
+                        findings.fail(Area::Settings, problem, fix)
+                    }
+                    (Some(Obstacle { problem, fix }), Some(bucket)) => {
+                        findings.fail(Area::Settings, problem, fix);
+                        let fix = format!(
+                            "Check your AWS credentials, and upload the file to s3://{bucket}/settings/deployment.toml. For a trial, an empty file is enough."
+                        );
+                        findings.fail(Area::Settings, message, fix);
+                    }
+                }
                 return Ok(None);
             }
         };

@@ -18,6 +18,8 @@ pub(super) struct Directory {
     /// The names that are not derived from `name`, by environment. If there are any, each estate
     /// gets a table of its own.
     pub(super) own_names: BTreeMap<Option<String>, String>,
+    /// Whether environments were left out, because their backend has no state.
+    pub(super) has_absent_states: bool,
     pub(super) is_unit: bool,
     pub(super) environments: Environments,
 }
@@ -113,8 +115,18 @@ impl Directory {
                 }
             };
         }
+        if self.has_absent_states {
+            let separator = if text.is_empty() { "\n" } else { "" };
+            text += &format!("{separator}{}\n", self.absent_states_comment());
+        }
         text.extend(self.environments.notes.iter().map(|note| explanation(note)));
         text
+    }
+
+    /// The line that keeps `-add` from adding the environments that have no state.
+    pub(super) fn absent_states_comment(&self) -> String {
+        let directory = relative(&self.path).unwrap_or_else(|| ".".to_owned());
+        format!("## Environments of {} without a state are left out.", quoted(&directory))
     }
 
     /// The tables of the estates with this doubt. Environments that differ only in their name share

@@ -7,16 +7,14 @@ use super::enumeration::first_few;
 use super::environments::{self, Environments, EstateSettings, Root};
 use super::files::{explanation, relative};
 use super::root_modules::{self, ConfigDirectories};
-use super::state_files::Content;
 use super::store::Store;
-use super::{NOT_GENERATED, dependencies, repository_key, unique_names};
+use super::{NOT_GENERATED, dependencies, existing_states, repository_key, unique_names};
 use crate::failure::Failure;
 use crate::survey::EstateSurvey;
 use crate::survey::terragrunt;
 use backends::error::sentence;
 use backends::git;
-use backends::terraform::{BackendError, BackendReader, BackendSettings};
-use engine_model::state::existing_state::DEFAULT_WORKSPACE;
+use backends::terraform::{BackendReader, BackendSettings};
 use language::encoding;
 use language::files::Disk;
 use language::module::Module;
@@ -44,6 +42,8 @@ pub(super) struct OpenQuestions {
     pub(super) has_guesses: bool,
     /// The root modules whose backends should be asked for their workspaces.
     pub(super) unlisted: Vec<String>,
+    /// How many estates have a shared backend file, and may have no state.
+    pub(super) unconfirmed: usize,
 }
 
 impl Layout {
@@ -88,8 +88,13 @@ pub(super) async fn new(
         );
         return Err(Failure::error("No root modules found", detail.trim_end()));
     }
-    let (mut directories, remarks) =
+    let (mut directories, mut remarks) =
         directories(root, &listed, &config_dirs, backends.as_ref()).await;
+    if let Some(backends) = &backends {
+        remarks.extend(
+            Box::pin(existing_states::keep_existing(root, &mut directories, backends)).await,
+        );
+    }
     // Backends and remote states depend on each estate's files, so the estates are defined before
     // they are compared.
     let mut estates: BTreeMap<String, EstateSurvey> = directories
@@ -129,6 +134,11 @@ pub(super) async fn new(
         lacks_store: matches!(store, Store::Undecided),
         has_guesses: directories.iter().any(Directory::has_guesses),
         unlisted: unlisted.map(|directory| shown(&directory.path)).collect(),
+        unconfirmed: if backends.is_some() {
+            0
+        } else {
+            existing_states::count_unconfirmed(&directories)
+        },
     };
     let mut notes = summary_notes(&directories, &config_dirs, &listed);
     notes.extend(remarks);
@@ -159,11 +169,13 @@ pub(super) async fn directories(
     let mut first_error = None;
     for (directory, module) in &config_dirs.roots {
         let listed_workspaces = match backends {
-            Some(backends) => workspaces(backends, &block(module)).await.unwrap_or_else(|error| {
-                failed.push(shown(directory));
-                first_error.get_or_insert(error);
-                None
-            }),
+            Some(backends) => existing_states::workspaces(backends, &block(module))
+                .await
+                .unwrap_or_else(|error| {
+                    failed.push(shown(directory));
+                    first_error.get_or_insert(error);
+                    None
+                }),
             None => None,
         };
         let listed_workspaces = listed_workspaces.or_else(|| atlantis.workspaces(directory));
@@ -177,11 +189,12 @@ pub(super) async fn directories(
     let mut directories: Vec<Directory> = environments_by_path
         .into_iter()
         .zip(names.into_values())
-        .map(|((path, environments), name)| Directory {
+        .map(|((path, environments), names)| Directory {
             is_unit: config_dirs.units.contains_key(&path),
             path,
-            name,
-            own_names: BTreeMap::new(),
+            name: names.base,
+            own_names: names.own,
+            has_absent_states: false,
             environments,
         })
         .collect();
@@ -262,34 +275,6 @@ fn summary_notes(
     ];
     let others = others.into_iter().filter(|(_, paths)| !paths.is_empty());
     guesses.chain(others.map(|(start, paths)| format!("{start} {}.", first_few(&paths)))).collect()
-}
-
-/// The workspaces that have a state in a module's remote backend. `None` if the backend cannot list
-/// them, or has none.
-async fn workspaces(
-    backends: &BackendReader,
-    backend: &BackendSettings,
-) -> Result<Option<BTreeSet<String>>, BackendError> {
-    if !environments::can_be_listed(backend) {
-        return Ok(None);
-    }
-    let listed = Box::pin(backends.workspaces(backend)).await?;
-    let mut names = BTreeSet::new();
-    for name in listed.into_iter().filter(|name| name != DEFAULT_WORKSPACE) {
-        // A workspace whose state cannot be read still gets an estate.
-        let file = Box::pin(backends.read(backend, &name)).await.ok().and_then(|state| state.file);
-        if file.is_none_or(|file| Content::parse(&file) != Content::Absent) {
-            names.insert(name);
-        }
-    }
-    // HCP Terraform has no default workspace. Elsewhere, `terraform init` may have left an empty
-    // state in it.
-    if !backend.is_hcp() {
-        let file = Box::pin(backends.read(backend, DEFAULT_WORKSPACE)).await?.file;
-        let file = file.filter(|file| Content::parse(file) != Content::Absent);
-        names.extend(file.map(|_| DEFAULT_WORKSPACE.to_owned()));
-    }
-    Ok((!names.is_empty()).then_some(names))
 }
 
 fn skipped_notes(config_dirs: &ConfigDirectories, listed: &[&str]) -> Vec<String> {

@@ -77,7 +77,7 @@ impl<'a> LeftBehind<'a> {
     fn new_estate(&mut self, template: &EstateTable, workspace: Option<&str>) -> String {
         let suffix =
             workspace.filter(|name| *name != DEFAULT_WORKSPACE).map(|name| format!("-{name}"));
-        let module = names::short(&normalize(&template.directory));
+        let module = names::Folders::default().short_name(&normalize(&template.directory));
         let preferred_name = names::plain_name(&(module + &suffix.unwrap_or_default()));
         let mut name = preferred_name.clone();
         let mut number = 1;

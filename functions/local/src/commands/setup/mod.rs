@@ -8,18 +8,24 @@ mod doubt;
 mod entries;
 mod enumeration;
 mod environments;
+mod existing_states;
 mod files;
+mod host_steps;
 mod layout;
 pub(super) mod left_behind;
 mod names;
 mod next_steps;
+mod obstacle;
 mod provider_sources;
 mod root_modules;
 mod state_files;
+mod step;
 mod store;
 mod summary;
 mod unique_names;
 pub(super) mod unmigrated_state;
+
+pub(super) use obstacle::{Obstacle, obstacle};
 
 use super::serve;
 use crate::environment::ProcessEnvironment;
@@ -143,7 +149,9 @@ async fn set_up(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     if flags.switch("commit", false) {
         commit(session, &root, "Set up Plumbline")?;
     }
+    let hosted = origin(&root);
     let steps = NextSteps {
+        repository: hosted.as_deref(),
         layout: &layout,
         flags,
         bucket,

@@ -1,30 +1,19 @@
 //! Names the estates after their directories.
 
 use project_settings::unnamed_estate;
-use std::borrow::Cow;
+use std::collections::{BTreeMap, BTreeSet};
+use std::ffi::OsStr;
 use std::path::Path;
 
-/// Folders that only group root modules, and say nothing about one.
-const GROUPING: [&str; 16] = [
-    "accounts",
-    "components",
-    "deploy",
-    "deployments",
-    "domains",
-    "iac",
-    "infra",
-    "infrastructure",
-    "layers",
-    "live",
-    "projects",
-    "src",
-    "stacks",
-    "terraform",
-    "terragrunt",
-    "tf",
-];
-/// Folders that group the environments of the folder above them.
-const ENVIRONMENTS: [&str; 3] = ["env", "environments", "envs"];
+/// Folders that say only what kind of files they hold.
+const TOOLING: [&str; 5] = ["iac", "src", "terraform", "terragrunt", "tf"];
+/// Folders that only group root modules.
+const CONTAINERS: [&str; 6] =
+    ["accounts", "components", "deployments", "layers", "projects", "stacks"];
+/// Folders that group environments, so that the folder below is the name of one.
+const ENVIRONMENTS: [&str; 4] = ["env", "environment", "environments", "envs"];
+/// Folders that often only group root modules, but may also name an environment or a component.
+const AMBIGUOUS: [&str; 6] = ["deploy", "domains", "infra", "infrastructure", "live", "services"];
 /// The maximum length of a generated name. It leaves room for a numeric suffix within the 63
 /// characters of a Kubernetes label.
 pub(super) const MAX_NAME_LENGTH: usize = 56;
@@ -59,22 +48,79 @@ pub(super) fn estate(base: &str, environment: Option<&str>) -> String {
     }
 }
 
-/// The path without grouping folders, and without a folder that only repeats the one above it.
-pub(super) fn short(path: &Path) -> String {
-    let mut parts: Vec<_> = path.iter().map(|part| part.to_string_lossy()).collect();
-    let Some(last) = parts.pop() else { return String::new() };
-    parts.retain(|part| !GROUPING.contains(&&**part));
-    if parts.is_empty() || !GROUPING.contains(&&*last) {
-        parts.push(last);
+/// The folders that lead to a repository's root modules.
+#[derive(Default)]
+pub(super) struct Folders<'a> {
+    roots: BTreeSet<&'a Path>,
+    /// For each folder, how many of its subfolders group root modules under a name of their own.
+    named_groups: BTreeMap<&'a Path, usize>,
+    /// For each folder, how many of its subfolders are root modules.
+    root_counts: BTreeMap<&'a Path, usize>,
+}
+
+impl<'a> Folders<'a> {
+    pub(super) fn new(roots: impl Iterator<Item = &'a Path>) -> Folders<'a> {
+        let mut folders = Folders { roots: roots.collect(), ..Folders::default() };
+        let groups: BTreeSet<&Path> =
+            folders.roots.iter().flat_map(|root| root.ancestors().skip(1)).collect();
+        for group in groups {
+            if let Some(parent) = group.parent()
+                && !is_container(group)
+                && !is_named(group, &AMBIGUOUS)
+            {
+                *folders.named_groups.entry(parent).or_default() += 1;
+            }
+        }
+        for parent in folders.roots.iter().filter_map(|root| root.parent()) {
+            *folders.root_counts.entry(parent).or_default() += 1;
+        }
+        folders
     }
-    // At the start, such a folder stays: `envs-prod` says more than `prod`.
-    let first = parts.first().cloned();
-    let is_last = |part: &Cow<'_, str>| path.ends_with(&**part);
-    parts.retain(|part| {
-        !ENVIRONMENTS.contains(&&**part) || first.as_ref() == Some(part) || is_last(part)
-    });
-    parts.dedup();
-    plain_name(&parts.join("/"))
+
+    /// The path without the folders that only group root modules, and without one that repeats the
+    /// one above it. The names of root modules and environments stay.
+    pub(super) fn short_name(&self, root: &Path) -> String {
+        let Some(parent) = root.parent() else { return String::new() };
+        let mut kept: Vec<&Path> =
+            parent.ancestors().filter(|folder| self.is_name(folder)).collect();
+        kept.reverse();
+        // In `api/terraform`, the root module is `api`.
+        let is_alone = self.root_counts.get(parent).is_none_or(|count| *count == 1);
+        if kept.is_empty() || !is_alone || !is_named(root, &TOOLING) {
+            kept.push(root);
+        }
+        let mut parts: Vec<_> = kept
+            .iter()
+            .filter_map(|folder| folder.file_name())
+            .map(OsStr::to_string_lossy)
+            .collect();
+        parts.dedup();
+        plain_name(&parts.join("/"))
+    }
+
+    /// Whether a folder above a root module belongs in its name.
+    fn is_name(&self, folder: &Path) -> bool {
+        let Some(parent) = folder.parent() else { return false };
+        if is_named(folder, &TOOLING) {
+            return false;
+        }
+        if self.roots.contains(folder) || is_named(parent, &ENVIRONMENTS) {
+            return true;
+        }
+        // Beside `staging/`, `live/` is an environment.
+        if is_named(folder, &AMBIGUOUS) {
+            return self.named_groups.contains_key(parent);
+        }
+        !is_container(folder)
+    }
+}
+
+fn is_container(folder: &Path) -> bool {
+    is_named(folder, &TOOLING) || is_named(folder, &CONTAINERS) || is_named(folder, &ENVIRONMENTS)
+}
+
+fn is_named(folder: &Path, names: &[&str]) -> bool {
+    names.iter().any(|name| folder.ends_with(name))
 }
 
 /// Reduces text to letters, digits, `_` and `-`, and keeps its last [`MAX_NAME_LENGTH`] characters.

@@ -1,9 +1,10 @@
-//! The steps that `plumb setup` prints: at most five, whose commands work in the order given. If
+//! The steps that `plumb setup` prints, whose commands work in the order given. If
 //! the user has to decide something before any command can work, the steps end there.
 
 use super::enumeration::first_few;
-use super::files::{TOKEN_SECRET, WEBHOOK_SECRET};
-use super::layout::Layout;
+use super::host_steps;
+use super::layout::{Layout, OpenQuestions};
+use super::step::{Step, numbered};
 use crate::flags::Flags;
 use crate::survey::EstateSurvey;
 use backends::terraform::BackendSettings;
@@ -17,35 +18,14 @@ pub(super) struct NextSteps<'a> {
     pub(super) flags: &'a Flags,
     pub(super) bucket: Option<&'a str>,
     pub(super) branch: &'a str,
+    /// The repository's name, if it is on a host.
+    pub(super) repository: Option<&'a str>,
     /// Whether an estate has a state on this machine, and is therefore read-only in a new
     /// `deployment.toml`.
     pub(super) has_local_states: bool,
     /// Whether this run wrote `deployment.toml`, so that replacing it loses nothing.
     pub(super) wrote_settings: bool,
     pub(super) is_committed: bool,
-}
-
-pub(super) struct Step {
-    title: String,
-    commands: Vec<String>,
-}
-
-impl Step {
-    pub(super) fn new(
-        title: impl Into<String>,
-        commands: impl IntoIterator<Item = String>,
-    ) -> Step {
-        Step { title: title.into(), commands: commands.into_iter().collect() }
-    }
-}
-
-pub(super) fn numbered(steps: impl IntoIterator<Item = Step>) -> String {
-    let mut text = "\nNext steps, at the top of the repository:\n".to_owned();
-    for (number, Step { title, commands }) in (1..).zip(steps) {
-        text += &format!("\n{number}. {title}\n");
-        text.extend(commands.iter().map(|command| format!("   {command}\n")));
-    }
-    text
 }
 
 /// The address of a stack's `deployment.toml`, as an argument of a command.
@@ -57,7 +37,12 @@ impl NextSteps<'_> {
     pub(super) fn text(&self) -> String {
         let mut steps = vec![self.list_workspaces(), self.edit()];
         if !self.needs_decision() {
-            steps.extend([self.migrate(), self.commit(), Some(self.first_run())]);
+            // `plumb serve` reads this clone, and needs no host.
+            let hosted = self.bucket.and(self.repository);
+            steps.extend([self.migrate(), self.commit()]);
+            steps.push(hosted.map(host_steps::secrets));
+            steps.push(Some(self.first_run()));
+            steps.push(hosted.map(host_steps::webhook));
         }
         numbered(steps.into_iter().flatten())
     }
@@ -86,14 +71,24 @@ impl NextSteps<'_> {
     }
 
     fn list_workspaces(&self) -> Option<Step> {
-        let directories = &self.layout.open.unlisted;
-        (!directories.is_empty()).then(|| {
-            let title = format!(
-                "{} may have states in workspaces. With credentials for the backends, list those. This writes plumb.toml again, and prints the remaining steps:",
-                first_few(directories)
-            );
-            Step::new(title, [self.setup_with("-workspaces -overwrite=plumb.toml")])
-        })
+        let OpenQuestions { unlisted, unconfirmed, .. } = &self.layout.open;
+        let mut doubts = Vec::new();
+        if !unlisted.is_empty() {
+            doubts.push(format!("{} may have states in workspaces.", first_few(unlisted)));
+        }
+        if *unconfirmed > 0 {
+            doubts.push(format!(
+                "{unconfirmed} estate(s) come from shared backend files, and may have no state."
+            ));
+        }
+        if doubts.is_empty() {
+            return None;
+        }
+        let title = format!(
+            "{} With credentials for the backends, list the states. This writes plumb.toml again, and prints the remaining steps:",
+            doubts.join(" ")
+        );
+        Some(Step::new(title, [self.setup_with("-workspaces -overwrite=plumb.toml")]))
     }
 
     fn edit(&self) -> Option<Step> {
@@ -147,7 +142,7 @@ impl NextSteps<'_> {
         }
         if is_outdated && self.wrote_settings {
             commands.push(self.setup_with("-commit"));
-        } else if !self.is_committed || self.edit().is_some() || !open.unlisted.is_empty() {
+        } else if !self.is_committed || self.edit().is_some() || self.list_workspaces().is_some() {
             commands.push("plumb setup -commit".to_owned());
         }
         if self.migrate().is_some() && self.layout.estates.values().any(lacks_lock_file) {
@@ -186,7 +181,7 @@ impl NextSteps<'_> {
             ""
         };
         let title = format!(
-            "Push the commit, add {tools}each principal's git_logins to .plumb/deployment.toml, and store the secrets {WEBHOOK_SECRET} and {TOKEN_SECRET}.{offer} Then upload the settings and check them:"
+            "Push the commit, and add {tools}each principal's git_logins to .plumb/deployment.toml.{offer} Then upload the settings and check them:"
         );
         let object = settings_object(bucket);
         let upload = format!("aws s3 cp .plumb/deployment.toml {object}");

@@ -123,7 +123,7 @@ fn a_module_for_one_environment_gets_only_its_own_files() {
         ("vars/dev.tfvars", SIZE),
         ("vars/test.tfvars", SIZE),
     ]);
-    let (project, _) = set_up(&scene, &["envs-dev", "envs-test"]);
+    let (project, _) = set_up(&scene, &["dev", "test"]);
     assert_has(&project, &[r#"directory = "envs/test" var_files = ["../../vars/test.tfvars"]"#]);
 }
 

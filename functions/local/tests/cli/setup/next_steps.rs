@@ -166,3 +166,19 @@ fn the_lock_files_of_units_are_committed_even_if_git_ignores_them() {
     assert!(shell.output().unwrap().status.success());
     assert_eq!(git(&scene, &["show", "--name-only", "--format="]), "app/.terraform.lock.hcl\n");
 }
+
+#[test]
+fn a_stack_gets_the_steps_of_its_host() {
+    let hosts = [
+        ("github.com", ["Commit statuses", "API/webhooks/github", "issue comments"]),
+        ("gitlab.com", ["the scope api", "API/webhooks/gitlab", "merge request"]),
+        ("gitea.example.com", ["write:issue", "API/webhooks/gitea", "Pull Request Comment"]),
+    ];
+    for (host, expected) in hosts {
+        let scene = repository(&[MODULE, ("app/main.tf", CALLER)]);
+        git(&scene, &["remote", "add", "origin", &format!("git@{host}:acme/infra.git")]);
+        assert!(!as_ada(&scene, &["setup"]).stdout.contains("webhook"));
+        let arguments = ["setup", "-bucket=stack", "-principal=ada", "-overwrite=plumb.toml"];
+        assert_has(&as_ada(&scene, &arguments).stdout, &expected);
+    }
+}

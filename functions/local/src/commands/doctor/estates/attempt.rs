@@ -5,13 +5,15 @@ use super::mute_rules::Resources;
 use super::profiles::Profiles;
 use super::sandbox::Sandbox;
 use super::sources::Source;
-use super::units;
+use super::{regions, units};
 use crate::commands::doctor::findings::Cause;
+use crate::commands::doctor::programs::{Programs, Search};
 use crate::commands::doctor::providers::Packages;
 use crate::commands::doctor::stores::Store;
 use crate::commands::doctor::target::Target;
 use backends::error::StateSourceError;
 use engine_model::record_format::key::EstateName;
+use language::files::FileSystem;
 use providers::install::Locks;
 use records::{MemoryArtifacts, MemoryStore, RecordStore};
 use run_control::fetch::dry_run::Unpacked;
@@ -40,6 +42,8 @@ pub(super) struct EstateResult {
     /// The problems and skipped checks of this estate, each with its details.
     pub(super) causes: Vec<(Cause, String)>,
     pub(super) packages: Packages,
+    /// The programs that it runs in a stack, and that Lambda lacks.
+    pub(super) programs: Programs,
     /// Whether the commit lacks the estate.
     pub(super) is_undeclared: bool,
     /// `None` unless the configuration was loaded.
@@ -203,6 +207,26 @@ impl<'a> Attempts<'a> {
         Ok(run_step::dry_run::stores(records, self.artifacts.clone()).records)
     }
 
+    /// Searches the commands of `deployment.toml` that the estate's runs start.
+    fn search_commands<'f>(
+        &self,
+        files: &'f dyn FileSystem,
+        estate: &EstateName,
+        prepare: Option<&str>,
+    ) -> Search<'f> {
+        let deployment = &self.sandbox.target.deployment;
+        let mut search = Search::new(files);
+        if let Some(name) = prepare
+            && let Ok(command) = deployment.command(name, estate)
+        {
+            search.add_command(&format!("the command {name}"), &command.run);
+        }
+        for (name, check) in deployment.checks_of(estate) {
+            search.add_command(&format!("the check {name}"), &check.run);
+        }
+        search
+    }
+
     async fn check(
         &self,
         step: &mut Step<'_>,
@@ -228,6 +252,16 @@ impl<'a> Attempts<'a> {
             units::check(self.sandbox, &estate, &fetched, &inputs, &mut profiles, problems, causes);
         } else {
             profiles.find_in(&configuration, &inputs);
+        }
+        if self.sandbox.target.bucket.is_some() {
+            let mut search =
+                self.search_commands(&*disk, &estate, bundle.settings.prepare.as_deref());
+            search.add_configuration(&configuration, &inputs);
+            estate_result.programs = search.finish();
+            // A program may generate the provider's block.
+            if !bundle.settings.is_prepared() {
+                regions::check(&configuration, &inputs, &settings.estate, causes);
+            }
         }
         if bundle.settings.is_prepared() {
             profiles.report(causes);

@@ -5,11 +5,13 @@ mod attempt;
 mod causes;
 mod mute_rules;
 mod profiles;
+mod regions;
 mod sandbox;
 mod sources;
 mod units;
 
 use super::findings::{Area, Findings, Outcome};
+use super::programs::Programs;
 use super::progress::{self, Count};
 use super::providers::Packages;
 use super::repositories::Heads;
@@ -22,6 +24,7 @@ use futures::{StreamExt, stream};
 use mute_rules::MuteRules;
 use sandbox::Sandbox;
 use sources::OpenedRepositories;
+use std::collections::BTreeMap;
 use vcs::clones::Clones;
 use vcs::host::RepositoryHosts;
 
@@ -29,14 +32,20 @@ const AREA: Area = Area::Estates;
 /// How many estates are tried at once. Most of their time is spent waiting for stores and backends.
 const AT_ONCE: usize = 16;
 
-/// Returns the provider packages that the estates need.
+/// The things that the estates' runs must be given.
+pub(super) struct Needs {
+    pub(super) packages: Packages,
+    /// By estate, the programs that Lambda lacks.
+    pub(super) programs: BTreeMap<String, Programs>,
+}
+
 pub(super) async fn check(
     session: &Session,
     target: &Target,
     store: Store,
     (hosts, heads): (&RepositoryHosts, Heads),
     findings: &mut Findings,
-) -> Result<Packages, Failure> {
+) -> Result<Needs, Failure> {
     let sandbox = Sandbox::create(session, target, store).await.map_err(|error| {
         let detail = format!("{error}. Set TMPDIR to a directory that you can write.");
         Failure::error("Failed to create a temporary directory", detail)
@@ -45,12 +54,14 @@ pub(super) async fn check(
     let clones = Clones { deployment: &target.deployment, environment, hosts };
     let repositories = OpenedRepositories::new(&clones);
     let mut packages = Packages::default();
+    let mut programs = BTreeMap::new();
     let mut rules = MuteRules::new(&target.deployment);
     let mut count = Count::new(target.deployment.estates.len());
     let mut record = |name: &str, result: EstateResult| {
         count.add_one();
         rules.observe(name, result.resources.as_ref());
         packages.extend(result.packages);
+        programs.insert(name.to_owned(), result.programs);
         if !result.is_undeclared
             && result.causes.iter().all(|(cause, _)| cause.outcome == Outcome::Warned)
         {
@@ -91,5 +102,5 @@ pub(super) async fn check(
             "Plan one estate with \"plumb -estate=NAME submit -follow BRANCH\".",
         );
     }
-    Ok(packages)
+    Ok(Needs { packages, programs })
 }

@@ -6,7 +6,8 @@ mod project;
 
 use super::enumeration::first_few;
 use super::layout::Layout;
-use super::next_steps::{Step, numbered, settings_object};
+use super::next_steps::settings_object;
+use super::step::{Step, numbered};
 use super::{commit, is_committed, unmigrated};
 use crate::failure::Failure;
 use crate::flags::{Flags, UsageError};

@@ -3,10 +3,11 @@
 use super::document::{Document, WrittenEstate, unusable};
 use crate::commands::setup::doubt::Doubt;
 use crate::commands::setup::entries::Directory;
+use crate::commands::setup::enumeration::first_few;
 use crate::commands::setup::environments::EstateSettings;
 use crate::commands::setup::files::{key, quoted, relative};
 use crate::commands::setup::layout::{self, Layout, OpenQuestions};
-use crate::commands::setup::{dependencies, root_modules};
+use crate::commands::setup::{dependencies, existing_states, root_modules};
 use crate::failure::Failure;
 use crate::survey::EstateSurvey;
 use backends::terraform::BackendReader;
@@ -31,6 +32,12 @@ pub(super) async fn extend(
     let (mut directories, mut notes) =
         layout::directories(root, &listed, &config_dirs, backends.as_ref()).await;
     remove_known(&mut directories, old, &document.original);
+    match &backends {
+        Some(backends) => notes.extend(
+            Box::pin(existing_states::keep_existing(root, &mut directories, backends)).await,
+        ),
+        None => notes.extend(remove_unconfirmed(&mut directories, &document.original)),
+    }
     let joining = name_estates(&mut directories, old, &document);
 
     let mut estates = layout::survey(root, old);
@@ -85,6 +92,31 @@ fn shared_files(directory: &Directory) -> Shared {
         .flat_map(|(_, settings)| settings.var_files.iter().chain(&settings.backend_files));
     let mut seen = BTreeSet::new();
     files.filter(|file| !seen.insert(*file)).cloned().collect()
+}
+
+/// Removes the new environments of each directory in which an earlier `-workspaces` has found some
+/// without a state. Returns a note that names them.
+fn remove_unconfirmed(directories: &mut [Directory], text: &str) -> Option<String> {
+    let lines: BTreeSet<&str> = text.lines().map(str::trim).collect();
+    let mut left_out = Vec::new();
+    for directory in directories {
+        if !lines.contains(directory.absent_states_comment().as_str()) {
+            continue;
+        }
+        directory.retain(|name, environment, settings| {
+            let is_unconfirmed = existing_states::is_unconfirmed(environment, settings);
+            if is_unconfirmed {
+                left_out.push(name.to_owned());
+            }
+            !is_unconfirmed
+        });
+    }
+    (!left_out.is_empty()).then(|| {
+        format!(
+            "Left out, because they may have no state: {}. Add -workspaces to get those that have one. List a new environment in plumb.toml yourself.",
+            first_few(&left_out)
+        )
+    })
 }
 
 /// Removes the estates that the file defines under any name, or has as comments.

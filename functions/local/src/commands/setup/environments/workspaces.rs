@@ -15,7 +15,7 @@ pub(super) fn environments<'w>(
     workspaces: &BTreeSet<&'w str>,
     with_files: &BTreeSet<&str>,
 ) -> BTreeMap<&'w str, String> {
-    let module = dashed(&names::short(directory));
+    let module = dashed(&names::Folders::default().short_name(directory));
     let folder = directory.file_name().map(|name| dashed(&name.to_string_lossy()));
     let mut matched_files = BTreeMap::<&str, usize>::new();
     for (component, rest) in workspaces.iter().flat_map(|name| splits(name)) {

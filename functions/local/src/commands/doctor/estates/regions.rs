@@ -1,0 +1,87 @@
+//! Finds the AWS providers that would take the stack's region. Lambda sets `AWS_REGION`, so they
+//! do not stop for lack of one, as they do elsewhere.
+
+use super::causes::Causes;
+use crate::commands::doctor::findings::Outcome::Warned;
+use crate::survey::with_early_variables;
+use language::module::{Configuration, EarlyScope, LoadInputs};
+use language::syntax::ast::Body;
+use run_model::deployment::DeployedEstate;
+use std::collections::BTreeSet;
+use values::Type;
+use values::address::ProviderConfigAddress;
+
+const PROVIDERS: [&str; 2] = ["aws", "awscc"];
+/// `AWS_DEFAULT_REGION` does not count, because Lambda's `AWS_REGION` takes precedence.
+const VARIABLES: [&str; 2] = ["AWS_REGION", "AWS_PROFILE"];
+
+pub(super) fn check(
+    configuration: &Configuration,
+    inputs: &LoadInputs<'_>,
+    estate: &DeployedEstate,
+    causes: &mut Causes<'_>,
+) {
+    let is_set = |name: &str| {
+        estate.environment.contains_key(name)
+            || estate.plan.environment.contains_key(name)
+                && (estate.read_only || estate.apply.environment.contains_key(name))
+    };
+    if VARIABLES.into_iter().any(is_set) {
+        return;
+    }
+    let mut names = BTreeSet::new();
+    for address in used_providers(configuration) {
+        match configuration.provider_config(&address) {
+            Some(block) if names_region(configuration, inputs, &address, &block.config) => {}
+            Some(block) => {
+                names.insert(format!("provider {}", block.address()));
+            }
+            None => {
+                names.insert(format!("provider {}, which has no block", address.provider.ty));
+            }
+        }
+    }
+    if !names.is_empty() {
+        causes.add(
+            Warned,
+            "An AWS provider of these estates has no region, so it would take the stack's. If their objects are in another, new ones would be created apart from them.",
+            "Set environment.AWS_REGION for the estate in deployment.toml, or region in the provider's block.",
+            Vec::from_iter(names).join(", "),
+        );
+    }
+}
+
+/// The AWS provider configurations of the resources that have no `region` of their own.
+fn used_providers(configuration: &Configuration) -> BTreeSet<ProviderConfigAddress> {
+    let mut used = BTreeSet::new();
+    for node in configuration.modules() {
+        for (resource, block) in &node.module.resources {
+            if block.config.attribute("region").is_none() {
+                used.extend(configuration.provider_for(&resource.in_module(&node.path)));
+            }
+        }
+    }
+    used.retain(|address| PROVIDERS.contains(&&*address.provider.ty));
+    used
+}
+
+/// Whether a block sets a region, or a profile that has one. An unknown value counts.
+fn names_region(
+    configuration: &Configuration,
+    inputs: &LoadInputs<'_>,
+    address: &ProviderConfigAddress,
+    body: &Body,
+) -> bool {
+    let mut node = &configuration.root;
+    let mut scope =
+        EarlyScope::root(with_early_variables(&node.module), inputs, &configuration.sources);
+    for call in address.module.0.iter() {
+        let Some(child) = node.children.get(call) else { return true };
+        scope = scope.child(call, with_early_variables(&child.module));
+        node = child;
+    }
+    ["region", "profile"].into_iter().filter_map(|name| body.attribute(name)).any(|attribute| {
+        let (value, _) = scope.evaluate(&attribute.expression, &Type::String);
+        !value.is_null() && value.as_str() != Some("")
+    })
+}
