@@ -327,7 +327,7 @@ fn a_new_key_reaches_unchanged_records() {
         let beside = format!("[backend_store]\n{WAIVERS}");
         let project = if has_own_store { store_table(&team, ENCRYPTED) } else { beside };
         let scene = with_new_key(&team, &project);
-        let planned = flat(&scene.succeed(&["plan", "-out=saved"]).stdout);
+        let planned = flat(&scene.succeed(&["plan", "-out=saved", "-var=v=1"]).stdout);
         assert!(planned.contains(FORMER) && planned.contains(KEY), "{planned}");
         let before = scene.succeed(&["state", "pull"]).json();
 
@@ -335,7 +335,8 @@ fn a_new_key_reaches_unchanged_records() {
         assert_eq!(not_rewritten(team.bucket()), Vec::<String>::new());
         assert_eq!(scene.succeed(&["state", "pull"]).json()["resources"], before["resources"]);
         assert!(!flat(&scene.succeed(&["plan"]).stdout).contains(FORMER));
-        apply(&scene, "1");
+        scene.succeed(&["apply", "saved"]);
+        assert_eq!(output(&scene), "1");
         assert!(uploads(team.bucket()).len() < 50);
     }
 }

@@ -82,7 +82,7 @@ impl Estate {
         })
     }
 
-    /// Whether this is the record of a transaction that has its lease, but is not in the header yet.
+    /// Whether this record is a transaction that has its lease, but is not in the header yet.
     fn is_starting(&self, key: &Key, record: &Record) -> bool {
         if !key.as_str().starts_with(&self.keys.transactions()) {
             return false;

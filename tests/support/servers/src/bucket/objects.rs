@@ -21,8 +21,13 @@ pub(super) struct Object {
 impl State {
     /// Stores an object, and returns its ETag.
     pub(super) fn put(&mut self, key: &str, body: Bytes) -> String {
-        // Like S3's MD5, the ETag depends only on the body.
-        let etag = hex::encode(&Sha256::digest(&body)[..16]);
+        self.put_encrypted(key, body, "")
+    }
+
+    /// Like S3's MD5, the ETag depends only on the body, unless the write names a KMS key.
+    fn put_encrypted(&mut self, key: &str, body: Bytes, kms_key: &str) -> String {
+        let digest = Sha256::new().chain_update(&body).chain_update(kms_key).finalize();
+        let etag = hex::encode(&digest[..16]);
         self.objects.insert(key.to_owned(), Object { body, etag: etag.clone() });
         etag
     }
@@ -61,7 +66,8 @@ impl State {
                         );
                     }
                 }
-                let etag = self.put(key, body);
+                let kms_key = received.headers.get("x-amz-server-side-encryption-aws-kms-key-id");
+                let etag = self.put_encrypted(key, body, kms_key.map_or("", String::as_str));
                 let headers = vec![("etag", format!("\"{etag}\""))];
                 Answer { status: 200, headers, body: Bytes::new() }
             }

@@ -115,7 +115,7 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// Adds a file of the repository. Its first line names its interpreter, unless `shell` reads it.
+    /// Adds a script. Its first line names its interpreter, unless `shell` reads it.
     fn add_script(&mut self, caller: &Caller<'_>, path: &str, shell: Option<&str>) {
         let path = caller.directory.join(path);
         if !self.searched_scripts.insert(path.clone()) {
