@@ -119,7 +119,8 @@ impl DeployedEstate {
             if let Some(name) = REGION_VARIABLES.into_iter().find(differs) {
                 return Err(format!(
                     "{name} would replace the region of the profile {profile:?}; remove it, and \
-                     give providers without a profile their region in profiles.default"
+                     give providers without a profile their region in their blocks or in \
+                     profiles.default"
                 ));
             }
         }

@@ -6,7 +6,7 @@ use crate::commands::doctor::findings::Outcome::Warned;
 use crate::survey::with_early_variables;
 use language::module::{Configuration, EarlyScope, LoadInputs};
 use language::syntax::ast::Body;
-use run_model::deployment::DeployedEstate;
+use run_model::deployment::{DEFAULT_PROFILE, DeployedEstate};
 use std::collections::BTreeSet;
 use values::Type;
 use values::address::ProviderConfigAddress;
@@ -26,7 +26,7 @@ pub(super) fn check(
             || estate.plan.environment.contains_key(name)
                 && (estate.read_only || estate.apply.environment.contains_key(name))
     };
-    if VARIABLES.into_iter().any(is_set) {
+    if VARIABLES.into_iter().any(is_set) || estate.profiles.contains_key(DEFAULT_PROFILE) {
         return;
     }
     let mut names = BTreeSet::new();
