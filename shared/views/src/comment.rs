@@ -82,6 +82,7 @@ fn push_within(report: &RunReport, limits: Limits, out: &mut String) {
     push_standings(report, out);
     if let Some(plan) = &report.plan {
         push_dangerous(plan, out);
+        push_commands(plan, limits, out);
     }
     // Leave half of the room for the rest, especially the commands.
     push_verdicts(&report.verdicts, Limits { room: limits.room / 2, ..limits }, out);
@@ -165,6 +166,16 @@ fn push_dangerous(plan: &PlanReport, out: &mut String) {
         out.push_str(&format!("- and {} more\n", dangerous.len() - LISTED));
     }
     out.push('\n');
+}
+
+/// Names the commands around the apply, whose definitions may not fit among the changes.
+fn push_commands(plan: &PlanReport, limits: Limits, out: &mut String) {
+    let line = |command: &ChangeReport| match &command.reason {
+        Some(reason) => format!("- {}: {}", code(&command.address), code(reason)),
+        None => format!("- {}", code(&command.address)),
+    };
+    let commands = plan.changes.iter().filter(|change| change.is_command());
+    push_list("Commands", commands.map(line), Limits { verdicts: usize::MAX, ..limits }, out);
 }
 
 /// Rejections and warnings. An approver accepts the warnings too, so they must be shown.

@@ -26,6 +26,8 @@ mod activity;
 pub mod advice;
 mod checks;
 mod colour;
+#[doc(hidden)]
+pub mod commands;
 pub mod comment;
 pub mod configuration_json;
 pub mod contract;

@@ -265,11 +265,14 @@ async fn refusals(
     oversized: Option<&Oversized>,
 ) -> Result<Diagnostics, StepError> {
     let deployment = step.environment.deployment().await?;
-    let mut diagnostics = gaps::check(gaps, used, bundle, source, step.settings(&deployment)?);
+    let deployed = step.settings(&deployment)?;
+    let mut diagnostics = gaps::check(gaps, used, bundle, source, deployed);
     if !diagnostics.has_errors() {
         diagnostics.extend(missing_estate::check_directory(step, bundle));
     }
-    diagnostics.extend(oversized.and_then(|oversized| oversized.check(&bundle.settings, source)));
+    if let Some(oversized) = oversized {
+        diagnostics.extend(oversized.check(&bundle.settings, deployed, source));
+    }
     if let Some(name) = &bundle.settings.prepare {
         let refusal = deployment.command(name, &step.run.estate.0).err();
         diagnostics

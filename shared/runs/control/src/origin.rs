@@ -3,6 +3,7 @@
 //! source archive.
 
 use crate::order::objections::{self, Plan};
+use engine_model::saved_plan::{PlannedCommands, SavedPlan};
 use run_model::deployment::Deployment;
 use run_model::earlier_commits::EarlierCommits;
 use run_model::hold::{HoldReason, HoldReasons};
@@ -62,6 +63,20 @@ pub(crate) fn hold_of(origin: &Origin, ledger: &Ledger) -> HoldReasons {
     hold
 }
 
+/// The interrupted commands that a plan would repeat, unless a person has requested its run.
+pub(crate) fn hold_by_commands(origin: &Origin, plan: &SavedPlan) -> HoldReasons {
+    if origin.is_requested() {
+        return HoldReasons::default();
+    }
+    let planned = PlannedCommands::from_plan(plan);
+    let mut hold = HoldReasons::default();
+    for (command, run) in planned.in_doubt() {
+        let command = command.id.to_string();
+        hold.extend([HoldReason::CommandInDoubt { command, run: run.clone() }]);
+    }
+    hold
+}
+
 /// The causes of the estate's hold that a run does not wait for, although it may undo them.
 pub(crate) fn overruled_hold(origin: &Origin, ledger: &Ledger) -> HoldReasons {
     let commit = origin.commit.as_ref().map(|commit| &commit.sha);
@@ -75,11 +90,16 @@ pub(crate) fn overruled_hold(origin: &Origin, ledger: &Ledger) -> HoldReasons {
     overruled
 }
 
-/// Copies the estate's hold into the run's origin, so that `apply` insists on an approval, or the
-/// run at least names it.
-pub(crate) async fn record_hold(step: &mut Step<'_>, ledger: &Ledger) -> Result<(), StepError> {
+/// Copies the hold on the estate and on the plan into the run's origin, so that `apply` insists on
+/// an approval, or the run at least names it.
+pub(crate) async fn record_hold(
+    step: &mut Step<'_>,
+    ledger: &Ledger,
+    plan: &SavedPlan,
+) -> Result<(), StepError> {
     let origin = step.origin()?;
-    let hold = hold_of(origin, ledger);
+    let mut hold = hold_of(origin, ledger);
+    hold.extend(hold_by_commands(origin, plan).iter().cloned());
     let overruled = overruled_hold(origin, ledger);
     if (&hold, &overruled) == (&origin.hold, &origin.overruled_hold) {
         return Ok(());

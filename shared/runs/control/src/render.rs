@@ -16,7 +16,7 @@ use crate::review::{Contributions, RenderedPlan};
 use crate::{origin, usage};
 use backends::RunError;
 use early_approval::FinalPlan;
-use engine_model::saved_plan::{PlanVerifier, SavedPlan, UnverifiedPlan};
+use engine_model::saved_plan::{PlanVerifier, PlannedCommands, SavedPlan, UnverifiedPlan};
 use ownership::Ownership;
 use run_model::codes::NOT_ENABLED;
 use run_model::kind::RunKind;
@@ -123,7 +123,7 @@ async fn render_signed(
         None
     };
     origin::record_rollback(step, rollback).await?;
-    origin::record_hold(step, &ledger).await?;
+    origin::record_hold(step, &ledger, plan).await?;
     if step.state.kind().plans_and_applies() {
         Box::pin(origin::record_objections(step, deployment)).await?;
     }
@@ -276,7 +276,8 @@ async fn rendering(
 ) -> Result<Rendering, StepError> {
     let masked = masks.applied_to(&plan.plan);
     let view = handlers::shown_plan::view(&masked, &plan.bundle);
-    let mut output = StepOutput::default().with_plan(&view)?;
+    let commands = PlannedCommands::from_plan(plan);
+    let mut output = StepOutput::default().with_plan(&view)?.with_commands(&commands);
     if step.state.kind() != RunKind::Preview {
         output = output.saved(plan);
     }
@@ -298,6 +299,7 @@ async fn rendering(
     let mut rendering = Rendering::new(part, counts(&view), step.environment.clock.seconds());
     rendering.change_digest = plan.change_digest().map(|digest| digest.to_string());
     rendering.has_changes = view.is_applyable();
+    rendering.has_changes |= !commands.is_empty();
     rendering.text = text;
     rendering.notes_before = step.state.progress.notes.len();
     Ok(rendering)

@@ -36,6 +36,8 @@ pub enum HoldReason {
     BlockerRemoved { estate: EstateReference },
     /// A push has gone wrong in an estate before this one.
     Earlier(EarlierProblem),
+    /// The plan repeats a command that an earlier run was interrupted in. This holds only that run.
+    CommandInDoubt { command: String, run: RunId },
 }
 
 /// An estate whose place a new one seems to take.
@@ -235,6 +237,11 @@ impl fmt::Display for HoldReason {
                 estate.0
             ),
             HoldReason::Earlier(earlier) => earlier.fmt(f),
+            HoldReason::CommandInDoubt { command, run } => write!(
+                f,
+                "Run {run} was interrupted in the command {command}, and this plan runs it again. \
+                 Check what it has done first."
+            ),
         }
     }
 }

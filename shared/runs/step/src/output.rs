@@ -2,7 +2,7 @@
 //! values.
 
 use crate::error::StepError;
-use engine_model::saved_plan::SavedPlan;
+use engine_model::saved_plan::{PlannedCommands, SavedPlan};
 use engine_model::verdict::Verdict;
 use engine_transaction::transaction::Progress;
 use handlers::redaction::Redactor;
@@ -79,6 +79,15 @@ impl StepOutput {
         self.text.extend(messages);
         self.part().plan = Some(PlanReport::new(view).within(ATTRIBUTES));
         Ok(self)
+    }
+
+    /// Adds the plan's commands to the text and to the plan's report.
+    pub fn with_commands(mut self, commands: &PlannedCommands) -> StepOutput {
+        self.text.extend(views::commands::text(commands).bytes());
+        if let Some(report) = &mut self.part().plan {
+            views::commands::add_to_report(commands, report);
+        }
+        self
     }
 
     /// Adds the saved plan's id and expiry to the report.

@@ -1,5 +1,6 @@
 //! The apply step. If one invocation does not finish the plan, the next one resumes it.
 
+mod commands;
 mod conclude;
 mod prepare;
 
@@ -11,6 +12,7 @@ use crate::terragrunt::dependencies::add_verdicts;
 use crate::unfinished_apply::{fail_to_resume, may_be_partly_applied};
 use crate::{dependencies, inventory, shared_outputs, state_mirror, state_source};
 use backends::RunError;
+use commands::{Environments, EstateCommands};
 use conclude::conclude;
 use engine_model::applied::Ending;
 use engine_model::environment::identifiers::{PlanId, Principal};
@@ -79,7 +81,7 @@ async fn work(step: &mut Step<'_>, runner: &Runner) -> Result<Answer, StepError>
     let Some((bytes, checkout)) = Box::pin(planned(step, deployment, Phase::Apply)).await? else {
         return Ok(Answer::Busy { run: step.run.clone(), until: retry_at(step).await? });
     };
-    let mut prepared = match Box::pin(prepare(step, runner, &bytes, &checkout)).await? {
+    let mut prepared = match Box::pin(prepare(step, deployment, runner, &bytes, &checkout)).await? {
         Continue(prepared) => prepared,
         Break(answer) => return Ok(answer),
     };
@@ -90,12 +92,14 @@ async fn work(step: &mut Step<'_>, runner: &Runner) -> Result<Answer, StepError>
         Continue(warning) => warning,
         Break(answer) => return Ok(answer),
     };
+    let environments = Box::pin(commands::environments(step, &prepared)).await?;
     mark_as_applying(step, warning).await?;
 
     if let Some(unresolved) = prepared.options.unresolved() {
         return Box::pin(resolve_doubts(step, &prepared, unresolved, approved_by, has_begun)).await;
     }
-    let (outcome, stopped_by) = apply_plan(step, deployment, &mut prepared, approved_by).await;
+    let (outcome, stopped_by) =
+        apply_plan(step, deployment, &mut prepared, environments, approved_by).await;
     let mut outcome = match outcome {
         Ok(outcome) => outcome,
         Err(RunError::Transaction(TransactionError::Busy { until, .. })) => {
@@ -125,9 +129,9 @@ async fn require_approval(
     Ok(approved_by)
 }
 
-/// Checks the run, its settings, its dependencies and its state, and then lists the workspace.
-/// Breaks with the step's response if the plan must not be applied, and continues with a warning if
-/// the state could not be checked.
+/// Checks the run, its settings, its dependencies, its commands and its state, and then lists the
+/// workspace. Breaks with the step's response if the plan must not be applied, and continues with a
+/// warning if the state could not be checked.
 async fn check(
     step: &mut Step<'_>,
     prepared: &mut Prepared<'_>,
@@ -152,8 +156,10 @@ async fn check(
     if errors.has_errors() {
         return step.misconfigured(&errors, source).await.map(Break);
     }
-    if dependency_verdicts.iter().any(Verdict::is_reject) {
-        let output = StepOutput::default().verdicts(plan.as_str(), dependency_verdicts)?;
+    let verdicts: Vec<Verdict> =
+        dependency_verdicts.iter().chain(&prepared.commands_refusal).cloned().collect();
+    if verdicts.iter().any(Verdict::is_reject) {
+        let output = StepOutput::default().verdicts(plan.as_str(), &verdicts)?;
         return reject(step, output, RejectCode::Stale).await.map(Break);
     }
     let warning = prepared.deployed.check(&context.estate).await?;
@@ -201,6 +207,7 @@ async fn apply_plan(
     step: &mut Step<'_>,
     deployment: &Deployment,
     prepared: &mut Prepared<'_>,
+    environments: Environments,
     approved_by: Option<Principal>,
 ) -> (Result<ApplyOutcome, RunError>, Option<Principal>) {
     let runner = prepared.runner;
@@ -224,7 +231,16 @@ async fn apply_plan(
     };
     let log = LiveLog::attach(step, StepName::Apply, &mut prepared.context);
     let registration = Some(prepared.deployed.registration());
-    let applying = handlers::apply::register_and_apply(&prepared.context, request, registration);
+    let commands = EstateCommands {
+        function: step.environment,
+        directory: &prepared.checkout.bundle.directory,
+        environments,
+        inputs: &prepared.inputs,
+        log: log.lines(),
+        redactor: step.redactor.clone(),
+    };
+    let applying =
+        handlers::apply::apply_with_commands(&prepared.context, request, registration, &commands);
     let (outcome, stopped_by) = log.record(step, &prepared.inputs, Box::pin(applying)).await;
     step.redact(&prepared.inputs);
     (outcome, stopped_by)

@@ -2,9 +2,9 @@
 
 use handlers::redaction::Redactor;
 use providers::plugin::{PluginHost, PluginTimeouts};
-use providers::{CommandEnd, CommandRequest, Commands};
-use run_model::deployment::CommandTable;
-use run_step::environment::estate_inputs::{InputReader, InputText};
+use providers::{CommandEnd, CommandRequest, Commands, ShowLine, StopSignal};
+use run_model::deployment::{CommandTable, Input};
+use run_step::environment::estate_inputs::{EstateInputs, InputReader, InputText};
 use run_step::environment::function::{FunctionEnvironment, FunctionEnvironmentError, OpenBundle};
 use run_step::environment::tools::SearchPath;
 
@@ -13,9 +13,11 @@ use run_step::step::Step;
 use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::fmt;
+use std::fs::File;
 use std::io::{self, Read};
 use std::path::Path;
 use std::time::Duration;
+use tempfile::NamedTempFile;
 
 /// The variables that a deployment's command inherits: enough to start and to reach the network,
 /// and no credentials.
@@ -35,6 +37,8 @@ const KEPT_BYTES: u64 = 8 << 20;
 /// How many lines are shown from each end of a long output.
 const SHOWN_LINES: usize = 100;
 const MAX_LINE_LENGTH: usize = 500;
+/// The interval at which the output of a watched program is read.
+const WATCH_INTERVAL: Duration = Duration::from_millis(300);
 
 pub(crate) const SHELL: &str = "/bin/sh";
 
@@ -91,13 +95,52 @@ pub(crate) struct Unredacted {
     output: String,
 }
 
+/// Follows a running program.
+pub(crate) struct Watch<'a> {
+    /// Gets each whole line of its output, which may hold secrets.
+    pub(crate) show: ShowLine<'a>,
+    /// Kills it.
+    pub(crate) stop: StopSignal<'a>,
+}
+
 impl Program<'_> {
     /// Runs the program. Its process group is killed if the step or this process ends first.
     pub(crate) async fn run(self, function: &FunctionEnvironment) -> Result<Unredacted, StepError> {
-        let machine = |source| StepError::Machine { what: "the output of a command", source };
-        // Write the output to a file. With a pipe, a pause could split a line, and with it a
-        // secret.
-        let log = tempfile::NamedTempFile::new_in(&function.scratch).map_err(machine)?;
+        let log = log_file(function)?;
+        let end = self.run_into(function, &log, Box::pin(std::future::pending())).await;
+        Ok(Unredacted { end, output: beginning(log.as_file()).map_err(output_error)? })
+    }
+
+    /// Like [`Program::run`]. It fails only if the program was not started.
+    pub(crate) async fn run_watched(
+        self,
+        function: &FunctionEnvironment,
+        Watch { show, stop }: Watch<'_>,
+    ) -> Result<Unredacted, StepError> {
+        let log = log_file(function)?;
+        let mut follower = Follower::new(log.reopen().map_err(output_error)?);
+        let follow = async {
+            loop {
+                function.clock.sleep(WATCH_INTERVAL).await;
+                follower.show_new_lines(show);
+            }
+        };
+        let end = tokio::select! {
+            end = self.run_into(function, &log, stop) => end,
+            never = follow => never,
+        };
+        follower.finish(show);
+        let output = beginning(log.as_file())
+            .unwrap_or_else(|error| format!("[The output cannot be read: {error}]"));
+        Ok(Unredacted { end, output })
+    }
+
+    async fn run_into(
+        self,
+        function: &FunctionEnvironment,
+        log: &NamedTempFile,
+        stop: StopSignal<'_>,
+    ) -> End {
         let path = log.path().to_string_lossy();
         let words = ["-c", r#"exec >>"$0" 2>&1; exec "$@""#, &path];
         let request = CommandRequest {
@@ -108,8 +151,8 @@ impl Program<'_> {
         };
         let watchdog = function.watchdog.clone();
         let host = PluginHost::new(watchdog, self.variables, PluginTimeouts::default());
-        let running = Commands::run(&host, &request, &|_| {}, Box::pin(std::future::pending()));
-        let end = tokio::select! {
+        let running = Commands::run(&host, &request, &|_| {}, stop);
+        tokio::select! {
             end = running => match end {
                 Ok(CommandEnd::Exited(0)) => End::Success,
                 Ok(CommandEnd::Exited(code)) => End::Exited(code),
@@ -117,8 +160,51 @@ impl Program<'_> {
                 Err(error) => End::NotStarted(error.to_string()),
             },
             () = function.clock.sleep(self.time_out) => End::TimedOut(self.time_out),
-        };
-        Ok(Unredacted { end, output: beginning(log.as_file()).map_err(machine)? })
+        }
+    }
+}
+
+/// The file for a program's output. With a pipe, a pause could split a line, and with it a secret.
+fn log_file(function: &FunctionEnvironment) -> Result<NamedTempFile, StepError> {
+    NamedTempFile::new_in(&function.scratch).map_err(output_error)
+}
+
+fn output_error(source: io::Error) -> StepError {
+    StepError::Machine { what: "the output of a command", source }
+}
+
+/// Reads the first [`KEPT_BYTES`] of a file while it grows.
+struct Follower {
+    file: io::Take<File>,
+    /// The start of a line that has no end yet.
+    begun: Vec<u8>,
+}
+
+impl Follower {
+    fn new(file: File) -> Follower {
+        Follower { file: file.take(KEPT_BYTES), begun: Vec::new() }
+    }
+
+    fn show_new_lines(&mut self, show: ShowLine<'_>) {
+        let mut new = Vec::new();
+        if let Err(error) = self.file.read_to_end(&mut new) {
+            new.extend(format!("[The output cannot be read: {error}]\n").bytes());
+        }
+        for piece in new.split_inclusive(|byte| *byte == b'\n') {
+            self.begun.extend(piece);
+            if piece.ends_with(b"\n") {
+                show(String::from_utf8_lossy(&self.begun).trim_end());
+                self.begun.clear();
+            }
+        }
+    }
+
+    fn finish(mut self, show: ShowLine<'_>) {
+        self.show_new_lines(show);
+        // A line that the limit has cut may end with a part of a secret.
+        if !self.begun.is_empty() && self.file.limit() > 0 {
+            show(String::from_utf8_lossy(&self.begun).trim_end());
+        }
     }
 }
 
@@ -183,8 +269,45 @@ pub(crate) async fn run_deployed(
     }
     let fixed = [("AWS_EC2_METADATA_DISABLED", "true"), ("NO_COLOR", "1")];
     variables.extend(fixed.map(|(name, value)| (name.into(), value.into())));
-    let configured = InputReader::new(function)
-        .all(table.environment.iter().collect())
+    variables.insert("PATH".into(), path.around(function.inherited_variable("PATH")).into());
+    Ok(run_table(step, table, (bundle, path), variables).await?.redact(&step.redactor))
+}
+
+/// Runs a command of `deployment.toml` in the estate's directory, with its own variables added to
+/// `variables`.
+pub(crate) async fn run_table(
+    step: &mut Step<'_>,
+    table: &CommandTable,
+    (bundle, path): (&OpenBundle, &SearchPath),
+    mut variables: Variables,
+) -> Result<Unredacted, StepError> {
+    add_own_variables(step, &mut variables, &table.environment, path).await?;
+    let words = &[SHELL, "-ec", &table.run];
+    let time_out = table.time_out();
+    Program { words, directory: &bundle.directory, variables, time_out }.run(step.environment).await
+}
+
+/// The environment of a command that has the same credentials as the estate's providers.
+pub(crate) fn estate_variables(
+    step: &Step<'_>,
+    bundle: &OpenBundle,
+    inputs: &EstateInputs,
+) -> Variables {
+    let mut variables = step.environment.estate_environment(inputs);
+    variables.extend(run_variables(step, bundle));
+    variables.insert("NO_COLOR".into(), "1".into());
+    variables
+}
+
+/// Adds a command's `environment`, and redacts its secrets from here on.
+pub(crate) async fn add_own_variables(
+    step: &mut Step<'_>,
+    variables: &mut Variables,
+    environment: &BTreeMap<String, Input>,
+    path: &SearchPath,
+) -> Result<(), StepError> {
+    let configured = InputReader::new(step.environment)
+        .all(environment.iter().collect())
         .await
         .map_err(FunctionEnvironmentError::from)?;
     for (name, text) in &configured {
@@ -193,11 +316,8 @@ pub(crate) async fn run_deployed(
         }
         variables.insert(name.into(), text.expose().into());
     }
-    let search_path =
-        configured.get("PATH").map(InputText::expose).or(function.inherited_variable("PATH"));
-    variables.insert("PATH".into(), path.around(search_path).into());
-    let words = &[SHELL, "-ec", &table.run];
-    let time_out = table.time_out();
-    let program = Program { words, directory: &bundle.directory, variables, time_out };
-    Ok(program.run(function).await?.redact(&step.redactor))
+    if let Some(own_path) = configured.get("PATH") {
+        variables.insert("PATH".into(), path.around(Some(own_path.expose())).into());
+    }
+    Ok(())
 }

@@ -28,6 +28,7 @@ mod long_runner;
 mod outside_files;
 pub mod plan;
 mod planned;
+mod planned_commands;
 mod planned_outputs;
 mod preparation;
 mod preparation_record;

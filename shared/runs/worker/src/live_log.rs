@@ -61,6 +61,11 @@ impl LiveLog {
         LiveLog { name, hook, lines, redactor, stop: context.stop.clone() }
     }
 
+    /// The log's lines, for output that comes through no hook.
+    pub(crate) fn lines(&self) -> Arc<LogLines> {
+        self.lines.clone()
+    }
+
     /// Runs the engine's work and publishes its log. Also returns the person who interrupted the
     /// work, if any. The whole log is stored later, with the next output that the step adds to the
     /// run.

@@ -9,10 +9,10 @@ use views::progress::LogLine;
 
 /// The most bytes that one invocation logs.
 const MAX_LOG_BYTES: usize = 16 << 20;
-/// The size limit for the output of provisioners and actions, which must not crowd out the lines
-/// about resources.
+/// The size limit for the output of provisioners, actions and commands, which must not crowd out
+/// the lines about resources.
 const MAX_OUTPUT_BYTES: usize = 4 << 20;
-const OUTPUT_OMITTED: &str = "[Further output of provisioners and actions is omitted.]";
+const OUTPUT_OMITTED: &str = "[Further output of provisioners, actions and commands is omitted.]";
 
 /// The lines so far. They are not redacted yet.
 #[derive(Default)]

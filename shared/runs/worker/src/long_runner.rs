@@ -128,9 +128,11 @@ pub(crate) fn calls_too_long(calls: &[LongCall], runner: &Runner) -> StepError {
     if let Some(advice) = advice_for_unknown_types(calls, "deployment.toml") {
         reason.push_str(&format!("\n\n{advice}"));
     }
-    let remedy = format!(
-        "{}. If an estimate is too high, correct it under [durations] in deployment.toml. Then plan again.",
-        runner.remedy()
-    );
+    let correction = if calls.iter().all(LongCall::is_command) {
+        "If a command needs less time, lower its time_out"
+    } else {
+        "If an estimate is too high, correct it under [durations]"
+    };
+    let remedy = format!("{}. {correction} in deployment.toml. Then plan again.", runner.remedy());
     StepError::TooLong { reason, remedy }
 }

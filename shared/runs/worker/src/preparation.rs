@@ -1,21 +1,22 @@
 //! Prepares a checkout for planning: runs the estate's `prepare` command, and then Terragrunt.
 
 use crate::checkout::Checkout;
-use crate::command::{self, End};
+use crate::command::{self, End, Finished};
 use crate::downloads::Downloads;
 use crate::{terragrunt, written_files};
 use handlers::provider_requirements::check_locks;
 use language::diagnostics::Diagnostics;
 use language::module::Configuration;
 use language::source::Sources;
-use run_model::deployment::Deployment;
+use run_model::deployment::{CommandTable, Deployment};
 use run_step::environment::estate_inputs::EstateInputs;
 use run_step::error::StepError;
 use run_step::output::StepOutput;
 use run_step::step::Step;
 use values::remedy::PLUMB;
 
-/// Runs the estate's `prepare` command. Call it before the estate's credentials are read.
+/// Runs the estate's `prepare` command. Call it before the step reads the estate's credentials,
+/// which the command gets only with `planning_role`.
 pub(crate) async fn run_command(
     step: &mut Step<'_>,
     deployment: &Deployment,
@@ -23,8 +24,11 @@ pub(crate) async fn run_command(
 ) -> Result<(), StepError> {
     let Some(name) = &checkout.bundle.settings.prepare else { return Ok(()) };
     let table = deployment.command(name, &step.run.estate.0).map_err(StepError::Preparation)?;
-    let finished =
-        command::run_deployed(step, table, (&checkout.bundle, &checkout.path), &[]).await?;
+    let finished = if table.planning_role {
+        Box::pin(run_with_planning_role(step, table, checkout)).await?
+    } else {
+        command::run_deployed(step, table, (&checkout.bundle, &checkout.path), &[]).await?
+    };
     match finished.end {
         End::Success => {
             let text =
@@ -33,6 +37,21 @@ pub(crate) async fn run_command(
         }
         _ => Err(StepError::Preparation(finished.describe(&format!("the command {name}")))),
     }
+}
+
+async fn run_with_planning_role(
+    step: &mut Step<'_>,
+    table: &CommandTable,
+    checkout: &Checkout,
+) -> Result<Finished, StepError> {
+    let settings = &checkout.settings.estate;
+    let mut inputs = step.inputs(settings, &settings.plan).await?;
+    checkout.complete_environment(step, &mut inputs)?;
+    let variables = command::estate_variables(step, &checkout.bundle, &inputs);
+    let result =
+        command::run_table(step, table, (&checkout.bundle, &checkout.path), variables).await?;
+    step.redact(&inputs);
+    Ok(result.redact(&step.redactor))
 }
 
 /// Runs Terragrunt if the estate is a Terragrunt unit, and installs the modules that `fetch` could

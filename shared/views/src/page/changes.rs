@@ -32,8 +32,8 @@ pub(super) fn kind_of(change: &ChangeReport) -> &'static str {
 }
 
 /// The order of the filter buttons.
-const VERBS: [&str; 9] =
-    ["destroy", "replace", "forget", "update", "create", "import", "move", "read", "invoke"];
+const VERBS: [&str; 10] =
+    ["destroy", "replace", "forget", "update", "create", "import", "move", "read", "invoke", "run"];
 
 pub(super) fn dangerous(plan: &PlanReport) -> Markup {
     let dangerous = plan.dangerous();
@@ -83,11 +83,13 @@ fn data_tag(change: &ChangeReport) -> Markup {
     }
 }
 
-/// The changes that fit into `room` without their attributes, with their positions. The most
-/// dangerous have priority.
+/// The changes that fit into `room` without their attributes, with their positions. Commands and
+/// the most dangerous changes have priority.
 pub(super) fn listed(changes: &[ChangeReport], room: usize) -> Vec<(usize, &ChangeReport)> {
     let mut listed: Vec<_> = changes.iter().enumerate().collect();
-    listed.sort_by_key(|(_, change)| (Reverse(change.danger), change.action == Action::Create));
+    listed.sort_by_key(|(_, change)| {
+        (!change.is_command(), Reverse(change.danger), change.action == Action::Create)
+    });
     let mut size = 0;
     let mut modules = BTreeSet::new();
     let fitting = listed

@@ -358,6 +358,7 @@ fn total<'p>(plans: impl Iterator<Item = &'p PlanReport>) -> String {
         totals.destroy += plan_counts.destroy;
         totals.forget += plan_counts.forget;
         totals.moved += plan_counts.moved;
+        sum.changes.extend(plan.changes.iter().filter(|change| change.is_command()).cloned());
         sum.outputs.extend(plan.outputs.iter().cloned());
     }
     summary_line(&sum)

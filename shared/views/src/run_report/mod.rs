@@ -16,6 +16,7 @@ pub use fingerprints::Fingerprints;
 pub use standing::{ChangeStanding, StandingChange, standing_line};
 pub use summary::{summary_line, write_summary};
 
+use crate::commands::COMMAND_TYPE;
 use engine_model::plan::changes::Action;
 use engine_model::verdict::{RejectCode, Verdict};
 use schemars::JsonSchema;
@@ -194,7 +195,8 @@ pub struct PlanReport {
     pub targeted: bool,
     /// How many changes there are.
     pub counts: Counts,
-    /// The changes in the order of their addresses, or the actions that `-invoke` names.
+    /// The changes in the order of their addresses, or the actions that `-invoke` names. The
+    /// commands around the apply come first and last.
     pub changes: Vec<ChangeReport>,
     /// The changes made outside Plumbline.
     pub drift: Vec<ChangeReport>,
@@ -404,9 +406,15 @@ impl ChangeReport {
     }
 
     /// Whether this is an action that `-invoke` names. Any other entry that changes no object is a
-    /// move or an import.
+    /// move, an import or a command.
     pub(crate) fn is_invocation(&self) -> bool {
-        self.action == Action::NoOp && self.moved_from.is_none() && self.imported.is_none()
+        let is_plain = self.moved_from.is_none() && self.imported.is_none();
+        self.action == Action::NoOp && is_plain && !self.is_command()
+    }
+
+    /// Whether this is a command that runs before or after the apply.
+    pub(crate) fn is_command(&self) -> bool {
+        self.ty == COMMAND_TYPE
     }
 
     /// Whether this is a replacement that forgets the old object instead of deleting it.
@@ -418,6 +426,7 @@ impl ChangeReport {
     pub fn verb(&self) -> &'static str {
         match self.action {
             Action::NoOp if self.imported.is_some() => "import",
+            Action::NoOp if self.is_command() => "run",
             Action::NoOp if self.is_invocation() => "invoke",
             Action::NoOp => "move",
             Action::Create if self.forgets_replaced() => "replace",

@@ -45,6 +45,11 @@ pub fn summary_line(plan: &PlanReport) -> String {
             n => format!("{n} outputs change"),
         });
     }
+    match plan.changes.iter().filter(|change| change.is_command()).count() {
+        0 => {}
+        1 => parts.push("1 command to run".to_owned()),
+        n => parts.push(format!("{n} commands to run")),
+    }
     if parts.is_empty() { "no changes".to_owned() } else { parts.join(", ") }
 }
 

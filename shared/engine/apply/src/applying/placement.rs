@@ -51,7 +51,8 @@ impl TimeBudget {
     }
 
     /// The calls, and the groups of calls, that do not fit, longest first. `targets` are those of
-    /// the plan. The changes that they skip take no time.
+    /// the plan. The changes that they skip take no time. `commands` run one after another, before
+    /// and after the changes.
     pub fn exceeded_by(
         self,
         configuration: &Configuration,
@@ -59,11 +60,13 @@ impl TimeBudget {
         targets: &[Target],
         estimator: &Estimator,
         limits: &[CallLimit],
+        commands: &[LongCall],
     ) -> Vec<LongCall> {
         let graph = rehearse(configuration, plan, targets);
         let calls = PlannedCalls::new(configuration, plan);
         let slowest = |id: VertexId| slowest_call(calls.all(graph.vertex(id)), estimator);
-        let mut long = Vec::new();
+        let mut long: Vec<LongCall> =
+            commands.iter().filter(|command| command.needs > self.call).cloned().collect();
         let mut costs = Costs::new(self.parallelism, limits);
         for id in graph.ids() {
             let vertex = graph.vertex(id);
@@ -88,7 +91,11 @@ impl TimeBudget {
                 long.push(call.with_group(estimate));
             }
         }
-        if long.is_empty() && !self.may_pause && groups.duration > self.calls {
+        let total = commands
+            .iter()
+            .map(|command| command.needs)
+            .fold(groups.duration, Duration::saturating_add);
+        if long.is_empty() && !self.may_pause && total > self.calls {
             // A limited read has a cost, but is no call that a message could name.
             let call = graph
                 .ids()
@@ -96,7 +103,8 @@ impl TimeBudget {
                 .max_by_key(|id| costs.for_vertex(*id).duration)
                 .and_then(slowest);
             let is_limited = graph.ids().any(|id| costs.for_vertex(id).is_limited);
-            long.extend(call.map(|call| call.with_plan(groups.duration, is_limited)));
+            let call = commands.iter().cloned().chain(call).max_by_key(|call| call.needs);
+            long.extend(call.map(|call| call.with_plan(total, is_limited)));
         }
         LongCall::sorted(long)
     }
@@ -124,6 +132,7 @@ pub fn long_calls(
         plan,
         &[],
         estimator,
+        &[],
         &[],
     )
 }

@@ -88,7 +88,7 @@ async fn a_skipped_change_does_not_count_against_a_deadline() {
         TestEstate::new().plan_with(&[("main.tf", &text)], &[], options.clone()).await;
     let budget = TimeBudget::with_length(Duration::ZERO, 1);
     let estimator = Estimator::default();
-    let long = budget.exceeded_by(&configuration, &plan, &options.targets, &estimator, &[]);
+    let long = budget.exceeded_by(&configuration, &plan, &options.targets, &estimator, &[], &[]);
     assert!(long.iter().any(|call| call.address == "terraform_data.a[0]"), "{long:?}");
     assert!(long.iter().all(|call| call.address != "terraform_data.a[1]"), "{long:?}");
 }

@@ -31,6 +31,8 @@ enum Subject {
     Read,
     /// The work that each invocation does before its changes.
     Preparation,
+    /// A command around the apply, which may take as long as its time limit.
+    Command,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -71,6 +73,17 @@ impl LongCall {
         }
     }
 
+    #[doc(hidden)]
+    pub fn for_command(address: String, time_out: Duration) -> LongCall {
+        let subject = Subject::Command;
+        LongCall { address, ty: String::new(), needs: time_out, subject, among: None }
+    }
+
+    #[doc(hidden)]
+    pub fn is_command(&self) -> bool {
+        self.subject == Subject::Command
+    }
+
     /// Whether `[durations]` can set its estimate.
     pub fn has_estimate(&self) -> bool {
         matches!(self.subject, Subject::Call(..))
@@ -95,6 +108,23 @@ impl LongCall {
         }
     }
 
+    /// Writes the time of the calls that this one stands for, if any. Returns its own duration.
+    fn write_total(&self, f: &mut fmt::Formatter<'_>) -> Result<Duration, fmt::Error> {
+        let Some(Among { bond, own_duration, is_limited }) = &self.among else {
+            return Ok(self.needs);
+        };
+        let total = format(self.needs);
+        match bond {
+            Some(bond) => write!(f, "{bond} cannot be split, and may take {total}")?,
+            None => write!(f, "the plan as a whole may take {total}")?,
+        }
+        if *is_limited {
+            f.write_str(" under the [[limits]] in plumb.toml")?;
+        }
+        f.write_str("; among these calls, ")?;
+        Ok(*own_duration)
+    }
+
     /// Longest first, without repetitions.
     pub fn sorted(mut calls: Vec<LongCall>) -> Vec<LongCall> {
         calls.sort_by(|a, b| b.needs.cmp(&a.needs).then_with(|| a.address.cmp(&b.address)));
@@ -113,6 +143,11 @@ impl fmt::Display for LongCall {
                     f,
                     "{address} failed or did not finish, in invocations that made no progress"
                 );
+            }
+            Subject::Command => {
+                let own_duration = format(self.write_total(f)?);
+                let address = &self.address;
+                return write!(f, "the command {address} may take {own_duration} (its time_out)");
             }
             Subject::Preparation => {
                 return f.write_str("the remaining changes, none of which finished in the last invocations (slow provider blocks, ephemeral resources or the wait for an interrupted call can cause this)");
@@ -140,19 +175,7 @@ impl fmt::Display for LongCall {
             Source::DeclaredTimeout => "the provider's default timeout",
             Source::Unknown => "no duration is known for this type yet",
         };
-        let mut call_duration = self.needs;
-        if let Some(Among { bond, own_duration, is_limited }) = &self.among {
-            let total = format(self.needs);
-            match bond {
-                Some(bond) => write!(f, "{bond} cannot be split, and may take {total}")?,
-                None => write!(f, "the plan as a whole may take {total}")?,
-            }
-            if *is_limited {
-                f.write_str(" under the [[limits]] in plumb.toml")?;
-            }
-            f.write_str("; among these calls, ")?;
-            call_duration = *own_duration;
-        }
+        let call_duration = self.write_total(f)?;
         let address = &self.address;
         let verb = kind.as_str();
         let call_duration = format(call_duration);

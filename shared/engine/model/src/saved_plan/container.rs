@@ -12,6 +12,7 @@ use super::form::PlanForm;
 use super::{
     FORMAT, PlanDigest, PlanSignature, PlanSigner, SavedPlan, SavedPlanError, UnverifiedPlan,
 };
+use crate::saved_plan::PlannedCommands;
 use crate::saved_plan::inputs::PlanInputs;
 use bytes::Bytes;
 use flate2::Compression;
@@ -204,5 +205,6 @@ fn unpack(compressed: &[u8], length: u64) -> Result<SavedPlan, SavedPlanError> {
         rmp_serde::from_slice(&content).map_err(|_| damaged("its content cannot be read"))?;
     let plan = form.into_plan()?;
     PlanInputs::from_bundle(&plan.bundle)?;
+    PlannedCommands::from_bundle(&plan.bundle)?;
     Ok(plan)
 }

@@ -10,11 +10,13 @@ mod container;
 mod form;
 pub mod input_digest;
 pub mod inputs;
+mod planned_commands;
 mod planned_commit;
 mod signing;
 
 pub use change_digest::ChangeDigest;
 pub use container::{EncodedPlan, UnsignedPlan};
+pub use planned_commands::{PlannedCommand, PlannedCommands};
 pub use planned_commit::PlannedCommit;
 pub use signing::{HmacKey, PlanDigest, PlanSignature, PlanSigner, PlanVerifier, SigningError};
 use values::remedy::PLUMB;

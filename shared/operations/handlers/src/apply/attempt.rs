@@ -2,6 +2,7 @@
 
 use super::admission::Admitted;
 use super::check::Check;
+use super::commands::{CommandSequence, Halt};
 use super::estate_turn::{self, EstateTurn};
 use super::{ApplyOutcome, Parameters, rejected, targets_of};
 use crate::context::OperationContext;
@@ -56,6 +57,8 @@ pub(super) struct Attempt<'a> {
     replanning: Option<Replanning>,
     estimator: Estimator,
     schedule: Arc<CallSchedule>,
+    /// The command that this attempt had no time for.
+    postponed_command: Option<LongCall>,
     drift: Arc<EstateDriftLog>,
     verdicts: Vec<Verdict>,
     diagnostics: Diagnostics,
@@ -142,6 +145,7 @@ impl<'a> Attempt<'a> {
             replanning: None,
             estimator,
             schedule: Arc::new(schedule),
+            postponed_command: None,
             drift,
             verdicts,
             diagnostics,
@@ -251,8 +255,62 @@ impl<'a> Attempt<'a> {
         Ok(resumed.go_on(members(&self.saved), self.parameters.spill.take()).await?)
     }
 
+    /// Makes the changes, with the plan's commands before and after them.
+    pub(super) async fn execute(
+        &mut self,
+        executing: &mut Executing,
+        commands: Option<&CommandSequence<'_>>,
+    ) -> Executed {
+        let Some(commands) = commands else { return self.make_changes(executing).await };
+        if let Err(halt) = Box::pin(commands.before_changes(executing)).await {
+            return self.halt(halt, Applied::default(), executing);
+        }
+        // Box the future, so that this one does not hold a second copy of it.
+        let executed = Box::pin(self.make_changes(executing)).await;
+        if executed.applied.ending == Ending::Continue {
+            return executed;
+        }
+        if executed.applied.ending == Ending::Interrupted || self.diagnostics.has_errors() {
+            self.diagnostics.extend(commands.skipped_warning());
+            return executed;
+        }
+        let outputs = executed.applied.outputs.clone().unwrap_or_default();
+        match Box::pin(commands.after_changes(executing, &outputs)).await {
+            Ok(()) => executed,
+            Err(halt) => self.halt(halt, executed.applied, executing),
+        }
+    }
+
+    /// Ends or pauses the work at a command.
+    fn halt(&mut self, halt: Halt, mut applied: Applied, executing: &Executing) -> Executed {
+        applied.ending = match halt {
+            Halt::Failed(error) => {
+                self.diagnostics.push(*error);
+                Ending::Done
+            }
+            Halt::Stopped(warning) => {
+                self.diagnostics.push(*warning);
+                Ending::Interrupted
+            }
+            Halt::Postponed(command) => {
+                self.postponed_command = Some(command);
+                Ending::Continue
+            }
+            Halt::Unrecorded(error) => {
+                self.diagnostics.push(*error);
+                Ending::Continue
+            }
+        };
+        Executed {
+            must_pause: applied.ending == Ending::Continue,
+            applied,
+            progress: executing.progress(),
+            cut_off: executing.cut_off_invocations(),
+        }
+    }
+
     /// Makes the changes, and then waits until unanswered calls can no longer take effect.
-    pub(super) async fn execute(&mut self, executing: &mut Executing) -> Executed {
+    async fn make_changes(&mut self, executing: &mut Executing) -> Executed {
         let options = self.options(executing).await;
         let engine = self.engine(&executing.changed_files().await);
         let (mut applied, diagnostics) = engine
@@ -321,7 +379,10 @@ impl<'a> Attempt<'a> {
             Ok(without_progress) => {
                 let is_stalled = without_progress >= self.context.terms.attempts_without_progress;
                 let long_calls = if is_stalled {
-                    self.schedule.declined_calls()
+                    match &self.postponed_command {
+                        Some(command) => vec![command.clone()],
+                        None => self.schedule.declined_calls(),
+                    }
                 } else {
                     self.schedule.long_calls()
                 };

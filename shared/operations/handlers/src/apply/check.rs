@@ -5,7 +5,7 @@ use crate::validate::{replan, require_uninterrupted};
 use backends::RunError;
 use engine_apply::context::Variables;
 use engine_apply::context::settler::ProviderSettler;
-use engine_model::saved_plan::SavedPlan;
+use engine_model::saved_plan::{PlannedCommands, SavedPlan};
 use engine_model::verdict::Verdict;
 use engine_model::waiver::Waiver;
 use engine_plan::validation::{
@@ -68,6 +68,10 @@ impl Check<'_> {
         verdicts.extend(check_resources(saved, read, waivers));
         verdicts.extend(check_upstream(saved, read, waivers));
         let (replanning, errors) = replanned.unzip();
+        let commands = PlannedCommands::from_plan(saved);
+        if !commands.is_empty() && !verdicts.iter().any(Verdict::is_reject) {
+            verdicts.extend(transaction.hold_commands(&commands.unfinished).await?);
+        }
         if !verdicts.iter().any(Verdict::is_reject) {
             verdicts.extend(transaction.define_outputs(saved, &reading).await?);
         }

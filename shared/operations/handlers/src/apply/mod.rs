@@ -3,7 +3,10 @@
 mod admission;
 mod attempt;
 mod check;
+mod commands;
 mod estate_turn;
+
+pub use commands::{CommandFailure, CommandRunner, Outputs};
 
 use crate::context::OperationContext;
 use crate::contract;
@@ -13,20 +16,21 @@ use admission::{Admitted, admit};
 use attempt::Attempt;
 use backends::RunError;
 use backends::resolver::Registration;
+use commands::CommandSequence;
 use engine_apply::applying::TimeBudget;
 use engine_apply::context::Variables;
 use engine_model::applied::{Applied, Ending};
 use engine_model::durations::{DurationSettings, Estimator, LongCall};
 use engine_model::environment::identifiers::{Principal, RunId};
 use engine_model::environment::stop::Deadline;
-use engine_model::saved_plan::{PlanVerifier, SavedPlan};
+use engine_model::saved_plan::{PlanVerifier, PlannedCommands, SavedPlan};
 use engine_model::target::Target;
 use engine_model::verdict::Verdict;
 use engine_model::waiver::Waiver;
 use engine_transaction::estate::{EstateError, EstateHeader};
 use engine_transaction::transaction::{Begun, Progress, Spill, TransactionError};
 use jiff::Timestamp;
-use language::diagnostics::Diagnostics;
+use language::diagnostics::{Diagnostic, Diagnostics};
 use language::module::Configuration;
 use records::StoreError;
 use std::ops::ControlFlow::{Break, Continue};
@@ -159,7 +163,8 @@ pub async fn apply(
     context: &OperationContext,
     request: ApplyRequest<'_>,
 ) -> Result<ApplyOutcome, RunError> {
-    let work = |starts| check_and_apply(context, request, None, OutageReport::EachError, starts);
+    let report = OutageReport::EachError;
+    let work = |starts| check_and_apply(context, request, None, None, report, starts);
     EarlyStarts::during(context, work).await
 }
 
@@ -174,7 +179,25 @@ pub async fn register_and_apply(
     request: ApplyRequest<'_>,
     registration: Option<Registration<'_>>,
 ) -> Result<ApplyOutcome, RunError> {
-    let work = |starts| check_and_apply(context, request, registration, OutageReport::Once, starts);
+    let report = OutageReport::Once;
+    let work = |starts| check_and_apply(context, request, registration, None, report, starts);
+    EarlyStarts::during(context, work).await
+}
+
+/// Like [`register_and_apply`], and runs the plan's commands before and after its changes. The
+/// other functions refuse a plan that has commands.
+///
+/// # Errors
+/// As [`register_and_apply`].
+pub async fn apply_with_commands(
+    context: &OperationContext,
+    request: ApplyRequest<'_>,
+    registration: Option<Registration<'_>>,
+    runner: &dyn CommandRunner,
+) -> Result<ApplyOutcome, RunError> {
+    let runner = Some(runner);
+    let report = OutageReport::Once;
+    let work = |starts| check_and_apply(context, request, registration, runner, report, starts);
     EarlyStarts::during(context, work).await
 }
 
@@ -190,6 +213,7 @@ async fn check_and_apply(
     context: &OperationContext,
     request: ApplyRequest<'_>,
     registration: Option<Registration<'_>>,
+    runner: Option<&dyn CommandRunner>,
     outage_report: OutageReport,
     starts: EarlyStarts,
 ) -> Result<ApplyOutcome, RunError> {
@@ -203,6 +227,18 @@ async fn check_and_apply(
     if diagnostics.has_errors() {
         return Ok(ApplyOutcome { diagnostics, ..rejected(admitted.saved, admitted.verdicts) });
     }
+    let planned = PlannedCommands::from_plan(&admitted.saved);
+    let commands = match runner {
+        _ if planned.is_empty() => None,
+        Some(runner) => {
+            Some(CommandSequence { context, planned, runner, deadline: parameters.deadline })
+        }
+        None => {
+            let detail = "Only its deployment can run them. Approve or apply the plan's run there.";
+            let diagnostics = Diagnostic::error("This plan has commands", detail).into();
+            return Ok(ApplyOutcome { diagnostics, ..rejected(admitted.saved, admitted.verdicts) });
+        }
+    };
     let long_calls = calls_past_deadline(context, &configuration, &admitted, &parameters).await?;
     if !long_calls.is_empty() {
         let applied = Some(Applied { ending: Ending::Continue, ..Applied::default() });
@@ -222,7 +258,7 @@ async fn check_and_apply(
             }
         }
     };
-    let executed = attempt.execute(&mut executing).await;
+    let executed = attempt.execute(&mut executing, commands.as_ref()).await;
     let outage_errors = executing.turns().outage.clone();
     let ended = if executed.must_pause {
         attempt.pause(executing).await
@@ -290,7 +326,10 @@ async fn exceeding(
     let recorded = header.as_ref().map(EstateHeader::durations).unwrap_or_default();
     let estimator = Estimator::new(settings.clone(), recorded);
     let limits = context.environment.providers.call_limits().limits;
-    Ok(budget.exceeded_by(configuration, &saved.plan, &targets_of(saved), &estimator, &limits))
+    let planned = PlannedCommands::from_plan(saved);
+    let commands: Vec<LongCall> = planned.commands.iter().map(commands::long_call).collect();
+    let targets = targets_of(saved);
+    Ok(budget.exceeded_by(configuration, &saved.plan, &targets, &estimator, &limits, &commands))
 }
 
 fn targets_of(saved: &SavedPlan) -> Vec<Target> {

@@ -11,6 +11,7 @@ use language::diagnostics::Diagnostic;
 use language::files::FileKind;
 use modules::bundle::{Bounds, BundleError, BundleFiles};
 use project_settings::EstateTable;
+use run_model::deployment::DeployedEstate;
 use run_model::source::Commit;
 use run_model::used_paths::Links;
 use run_step::environment::function::find_estate;
@@ -211,9 +212,16 @@ impl Oversized {
     /// Returns an error if the estate runs an external program, because files of this oversized
     /// commit were left out. Terraform functions and providers fail on a missing file, but a script
     /// may silently skip it.
-    pub(super) fn check(&self, estate: &EstateTable, source: &Source) -> Option<Diagnostic> {
+    pub(super) fn check(
+        &self,
+        estate: &EstateTable,
+        deployed: &DeployedEstate,
+        source: &Source,
+    ) -> Option<Diagnostic> {
+        let command = deployed.before_apply.iter().chain(&deployed.after_apply).next();
         let program = programs::in_configuration(&source.configuration)
-            .or_else(|| estate.is_prepared().then(|| "its preparation".to_owned()))?;
+            .or_else(|| estate.is_prepared().then(|| "its preparation".to_owned()))
+            .or_else(|| command.map(|name| format!("its command {name}")))?;
         let detail = format!(
             "The commit is too large to unpack, so the estate would get only a part of it. But {program} runs a program, and \
              which files that reads cannot be known. A plan without them could destroy resources. In deployment.toml, add what \

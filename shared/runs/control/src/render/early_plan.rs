@@ -3,7 +3,7 @@
 use super::{rendering, review};
 use crate::notify::annotations::rollback_warning;
 use crate::order::objections::read_problems;
-use crate::origin::{hold_of, overruled_hold};
+use crate::origin::{hold_by_commands, hold_of, overruled_hold};
 use crate::review::{RenderedPlan, early};
 use crate::usage;
 use engine_model::verdict::Outcome;
@@ -119,7 +119,8 @@ async fn render_result(
     let mut digest = None;
     let mut problem = None;
     let ledger = step.states.ledger(&step.state).await?;
-    let hold = lasting_hold(step, &hosts.deployment, &ledger).await?;
+    let mut hold = lasting_hold(step, &hosts.deployment, &ledger).await?;
+    hold.extend(hold_by_commands(step.origin()?, plan).iter().cloned());
     let overruled = overruled_hold(step.origin()?, &ledger);
     let hold_warning = (!hold.is_empty()).then(|| hold.warning(None));
     let reminder = (!overruled.is_empty()).then(|| overruled.reminder());

@@ -5,8 +5,8 @@
 use super::RenderedPlan;
 use super::hash::{self, Hash, Hasher};
 use engine_model::plan::changes::Action;
-use engine_model::saved_plan::SavedPlan;
 use engine_model::saved_plan::inputs::InputsByChange;
+use engine_model::saved_plan::{PlannedCommands, SavedPlan};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha512};
 use std::collections::BTreeMap;
@@ -39,7 +39,7 @@ impl DigestKey {
     }
 }
 
-/// One change of a resource instance or an output, or one action invocation.
+/// One change of a resource instance or an output, an action invocation, or a command.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct Change {
     /// The hash of the change's action and attribute values, sensitive ones included.
@@ -146,8 +146,29 @@ impl<'a> PlanChanges<'a> {
             };
             (name, change)
         });
-        ChangeSet(changes.collect())
+        ChangeSet(changes.chain(commands(self.plan, &key)).collect())
     }
+}
+
+/// The plan's commands, each with its definition and its place in their order. Whether one is owed
+/// is left out, because that does not change what it does.
+fn commands(plan: &SavedPlan, key: &[u8; 64]) -> Vec<(String, Change)> {
+    let mut changes = Vec::new();
+    for (position, command) in PlannedCommands::from_plan(plan).commands.iter().enumerate() {
+        let mut lines = views::commands::definition(command);
+        lines.push(format!("# command {} of the apply", position + 1));
+        // Plain data always has a JSON form.
+        let definition = serde_json::to_vec(command).unwrap_or_default();
+        let change = Change {
+            values: Hasher::new().add(key).add(definition).hex(),
+            configuration: String::new(),
+            display: Hasher::new().add(lines.join("\n")).hex(),
+            verb: "run".to_owned(),
+            lines: Some(lines),
+        };
+        changes.push((format!("command {}", command.id), change));
+    }
+    changes
 }
 
 /// The name of an object's change. It must match the names in [`SavedPlan::digests_by_change`].

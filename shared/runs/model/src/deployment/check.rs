@@ -1,5 +1,6 @@
 //! Checks the entries of `deployment.toml` that its schema alone would accept.
 
+use super::apply_commands;
 use super::principals::EVERY_ESTATE;
 use super::{Action, Deployment, DeploymentError, HostKind, LoginTable, PrincipalTable, trial};
 use engine_model::record_format::key::EstateName;
@@ -109,6 +110,7 @@ impl Deployment {
             }
             estate.workspace_name().map_err(|error| wrong(error.to_string()))?;
             estate.check_inputs().map_err(wrong)?;
+            apply_commands::check(self, &estate_name, estate)?;
             if estate.mirror.as_ref().is_some_and(|mirror| mirror.path.is_some()) {
                 return Err(wrong(
                     "a deployment cannot mirror state to a local file; use mirror = { s3 = { \

@@ -3,14 +3,14 @@
 use super::DeployedEstate;
 use providers::services::HostName;
 use schemars::JsonSchema;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The environment variable whose presence means that AWS credentials are given.
 pub const ACCESS_KEY: &str = "AWS_ACCESS_KEY_ID";
 
 /// The value of a variable, or a reference to it.
-#[derive(Clone, Debug, PartialEq, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(
     untagged,
     deny_unknown_fields,

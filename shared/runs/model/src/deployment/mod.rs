@@ -8,6 +8,7 @@
 //! The comments in types that derive `JsonSchema` are for users: they become
 //! `docs/reference/deployment-toml.md` and the file's schema.
 
+mod apply_commands;
 mod chat;
 mod check;
 mod drift;
@@ -28,6 +29,7 @@ mod stages;
 pub(crate) mod trial;
 mod written;
 
+pub use apply_commands::apply_commands;
 pub use chat::{ChatEvent, ChatService, ChatTable};
 pub use drift::{DriftTable, MuteRule};
 pub use host_kind::HostKind;
@@ -183,6 +185,11 @@ pub struct DeployedEstate {
     pub plan: AccessTable,
     /// The credentials, environment and variables in `apply`.
     pub apply: AccessTable,
+    /// Names from `[commands]` that [run before the changes](docs/guides/programs.md#run-commands-around-the-apply)
+    /// of a full apply, in this order.
+    pub before_apply: Vec<String>,
+    /// Names from `[commands]` that run after those changes, in this order.
+    pub after_apply: Vec<String>,
     /// Names or patterns of the estates that may [read its
     /// outputs](docs/guides/credentials.md#read-another-estates-outputs) even if its backend denies
     /// them its state, or it is protected.

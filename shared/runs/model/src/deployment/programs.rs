@@ -87,7 +87,7 @@ impl fmt::Display for Sha256 {
     }
 }
 
-/// A command that prepares a checkout or checks a plan.
+/// A command that prepares a checkout, checks a plan, or runs around an apply.
 #[derive(Clone, Debug, PartialEq, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct CommandTable {
@@ -98,12 +98,22 @@ pub struct CommandTable {
     /// More environment variables.
     #[serde(default)]
     pub environment: BTreeMap<String, Input>,
-    /// How long it may run.
+    /// How long it may run. Around an apply, this also counts in the
+    /// [choice of the runner](docs/reference/durations.md#the-long-runner).
     #[schemars(extend("default" = DEFAULT_TIME_OUT))]
     time_out: Option<Seconds>,
     /// Whether a failed check rejects the plan or only warns. Only a check may set it.
     #[schemars(extend("default" = Enforcement::default()))]
     enforcement: Option<Enforcement>,
+    /// Whether it runs again without a person if it is
+    /// [interrupted](docs/guides/programs.md#if-a-command-fails) in `before_apply` or `after_apply`.
+    /// A check may not set it.
+    #[serde(default)]
+    pub safe_to_repeat: bool,
+    /// Whether a `prepare` command gets the estate's planning role and environment. Any pull request
+    /// can then use them through it, as its configuration already can. A check may not set it.
+    #[serde(default)]
+    pub planning_role: bool,
     /// Patterns of the estates that it is for. Defaults to all.
     #[serde(default)]
     #[schemars(with = "Vec<String>")]
@@ -117,6 +127,10 @@ impl CommandTable {
 
     pub fn enforcement(&self) -> Enforcement {
         self.enforcement.unwrap_or_default()
+    }
+
+    pub(super) fn is_for(&self, estate: &EstateName) -> bool {
+        self.estates.include(estate)
     }
 
     fn problem(&self) -> Option<String> {
@@ -170,7 +184,13 @@ impl Deployment {
     pub fn command(&self, name: &str, estate: &EstateName) -> Result<&CommandTable, String> {
         let subject = format!("plumb.toml prepares the estate {estate} with the command {name:?}");
         match self.commands.get(name) {
-            Some(table) if table.estates.include(estate) => Ok(table),
+            // A pull request chooses this name, and must not get the secrets of an apply.
+            Some(_) if self.estates.values().any(|estate| estate.applies_with(name)) => {
+                Err(format!(
+                    "{subject}, but deployment.toml runs that command around applies. Define another one there for `prepare`."
+                ))
+            }
+            Some(table) if table.is_for(estate) => Ok(table),
             Some(_) => Err(format!(
                 "{subject}, but deployment.toml allows that command only for other estates. Add this one to its `estates`."
             )),
@@ -212,6 +232,11 @@ impl Deployment {
                 let problem = command.problem().or_else(|| command.estates.problem(self));
                 refuse(table, name, problem)?;
             }
+        }
+        for (name, check) in &self.checks {
+            let problem = "only [commands] have `safe_to_repeat` and `planning_role`; remove it";
+            let is_set = check.safe_to_repeat || check.planning_role;
+            refuse("checks", name, is_set.then(|| problem.to_owned()))?;
         }
         for (name, command) in &self.commands {
             let problem = "only checks have an `enforcement`; move the table to [checks]";

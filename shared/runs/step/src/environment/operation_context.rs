@@ -26,6 +26,8 @@ use providers::limits::{CallLimits, RefreshConcurrency};
 use providers::plugin::{PluginHost, PluginTimeouts};
 use providers::{InstalledProviders, Provider, ProviderError, Providers, limited};
 use run_model::reference::Mode;
+use std::collections::BTreeMap;
+use std::ffi::OsString;
 use std::num::NonZeroUsize;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -60,6 +62,13 @@ impl FunctionEnvironment {
         StepDisk::new(bundle, &self.scratch_of_all_steps())
     }
 
+    /// The whole environment of an estate's providers, provisioners and commands.
+    pub fn estate_environment(&self, inputs: &EstateInputs) -> BTreeMap<OsString, OsString> {
+        let mut variables = inputs.environment(&self.inherited);
+        variables.extend(inputs.google.iter().flat_map(|google| google.variables.clone()));
+        variables
+    }
+
     /// The context in which a step works on an estate, with the provider packages and the cache
     /// access that this use allows.
     pub async fn context_for(
@@ -85,8 +94,7 @@ impl FunctionEnvironment {
         let packages =
             provider_mirror::install(&*mirror, runs.store(), &bundle.locks, &folder).await?;
         let timeouts = PluginTimeouts::default();
-        let mut variables = inputs.environment(&self.inherited);
-        variables.extend(inputs.google.iter().flat_map(|google| google.variables.clone()));
+        let variables = self.estate_environment(inputs);
         let host = PluginHost::new(self.watchdog.clone(), variables, timeouts)
             .in_directory(bundle.directory.clone());
         // A store in a cluster is opened for one estate, and a workspace is an estate of its own.

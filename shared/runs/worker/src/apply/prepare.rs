@@ -2,20 +2,20 @@
 //! variables, and selects the state.
 
 use crate::checkout::Checkout;
-use crate::state_mirror;
 use crate::state_source::DeployedState;
+use crate::{planned_commands, state_mirror};
 use backends::RunError;
 use backends::signing::plan_key::PlanKey;
 use backends::terraform::BackendSettings;
 use engine_apply::context::Variables;
 use engine_model::environment::identifiers::PlanId;
-use engine_model::saved_plan::{SavedPlan, UnverifiedPlan};
+use engine_model::saved_plan::{PlannedCommands, SavedPlan, UnverifiedPlan};
 use engine_model::verdict::Verdict;
 use engine_transaction::transaction::Transaction;
 use handlers::OperationContext;
 use handlers::source::Source;
 use language::diagnostics::Diagnostic;
-use run_model::deployment::DeployedEstate;
+use run_model::deployment::{DeployedEstate, Deployment};
 use run_model::options::RunOptions;
 use run_model::reference::Answer;
 use run_model::runner::{Compute, Runner};
@@ -35,6 +35,9 @@ pub(super) struct Prepared<'a> {
     pub(super) options: RunOptions,
     /// Whether the outputs that Terragrunt gave to the plan are unchanged.
     pub(super) dependency_verdicts: Vec<Verdict>,
+    pub(super) commands: PlannedCommands,
+    /// Set if `deployment.toml` no longer has the plan's commands.
+    pub(super) commands_refusal: Option<Verdict>,
     has_expired: bool,
     pub(super) deployed: DeployedState,
     pub(super) variables: Variables,
@@ -48,6 +51,7 @@ pub(super) struct Prepared<'a> {
 /// Breaks with the step's response if the variables have errors.
 pub(super) async fn prepare<'a>(
     step: &mut Step<'_>,
+    deployment: &Deployment,
     runner: &'a Runner,
     plan_file: &'a [u8],
     checkout: &'a Checkout,
@@ -71,6 +75,9 @@ pub(super) async fn prepare<'a>(
     step.redactor.of_planned_variables(&source.configuration.root.module, unverified);
     let has_expired = file.contents_for_showing().expires <= environment.clock.seconds();
     let is_first = file.contents_for_showing().lineage.is_none();
+    let commands = PlannedCommands::from_plan(file.contents_for_showing());
+    let commands_refusal =
+        planned_commands::refusal(step, deployment, file.contents_for_showing())?;
     drop(file);
     if variable_diagnostics.has_errors() {
         return step.misconfigured(&variable_diagnostics, &source).await.map(Break);
@@ -87,6 +94,8 @@ pub(super) async fn prepare<'a>(
         checkout,
         options,
         dependency_verdicts,
+        commands,
+        commands_refusal,
         has_expired,
         deployed,
         variables: given_variables.values,

@@ -7,7 +7,7 @@ use crate::long_runner::calls_too_long;
 use crate::{checks, drift_check, planned_outputs, written_files};
 use backends::RunError;
 use engine_model::plan::PlanMode;
-use engine_model::saved_plan::SavedPlan;
+use engine_model::saved_plan::{PlannedCommands, SavedPlan};
 use engine_model::verdict::{Outcome, Verdict};
 use engine_plan::planner::newly_kept;
 use handlers::drift::Coverage;
@@ -68,7 +68,7 @@ pub(super) async fn conclude(
     }
     let view = PlanView::new(&saved.plan);
     let changes = counts(&view);
-    let has_changes = view.is_applyable();
+    let has_changes = view.is_applyable() || !PlannedCommands::from_plan(&saved).is_empty();
     let is_read_only = prepared.checkout.settings.estate.read_only;
     let mut has_work =
         has_changes || stores_marks || step.state.request.options.unresolved().is_some();

@@ -6,7 +6,7 @@ use super::usage;
 use crate::apply_overlap::overlaps_apply;
 use crate::live_log::LiveLog;
 use crate::long_runner::refuse_interrupted;
-use crate::{dependencies, inventory, resolution, shared_outputs};
+use crate::{dependencies, inventory, planned_commands, resolution, shared_outputs};
 use engine_apply::applying::skipped_changes_warning;
 use engine_model::plan::clean::RefreshScope;
 use engine_model::saved_plan::{PlannedCommit, SavedPlan};
@@ -128,6 +128,11 @@ pub(super) async fn plan(
     stored?;
     Box::pin(shared_outputs::publish(step, deployment, context.estate.name())).await?;
     Box::pin(resolution::plan(&options, context, &mut outcome.saved)).await?;
+    if !diagnostics.has_errors() {
+        let adding =
+            planned_commands::add_to_plan(step, deployment, &context.estate, &mut outcome.saved);
+        diagnostics.extend(Box::pin(adding).await?);
+    }
     // Count both changes and refreshed objects, because a refresh-only plan has no changes and a
     // first plan has refreshed nothing.
     let resources = outcome.plan().changes.resources.len().max(outcome.plan().refreshed.len());

@@ -259,6 +259,7 @@ impl Service {
                 return (run.clone(), Stage::Render(json!(answer)));
             }
             (Stage::Plan | Stage::Render(_), Answer::Continue { .. }) => Stage::Check,
+            (Stage::Apply, Answer::Continue { .. }) => Stage::Apply,
             (Stage::Render(_), Answer::Success { .. }) => Stage::Validate,
             (Stage::Validate, Answer::Success { .. }) => Stage::Apply,
             (Stage::Apply, Answer::Success { .. }) => Stage::Report(Outcome::Applied, None),

@@ -2,6 +2,7 @@
 //! team act at random, and [`scenarios`] follow scripts. In both, the [`oracle`] checks every
 //! approval, apply and status.
 
+mod commands;
 mod conformance;
 mod convergence;
 mod executions;

@@ -9,10 +9,12 @@ use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::sync::mpsc::{Sender, channel};
 use std::task::Poll;
-use std::time::SystemTime;
+use std::time::{Duration, Instant, SystemTime};
 
-/// A function that needs more turns is taken to hang.
+/// A function that needs more turns is taken to hang, unless it is still within [`MAX_WAIT`].
 const MAX_TURNS: usize = 100_000;
+/// How long a function may wait for a child process.
+const MAX_WAIT: Duration = Duration::from_mins(1);
 
 /// The moment at which a function dies.
 #[derive(Clone, Copy, Debug)]
@@ -59,11 +61,15 @@ fn take_modified(folders: &[PathBuf]) -> bool {
 
 fn run_while<T>(function: impl Future<Output = T>, mut lives: impl FnMut() -> bool) -> Option<T> {
     let mut runtime = tokio::runtime::Builder::new_current_thread();
-    let runtime = runtime.enable_time().max_blocking_threads(1).build().unwrap();
+    let runtime = runtime.enable_all().max_blocking_threads(1).build().unwrap();
     let mut function = Box::pin(function);
     runtime.block_on(async move {
         let mut pause = finish_io(None);
-        for _ in 0..MAX_TURNS {
+        let started = Instant::now();
+        for turn in 0.. {
+            if turn >= MAX_TURNS && started.elapsed() > MAX_WAIT {
+                break;
+            }
             if let Poll::Ready(output) = futures::poll!(&mut function) {
                 return Some(output);
             }

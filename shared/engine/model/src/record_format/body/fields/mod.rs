@@ -5,6 +5,7 @@
 
 mod applied_commits;
 mod call;
+mod commands;
 mod doubt;
 mod drift;
 mod existing_objects;
@@ -19,6 +20,7 @@ mod updating;
 
 pub use applied_commits::{AppliedCommits, CommitApply};
 pub use call::{CreateIntent, IntendedValues, SavedFor};
+pub use commands::{CommandId, CommandMoment, CommandsRecord, Unfinished, UnfinishedCommand};
 pub use doubt::{Candidate, Caution, DoubtDetails};
 pub use drift::{ObjectDrift, ValueDrift};
 pub use existing_objects::ExistingObjects;
@@ -97,6 +99,8 @@ fields! { unreadable_in_estate:
         "the history keeps values for the default time, until you set the retention again";
     APPLIED_COMMITS: AppliedCommits = "applied_commits", Essential,
         "a plan that was saved earlier can undo a later commit, so discard such plans";
+    COMMANDS: CommandsRecord = "commands", Essential,
+        "no run repeats a command that has failed after an apply, so run it yourself";
     DURATIONS: RecordedDurations = "durations", Optional,
         "the durations of calls are estimated as for a new estate";
 }

@@ -1,0 +1,219 @@
+//! People push, break and repair commands, retry and approve at random, while functions die after
+//! random writes and during commands.
+
+use super::super::machine::{Next, Stage};
+use super::super::{APPROVER, Faults, PLANNER, STACK};
+use super::{AFTER, BEFORE, ESTATES, FAILING, PRODUCTION, Pipeline, STAGING};
+use run_model::reference::{Outcome, RunReference};
+use serde_json::json;
+use std::collections::{BTreeMap, BTreeSet};
+
+const ACTIONS: usize = 8;
+
+/// One estate, as the commands' file and the records show it.
+#[derive(Default)]
+struct Observed {
+    object: String,
+    /// The commands that have not succeeded since the object last changed.
+    owed: BTreeSet<&'static str>,
+    /// The commands that were killed, and have not started since.
+    killed: BTreeSet<String>,
+    /// The last input after which all commands have succeeded.
+    verified: u64,
+}
+
+struct Search {
+    pipeline: Pipeline,
+    estates: BTreeMap<usize, Observed>,
+    /// The commands that each run has started, and has seen succeed.
+    started: BTreeSet<(String, String)>,
+    succeeded: BTreeSet<(String, String)>,
+    approved: BTreeSet<String>,
+    input: u64,
+}
+
+impl Search {
+    fn new(seed: u64) -> Search {
+        let mut search = Search {
+            pipeline: Pipeline::new(seed, &[STAGING, PRODUCTION]),
+            estates: BTreeMap::new(),
+            started: BTreeSet::new(),
+            succeeded: BTreeSet::new(),
+            approved: BTreeSet::new(),
+            input: 1,
+        };
+        for estate in [STAGING, PRODUCTION] {
+            let object = search.object(estate);
+            search.estates.insert(estate, Observed { object, verified: 1, ..Observed::default() });
+        }
+        search
+    }
+
+    fn object(&self, estate: usize) -> String {
+        let records = self.pipeline.records(estate);
+        format!("{:?}", records.instances.values().map(|at| &at.current).collect::<Vec<_>>())
+    }
+
+    fn any_command(&self) -> &'static str {
+        let commands = [BEFORE.as_slice(), &AFTER].concat();
+        commands[self.pipeline.pick(commands.len())]
+    }
+
+    fn act(&mut self) {
+        let estate = [STAGING, PRODUCTION][self.pipeline.pick(2)];
+        match self.pipeline.pick(10) {
+            0..=2 => {
+                self.input += 1;
+                self.pipeline.push_input(self.input);
+            }
+            3 | 4 => self.pipeline.push_input(self.input),
+            5 => {
+                self.pipeline.set(self.any_command(), "fails", true);
+                self.input += 1;
+                self.pipeline.push_input(self.input);
+            }
+            6 => self.pipeline.push_input(FAILING),
+            7 => {
+                let run = self.pipeline.last_run(estate);
+                self.pipeline.retry(&run, PLANNER);
+            }
+            8 => {
+                let request = json!({"ref": "main", "targets": ["terraform_data.a"]});
+                self.pipeline.submit(PLANNER, estate, request);
+            }
+            _ => self.approve(),
+        }
+    }
+
+    fn approve(&mut self) {
+        self.approved.extend(self.pipeline.approve_waiting().iter().map(|run| run.run.to_string()));
+    }
+
+    fn repair(&self) {
+        for command in BEFORE.into_iter().chain(AFTER) {
+            self.pipeline.set(command, "fails", false);
+        }
+    }
+
+    fn work(&mut self) {
+        while let Some((name, next)) = self.pipeline.choose_step() {
+            match &next {
+                Next::Run(run, Stage::Apply) => {
+                    if self.pipeline.fails(4) {
+                        self.pipeline.kill_during(run, self.any_command());
+                    } else {
+                        self.pipeline.take(&name, &next);
+                    }
+                    self.observe(run);
+                }
+                Next::Run(run, Stage::Report(Outcome::Applied | Outcome::Planned, _)) => {
+                    self.check_success(run);
+                    self.pipeline.take(&name, &next);
+                }
+                _ => self.pipeline.take(&name, &next),
+            }
+        }
+    }
+
+    /// Checks what one invocation of `apply` has done.
+    fn observe(&mut self, run: &RunReference) {
+        let estate = super::super::estate_named(run.estate.0.as_str());
+        let id = run.run.to_string();
+        let described = self.pipeline.describe(run);
+        let has_person = described.is_requested || self.approved.contains(&id);
+        let object = self.object(estate);
+        let verified_in_staging = self.estates[&STAGING].verified;
+        let log = self.pipeline.take_log();
+        self.pipeline.log_event(format!("{id} has appended {log:?}"));
+        let observed = self.estates.get_mut(&estate).unwrap();
+        let has_changed = std::mem::replace(&mut observed.object, object.clone()) != object;
+        if !described.is_full {
+            assert_eq!(log, "", "a targeted run has run a command");
+            return;
+        }
+        if has_changed {
+            observed.owed.extend(AFTER);
+        }
+
+        for line in log.lines() {
+            let [_, command, event] = line.split(' ').collect::<Vec<_>>()[..] else { panic!() };
+            let key = (id.clone(), command.to_owned());
+            if event == "ends" {
+                observed.killed.remove(command);
+                observed.owed.remove(command);
+                self.succeeded.insert(key);
+                continue;
+            }
+            assert!(!self.succeeded.contains(&key) || command == "purge", "{line} after its end");
+            let is_first = self.started.insert(key);
+            let was_killed = observed.killed.remove(command);
+            if command != "purge" {
+                assert!(is_first, "{id} has repeated {command}");
+                assert!(has_person || !was_killed, "{id} has repeated {command} without a person");
+            }
+            if !self.pipeline.file(&format!("{command}.fails")).exists() {
+                observed.killed.insert(command.to_owned());
+            }
+        }
+
+        let has_migrated = self.succeeded.contains(&(id.clone(), BEFORE[0].to_owned()));
+        assert!(has_migrated || !has_changed, "{id} has made a change before its command");
+        let input = self.pipeline.applied(estate);
+        if observed.owed.is_empty() {
+            observed.verified = observed.verified.max(input);
+        }
+        if estate == PRODUCTION && has_changed && !has_person {
+            assert!(input <= verified_in_staging, "{id} has applied {input} ahead of staging");
+        }
+    }
+
+    fn check_success(&self, run: &RunReference) {
+        let state = self.pipeline.state(run);
+        let owed = &self.estates[&super::super::estate_named(run.estate.0.as_str())].owed;
+        if state.options.is_empty() && state.changes.is_some() {
+            assert!(owed.is_empty(), "{} succeeds and owes {owed:?}", run.run);
+        }
+    }
+
+    /// Ordinary work must end every debt, and then run nothing more.
+    fn converge(&mut self) {
+        self.pipeline.faults = Faults::None;
+        self.repair();
+        self.pipeline.restart();
+        self.work();
+        self.pipeline.push_input(self.input);
+        self.work();
+        for _ in 0..8 {
+            self.approve();
+            self.work();
+        }
+        for (estate, observed) in &self.estates {
+            assert_eq!(self.pipeline.applied(*estate), self.input, "{}", ESTATES[*estate]);
+            assert_eq!(observed.owed, BTreeSet::new(), "{}", ESTATES[*estate]);
+        }
+        self.pipeline.submit(APPROVER, STAGING, json!({"ref": "main"}));
+        self.pipeline.finish();
+        assert_eq!(self.pipeline.take_log(), "");
+    }
+}
+
+#[test]
+fn commands_run_once_and_are_never_lost() {
+    let seeds = std::env::var("COMMAND_SEEDS").unwrap_or_else(|_| "0..2".to_owned());
+    let (first, end) = seeds.split_once("..").unwrap();
+    for seed in first.parse::<u64>().unwrap()..end.parse().unwrap() {
+        println!("seed {seed}");
+        stacker::grow(STACK, || {
+            let mut search = Search::new(seed);
+            search.pipeline.faults = Faults::Random;
+            for _ in 0..ACTIONS {
+                search.act();
+                search.work();
+                if search.pipeline.pick(2) == 0 {
+                    search.repair();
+                }
+            }
+            search.converge();
+        });
+    }
+}

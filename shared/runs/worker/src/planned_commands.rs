@@ -1,0 +1,101 @@
+//! Decides which of an estate's commands a plan runs. Planning stores them in the plan, and the
+//! apply checks that the settings still lead to the same ones.
+
+use backends::RunError;
+use engine_model::record_format::body::fields::UnfinishedCommand;
+use engine_model::saved_plan::{PlannedCommand, PlannedCommands, SavedPlan};
+use engine_model::verdict::{PLAN_AGAIN, RejectCode, Stage, Verdict};
+use engine_transaction::estate::Estate;
+use engine_transaction::transaction::{are_commands_under_way, unfinished_commands};
+use language::diagnostics::{Diagnostic, Diagnostics};
+use run_model::deployment::{Deployment, apply_commands};
+use run_model::kind::RunKind;
+use run_step::error::StepError;
+use run_step::step::Step;
+use views::PlanView;
+
+/// Stores the commands in a new plan. Returns a warning for each owed command that the settings no
+/// longer list.
+pub(crate) async fn add_to_plan(
+    step: &Step<'_>,
+    deployment: &Deployment,
+    estate: &Estate,
+    plan: &mut SavedPlan,
+) -> Result<Diagnostics, StepError> {
+    let listed = listed(step, deployment)?;
+    let mut unfinished = Vec::new();
+    // Read the list after the records. An apply writes it before its first change, so a plan that
+    // has seen that change also sees what is owed for it.
+    if !listed.is_empty()
+        && let Some(header) = estate.read_header().await.map_err(RunError::from)?
+    {
+        // A running apply will have finished its commands before a pull request's merge is planned.
+        let is_passing = step.state.kind() == RunKind::Preview && are_commands_under_way(&header);
+        if !is_passing {
+            unfinished = unfinished_commands(&header);
+        }
+    }
+    let is_dropped = |left: &&UnfinishedCommand| {
+        left.is_owed() && listed.iter().all(|command| command.id != left.id)
+    };
+    let warnings = unfinished.iter().filter(is_dropped).map(dropped_warning).collect();
+    let commands = select(listed, plan, &unfinished);
+    PlannedCommands { commands, unfinished }.store(&mut plan.bundle);
+    Ok(warnings)
+}
+
+/// The refusal of a plan whose commands are not those that a new plan with its changes would get.
+pub(crate) fn refusal(
+    step: &Step<'_>,
+    deployment: &Deployment,
+    plan: &SavedPlan,
+) -> Result<Option<Verdict>, StepError> {
+    let planned = PlannedCommands::from_plan(plan);
+    let current = select(listed(step, deployment)?, plan, &planned.unfinished);
+    if current == planned.commands {
+        return Ok(None);
+    }
+    let mut both = planned.commands.iter().chain(&current);
+    let differing =
+        both.find(|command| !current.contains(command) || !planned.commands.contains(command));
+    let subject = match differing {
+        Some(command) => format!("the command {}", command.id),
+        None => "the order of the commands".to_owned(),
+    };
+    let message = format!("{subject} has changed in deployment.toml since the plan was made");
+    Ok(Some(Verdict::reject(Stage::Policy, RejectCode::Stale, message).remedy(PLAN_AGAIN)))
+}
+
+/// The estate's commands, if the run applies its whole configuration or previews such a run.
+fn listed(step: &Step<'_>, deployment: &Deployment) -> Result<Vec<PlannedCommand>, StepError> {
+    let settings = step.settings(deployment)?;
+    let kind = step.state.kind();
+    let is_full = !kind.is_check() && !kind.has_chosen_targets() && !step.options().is_partial();
+    Ok(if is_full && !settings.read_only {
+        apply_commands(deployment, settings)
+    } else {
+        Vec::new()
+    })
+}
+
+/// All listed commands if the plan has changes, and otherwise those that are owed.
+fn select(
+    mut listed: Vec<PlannedCommand>,
+    plan: &SavedPlan,
+    unfinished: &[UnfinishedCommand],
+) -> Vec<PlannedCommand> {
+    if !listed.is_empty() && !PlanView::new(&plan.plan).is_applyable() {
+        listed.retain(|command| {
+            unfinished.iter().any(|left| left.is_owed() && left.id == command.id)
+        });
+    }
+    listed
+}
+
+fn dropped_warning(left: &UnfinishedCommand) -> Diagnostic {
+    let detail = format!(
+        "Run {} has left the command {} unfinished, but the estate's `after_apply` no longer lists it, so it does not run. If it is still needed, list it again in deployment.toml.",
+        left.run, left.id.name
+    );
+    Diagnostic::warning("An owed command was removed", detail)
+}
