@@ -106,6 +106,7 @@ fn write_attempt(attempt: &JournalBody, out: &mut dyn Write) -> io::Result<()> {
             match entry.outcome {
                 JournalOutcome::Begun => "started, but no result was recorded",
                 JournalOutcome::Recorded => "recorded",
+                JournalOutcome::Failed if entry.action == ["invoke"] => "failed",
                 JournalOutcome::Failed => "failed; the remaining object is recorded",
                 JournalOutcome::Unfinished =>
                     "interrupted during the provider call; the next attempt resumes it",

@@ -19,6 +19,7 @@ use run_model::deployment::Deployment;
 use run_step::environment::function::{API_VARIABLE, FunctionEnvironment};
 use run_step::environment::local::{AccessTokens, Handover, LocalDeployment, NewToken};
 use run_step::environment::provider_mirror::UnpackedChecksums;
+use run_step::environment::step_folder::StepFolder;
 use state_machine::schedule::Schedule;
 use state_machine::{Definition, LocalExecutions};
 use std::collections::BTreeMap;
@@ -73,6 +74,7 @@ async fn serve(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     let executions = DirectoryStore::open(local.executions(), Opening::Create).await;
     let executions: Arc<dyn RecordStore> = Arc::new(executions.map_err(cannot_be_kept)?);
     let _folder_lock = lock_folder(&*executions, &local).await?;
+    remove_step_folders(&local);
     let listener = TcpListener::bind(address).await.map_err(|error| {
         let detail = format!(
             "Cannot listen on {address}: {error}. Choose another address with -listen=ADDRESS:PORT."
@@ -300,6 +302,18 @@ async fn lock_folder(
 
 fn cannot_be_kept(error: records::StoreError) -> Failure {
     Failure::from_error("Failed to open the execution store", &error)
+}
+
+/// Removes the temporary files of steps that were killed, which may hold sensitive outputs.
+fn remove_step_folders(local: &LocalDeployment) {
+    for scratch in std::fs::read_dir(local.scratch()).into_iter().flatten().flatten() {
+        let folder = StepFolder::in_scratch(&scratch.path());
+        if folder.path().exists()
+            && let Err(error) = std::fs::remove_dir_all(folder.path())
+        {
+            tracing::warn!("could not remove {}: {error}", folder.path().display());
+        }
+    }
 }
 
 /// Returns a function that creates the environment for a step, given the name of its scratch

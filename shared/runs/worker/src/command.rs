@@ -6,6 +6,7 @@ use providers::{CommandEnd, CommandRequest, Commands, ShowLine, StopSignal};
 use run_model::deployment::{CommandTable, Input};
 use run_step::environment::estate_inputs::{EstateInputs, InputReader, InputText};
 use run_step::environment::function::{FunctionEnvironment, FunctionEnvironmentError, OpenBundle};
+use run_step::environment::step_folder::StepFolder;
 use run_step::environment::tools::SearchPath;
 
 use run_step::error::StepError;
@@ -106,7 +107,7 @@ pub(crate) struct Watch<'a> {
 impl Program<'_> {
     /// Runs the program. Its process group is killed if the step or this process ends first.
     pub(crate) async fn run(self, function: &FunctionEnvironment) -> Result<Unredacted, StepError> {
-        let log = log_file(function)?;
+        let log = NamedTempFile::new_in(&function.scratch).map_err(output_error)?;
         let end = self.run_into(function, &log, Box::pin(std::future::pending())).await;
         Ok(Unredacted { end, output: beginning(log.as_file()).map_err(output_error)? })
     }
@@ -117,7 +118,7 @@ impl Program<'_> {
         function: &FunctionEnvironment,
         Watch { show, stop }: Watch<'_>,
     ) -> Result<Unredacted, StepError> {
-        let log = log_file(function)?;
+        let log = private_file(function).map_err(output_error)?;
         let mut follower = Follower::new(log.reopen().map_err(output_error)?);
         let follow = async {
             loop {
@@ -135,6 +136,7 @@ impl Program<'_> {
         Ok(Unredacted { end, output })
     }
 
+    /// Writes the output to a file. With a pipe, a pause could split a line, and with it a secret.
     async fn run_into(
         self,
         function: &FunctionEnvironment,
@@ -164,9 +166,12 @@ impl Program<'_> {
     }
 }
 
-/// The file for a program's output. With a pipe, a pause could split a line, and with it a secret.
-fn log_file(function: &FunctionEnvironment) -> Result<NamedTempFile, StepError> {
-    NamedTempFile::new_in(&function.scratch).map_err(output_error)
+/// A file for the secrets of an apply, which only this user can read. It is in the step's folder,
+/// so the next invocation or the restart of `plumb serve` removes it if this process dies.
+pub(crate) fn private_file(function: &FunctionEnvironment) -> io::Result<NamedTempFile> {
+    let folder = StepFolder::in_scratch(&function.scratch);
+    std::fs::create_dir_all(folder.path())?;
+    NamedTempFile::new_in(folder.path())
 }
 
 fn output_error(source: io::Error) -> StepError {

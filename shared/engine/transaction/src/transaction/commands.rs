@@ -28,7 +28,7 @@ impl Transaction {
     /// # Errors
     /// If the store fails.
     pub async fn hold_commands(
-        &mut self,
+        &self,
         planned: &[UnfinishedCommand],
     ) -> Result<Option<Verdict>, TransactionError> {
         let header = self.estate.read_header().await?;
@@ -51,8 +51,8 @@ impl Transaction {
                 COMMANDS.write(&mut header.unknown, Some(&held));
             }
         };
-        self.header = self.estate.change_header(header, hold).await?;
-        if COMMANDS.read(&self.header.unknown) == Some(held) {
+        let header = self.estate.change_header(header, hold).await?;
+        if COMMANDS.read(&header.unknown) == Some(held) {
             Ok(None)
         } else {
             Ok(Some(busy("another run is about to run the estate's commands".to_owned())))
@@ -80,17 +80,17 @@ fn busy(message: String) -> Verdict {
 }
 
 impl Executing {
-    /// Changes the list of unfinished commands: at most one write. `change` also gets this
+    /// Changes the list of unfinished commands: a read, and at most one write. `change` also gets this
     /// transaction's run. Returns `false` if another apply has become the holder, which it can only
     /// while this one counts as dead.
     ///
     /// # Errors
     /// If the store fails.
     pub async fn change_unfinished_commands(
-        &mut self,
+        &self,
         change: impl Fn(&mut Vec<UnfinishedCommand>, &RunId) + Send + Sync,
     ) -> Result<bool, TransactionError> {
-        let transaction = &mut self.transaction;
+        let transaction = &self.transaction;
         let run = transaction.lease.body().await.run;
         let plan = &transaction.plan;
         let own_record = |header: &EstateHeader| {
@@ -102,8 +102,9 @@ impl Executing {
                 COMMANDS.write(&mut header.unknown, Some(&record));
             }
         };
-        let known = Some(transaction.header.clone());
-        transaction.header = transaction.estate.change_header(known, change_own).await?;
-        Ok(own_record(&transaction.header).is_some())
+        // An outdated copy would go unnoticed if there is nothing to write.
+        let current = transaction.estate.read_header().await?;
+        let header = transaction.estate.change_header(current, change_own).await?;
+        Ok(own_record(&header).is_some())
     }
 }

@@ -70,7 +70,7 @@ pub(super) struct CommandSequence<'a> {
 
 impl CommandSequence<'_> {
     /// Runs the commands that precede the changes, and then records those that follow as owed.
-    pub(super) async fn before_changes(&self, executing: &mut Executing) -> Result<(), Halt> {
+    pub(super) async fn before_changes(&self, executing: &Executing) -> Result<(), Halt> {
         for command in self.planned.at(CommandMoment::BeforeApply) {
             self.complete(command, None, executing).await?;
         }
@@ -97,7 +97,7 @@ impl CommandSequence<'_> {
     /// Runs the commands that follow the changes. Call it only if all changes have succeeded.
     pub(super) async fn after_changes(
         &self,
-        executing: &mut Executing,
+        executing: &Executing,
         outputs: &Outputs,
     ) -> Result<(), Halt> {
         // A command may print an output, so the hooks must know which are secret.
@@ -129,7 +129,7 @@ impl CommandSequence<'_> {
         &self,
         command: &PlannedCommand,
         outputs: Option<&Outputs>,
-        executing: &mut Executing,
+        executing: &Executing,
     ) -> Result<(), Halt> {
         let recorder = executing.recorder();
         let mark = command.id.to_string();
@@ -173,7 +173,7 @@ impl CommandSequence<'_> {
         &self,
         command: &PlannedCommand,
         outputs: Option<&Outputs>,
-        executing: &mut Executing,
+        executing: &Executing,
     ) -> Result<Result<(), CommandFailure>, Halt> {
         let stop = self.context.stop.for_changes();
         if stop.cause() == Some(StopCause::Interrupt) {
@@ -226,7 +226,7 @@ fn set(
 }
 
 async fn change_list(
-    executing: &mut Executing,
+    executing: &Executing,
     change: impl Fn(&mut Vec<UnfinishedCommand>, &RunId) + Send + Sync,
 ) -> Result<(), Halt> {
     match executing.change_unfinished_commands(change).await {

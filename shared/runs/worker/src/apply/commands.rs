@@ -125,11 +125,11 @@ impl EstateCommands<'_> {
         }
     }
 
-    /// Writes the outputs as `output -json` does, to a file that only this user can read.
+    /// Writes the outputs as `output -json` does.
     fn write_outputs(&self, outputs: &Outputs) -> io::Result<NamedTempFile> {
         let mut json = Vec::new();
         views::outputs::write_all_json(outputs, &mut json)?;
-        let mut file = NamedTempFile::with_suffix_in(".json", &self.function.scratch)?;
+        let mut file = command::private_file(self.function)?;
         file.write_all(&json)?;
         Ok(file)
     }

@@ -33,7 +33,7 @@ impl Team {
     }
 
     /// The plans of a rollout that a person is offered, other than overrides.
-    fn offered(&self, commit: usize, person: Person) -> Vec<Value> {
+    pub(super) fn offered(&self, commit: usize, person: Person) -> Vec<Value> {
         let rollout = self.rollout(commit, person);
         let offered = rollout["estates"]
             .as_array()

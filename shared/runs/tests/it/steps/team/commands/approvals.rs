@@ -1,10 +1,12 @@
 //! An approval covers the commands that were shown, and no others.
 
+use super::super::git::sha;
 use super::super::host::Verdict;
 use super::super::people::Method;
 use super::super::{APPROVER, MERGER};
 use super::{PRODUCTION, Pipeline, STAGING, assert_has, scenario};
 use run_model::status::Status;
+use serde_json::json;
 
 impl Pipeline {
     /// Opens a pull request, which is reviewed after its preview. Returns its number and comment.
@@ -101,7 +103,10 @@ fn an_early_approval_covers_only_the_commands_in_its_plan() {
             pipeline.push_input(input);
             pipeline.finish();
             let head = pipeline.head();
-            assert_eq!(pipeline.approve_rollout(head, APPROVER).len(), 2);
+            let plans = pipeline.offered(head, APPROVER);
+            assert_eq!(plans.len(), 2);
+            let path = format!("/rollouts/{}/approve", sha(head));
+            pipeline.post(APPROVER, &path, &json!({"plans": plans})).unwrap().unwrap();
             if is_changed {
                 let run = pipeline.until_apply();
                 pipeline.apply_with(&run, &pipeline.runner(), std::future::pending());

@@ -9,6 +9,7 @@ use super::super::live::WATCHDOG;
 use super::git::{Commit, ESTATES, GUARDED, OPEN};
 use super::machine::{Next, Stage};
 use super::{APPROVER, STACK, Team, process};
+use engine_model::object::StoredObject;
 use engine_model::record_format::key::EstateName;
 use engine_model::state::State;
 use engine_transaction::estate::Estate;
@@ -20,6 +21,7 @@ use serde_json::json;
 use std::collections::BTreeMap;
 use std::ops::{Deref, DerefMut};
 use std::path::PathBuf;
+use std::sync::Arc;
 
 const STAGING: usize = OPEN;
 const PRODUCTION: usize = GUARDED;
@@ -245,7 +247,7 @@ impl Pipeline {
         starts.map(|(_, command)| command.to_owned()).collect()
     }
 
-    fn records(&self, estate: usize) -> State {
+    fn records(&self, estate: usize) -> Arc<State> {
         let environment = &self.scene.environment;
         let name = EstateName::new(ESTATES[estate]).unwrap();
         process::run(async {
@@ -254,6 +256,11 @@ impl Pipeline {
             let estate = Estate::open(records, "", name, clock, environment.random.clone());
             estate.unwrap().read().await.unwrap().state
         })
+    }
+
+    fn objects(&self, estate: usize) -> Vec<StoredObject> {
+        let records = self.records(estate);
+        records.instances.values().filter_map(|instance| instance.current.clone()).collect()
     }
 
     /// The input that an estate has applied.

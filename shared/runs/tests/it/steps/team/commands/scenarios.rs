@@ -57,12 +57,11 @@ fn a_failed_smoke_test_stops_production_until_a_retry() {
 #[test]
 fn a_failure_before_the_apply_changes_and_owes_nothing() {
     scenario(&[STAGING], |pipeline| {
-        let records = pipeline.records(STAGING);
+        let objects = pipeline.objects(STAGING);
         pipeline.set("migrate", "fails", true);
         assert_eq!(pipeline.deploy_input(2), ["migrate"]);
         assert_has(&pipeline.last_log(STAGING), &["No part of the plan was applied"]);
-        let now = pipeline.records(STAGING);
-        assert_eq!((&now.instances, pipeline.applied(STAGING)), (&records.instances, 1));
+        assert_eq!((pipeline.objects(STAGING), pipeline.applied(STAGING)), (objects, 1));
         assert_eq!(pipeline.deploy_input(1), NONE);
         assert_eq!(pipeline.last_status(STAGING), Status::NothingToDo);
     });
@@ -134,7 +133,7 @@ fn only_a_person_repeats_an_interrupted_command() {
             if command == "migrate" {
                 pipeline.approve_waiting();
             } else {
-                pipeline.retry(&run, PLANNER);
+                pipeline.submit(PLANNER, STAGING, json!({"ref": "main"}));
             }
             pipeline.finish();
             assert_eq!(pipeline.started(), again);

@@ -2,8 +2,9 @@
 //! random writes and during commands.
 
 use super::super::machine::{Next, Stage};
-use super::super::{APPROVER, Faults, PLANNER, STACK};
+use super::super::{APPROVER, Faults, PLANNER, STACK, estate_named};
 use super::{AFTER, BEFORE, ESTATES, FAILING, PRODUCTION, Pipeline, STAGING};
+use engine_model::object::StoredObject;
 use run_model::reference::{Outcome, RunReference};
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
@@ -13,8 +14,8 @@ const ACTIONS: usize = 8;
 /// One estate, as the commands' file and the records show it.
 #[derive(Default)]
 struct Observed {
-    object: String,
-    /// The commands that have not succeeded since the object last changed.
+    objects: Vec<StoredObject>,
+    /// The commands that have not succeeded since the objects last changed.
     owed: BTreeSet<&'static str>,
     /// The commands that were killed, and have not started since.
     killed: BTreeSet<String>,
@@ -43,15 +44,10 @@ impl Search {
             input: 1,
         };
         for estate in [STAGING, PRODUCTION] {
-            let object = search.object(estate);
-            search.estates.insert(estate, Observed { object, verified: 1, ..Observed::default() });
+            let objects = search.pipeline.objects(estate);
+            search.estates.insert(estate, Observed { objects, verified: 1, ..Observed::default() });
         }
         search
-    }
-
-    fn object(&self, estate: usize) -> String {
-        let records = self.pipeline.records(estate);
-        format!("{:?}", records.instances.values().map(|at| &at.current).collect::<Vec<_>>())
     }
 
     fn any_command(&self) -> &'static str {
@@ -117,16 +113,17 @@ impl Search {
 
     /// Checks what one invocation of `apply` has done.
     fn observe(&mut self, run: &RunReference) {
-        let estate = super::super::estate_named(run.estate.0.as_str());
+        let estate = estate_named(run.estate.0.as_str());
         let id = run.run.to_string();
         let described = self.pipeline.describe(run);
         let has_person = described.is_requested || self.approved.contains(&id);
-        let object = self.object(estate);
+        let objects = self.pipeline.objects(estate);
         let verified_in_staging = self.estates[&STAGING].verified;
         let log = self.pipeline.take_log();
         self.pipeline.log_event(format!("{id} has appended {log:?}"));
         let observed = self.estates.get_mut(&estate).unwrap();
-        let has_changed = std::mem::replace(&mut observed.object, object.clone()) != object;
+        let has_changed = observed.objects != objects;
+        observed.objects = objects;
         if !described.is_full {
             assert_eq!(log, "", "a targeted run has run a command");
             return;
@@ -169,7 +166,7 @@ impl Search {
 
     fn check_success(&self, run: &RunReference) {
         let state = self.pipeline.state(run);
-        let owed = &self.estates[&super::super::estate_named(run.estate.0.as_str())].owed;
+        let owed = &self.estates[&estate_named(run.estate.0.as_str())].owed;
         if state.options.is_empty() && state.changes.is_some() {
             assert!(owed.is_empty(), "{} succeeds and owes {owed:?}", run.run);
         }
