@@ -2,16 +2,12 @@
 
 use crate::diff::{DiffRow, RowValue};
 use crate::product::NAME;
-use crate::run_report::{ChangeReport, Danger, PlanReport};
+use crate::run_report::{COMMAND_TYPE, ChangeReport, Danger, PlanReport};
 use crate::visible::named;
 use engine_model::durations::format;
 use engine_model::plan::changes::Action;
 use engine_model::record_format::body::fields::{CommandMoment, Unfinished};
 use engine_model::saved_plan::{PlannedCommand, PlannedCommands};
-
-/// The type under which a report lists a command among its changes, as it lists actions. No
-/// resource or action can have it.
-pub(crate) const COMMAND_TYPE: &str = "(command)";
 
 /// Lists the commands in a report, before and after its changes.
 pub fn add_to_report(planned: &PlannedCommands, plan: &mut PlanReport) {

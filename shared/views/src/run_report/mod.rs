@@ -16,7 +16,6 @@ pub use fingerprints::Fingerprints;
 pub use standing::{ChangeStanding, StandingChange, standing_line};
 pub use summary::{summary_line, write_summary};
 
-use crate::commands::COMMAND_TYPE;
 use engine_model::plan::changes::Action;
 use engine_model::verdict::{RejectCode, Verdict};
 use schemars::JsonSchema;
@@ -24,6 +23,9 @@ use serde::{Deserialize, Serialize};
 
 /// Version of the JSON.
 pub const FORMAT: u32 = 1;
+/// The type under which a report lists a command among its changes, as it lists actions. No
+/// resource or action can have it.
+pub(crate) const COMMAND_TYPE: &str = "(command)";
 
 /// The report of a run.
 #[derive(Clone, Debug, Default, PartialEq)]

@@ -73,13 +73,12 @@ impl LongCall {
         }
     }
 
-    #[doc(hidden)]
+    /// A command around the apply.
     pub fn for_command(address: String, time_out: Duration) -> LongCall {
         let subject = Subject::Command;
         LongCall { address, ty: String::new(), needs: time_out, subject, among: None }
     }
 
-    #[doc(hidden)]
     pub fn is_command(&self) -> bool {
         self.subject == Subject::Command
     }

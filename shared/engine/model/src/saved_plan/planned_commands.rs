@@ -45,7 +45,8 @@ impl PlannedCommands {
             .map_err(|_| SavedPlanError::Damaged { problem: "its commands cannot be read".into() })
     }
 
-    /// Like [`PlannedCommands::from_bundle`]. Parsing a plan file has checked that they can be read.
+    /// Like [`PlannedCommands::from_bundle`]. Parsing a plan file has checked that they can be
+    /// read.
     pub fn from_plan(plan: &SavedPlan) -> PlannedCommands {
         PlannedCommands::from_bundle(&plan.bundle).unwrap_or_default()
     }

@@ -80,9 +80,9 @@ fn busy(message: String) -> Verdict {
 }
 
 impl Executing {
-    /// Changes the list of unfinished commands: a read, and at most one write. `change` also gets this
-    /// transaction's run. Returns `false` if another apply has become the holder, which it can only
-    /// while this one counts as dead.
+    /// Changes the list of unfinished commands: a read, and at most one write. `change` also gets
+    /// this transaction's run. Returns `false` if another apply has become the holder, which it can
+    /// only while this one counts as dead.
     ///
     /// # Errors
     /// If the store fails.

@@ -185,8 +185,9 @@ pub struct DeployedEstate {
     pub plan: AccessTable,
     /// The credentials, environment and variables in `apply`.
     pub apply: AccessTable,
-    /// Names from `[commands]` that [run before the changes](docs/guides/programs.md#run-commands-around-the-apply)
-    /// of a full apply, in this order.
+    /// Names from `[commands]` that
+    /// [run before the changes](docs/guides/programs.md#run-commands-around-the-apply) of a full
+    /// apply, in this order.
     pub before_apply: Vec<String>,
     /// Names from `[commands]` that run after those changes, in this order.
     pub after_apply: Vec<String>,

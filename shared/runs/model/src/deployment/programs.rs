@@ -106,12 +106,13 @@ pub struct CommandTable {
     #[schemars(extend("default" = Enforcement::default()))]
     enforcement: Option<Enforcement>,
     /// Whether it runs again without a person if it is
-    /// [interrupted](docs/guides/programs.md#if-a-command-fails) in `before_apply` or `after_apply`.
-    /// A check may not set it.
+    /// [interrupted](docs/guides/programs.md#if-a-command-fails) in `before_apply` or
+    /// `after_apply`. A check may not set it.
     #[serde(default)]
     pub safe_to_repeat: bool,
-    /// Whether a `prepare` command gets the estate's planning role and environment. Any pull request
-    /// can then use them through it, as its configuration already can. A check may not set it.
+    /// Whether a `prepare` command gets the estate's planning role and environment. Any pull
+    /// request can then use them through it, as its configuration already can. A check may not set
+    /// it.
     #[serde(default)]
     pub planning_role: bool,
     /// Patterns of the estates that it is for. Defaults to all.
