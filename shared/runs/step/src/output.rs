@@ -3,7 +3,7 @@
 
 use crate::environment::tools;
 use crate::error::StepError;
-use engine_model::saved_plan::SavedPlan;
+use engine_model::saved_plan::{PlannedCommands, SavedPlan};
 use engine_model::verdict::Verdict;
 use engine_transaction::transaction::Progress;
 use handlers::redaction::Redactor;
@@ -83,6 +83,15 @@ impl StepOutput {
         self.text.extend(messages);
         self.part().plan = Some(PlanReport::new(view).within(ATTRIBUTES));
         Ok(self)
+    }
+
+    /// Adds the plan's commands to the text and to the plan's report.
+    pub fn with_commands(mut self, commands: &PlannedCommands) -> StepOutput {
+        self.text.extend(views::commands::text(commands).bytes());
+        if let Some(report) = &mut self.part().plan {
+            views::commands::add_to_report(commands, report);
+        }
+        self
     }
 
     /// Adds the saved plan's id and expiry to the report.

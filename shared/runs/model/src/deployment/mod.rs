@@ -8,6 +8,7 @@
 //! The comments in types that derive `JsonSchema` are for users: they become
 //! `docs/reference/deployment-toml.md` and the file's schema.
 
+mod apply_commands;
 mod chat;
 mod check;
 mod drift;
@@ -29,6 +30,7 @@ mod stages;
 pub(crate) mod trial;
 mod written;
 
+pub use apply_commands::apply_commands;
 pub use chat::{ChatEvent, ChatService, ChatTable};
 pub use drift::{DriftTable, MuteRule};
 pub use host_kind::HostKind;
@@ -189,6 +191,12 @@ pub struct DeployedEstate {
     pub apply: AccessTable,
     /// The [named AWS profiles](docs/guides/credentials.md#named-profiles) that its steps have.
     pub profiles: BTreeMap<String, ProfileTable>,
+    /// Names from `[commands]` that
+    /// [run before the changes](docs/guides/programs.md#run-commands-around-the-apply) of a full
+    /// apply, in this order.
+    pub before_apply: Vec<String>,
+    /// Names from `[commands]` that run after those changes, in this order.
+    pub after_apply: Vec<String>,
     /// Names or patterns of the estates that may [read its
     /// outputs](docs/guides/credentials.md#read-another-estates-outputs) even if its backend denies
     /// them its state, or it is protected.

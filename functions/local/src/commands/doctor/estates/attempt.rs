@@ -19,6 +19,7 @@ use records::{MemoryArtifacts, MemoryStore, RecordStore};
 use run_control::fetch::dry_run::Unpacked;
 use run_control::fetch::module_installation::ModuleNetwork;
 use run_model::deployment::DeployedEstate;
+use run_model::deployment::apply_commands;
 use run_model::reference::EstateReference;
 use run_model::source::{Commit, RunSource};
 use run_step::dry_run::{Fetched, Loaded, Problem};
@@ -220,6 +221,11 @@ impl<'a> Attempts<'a> {
             && let Ok(command) = deployment.command(name, estate)
         {
             search.add_command(&format!("the command {name}"), &command.run);
+        }
+        if let Ok(settings) = deployment.estate(estate) {
+            for command in apply_commands(deployment, settings) {
+                search.add_command(&format!("the command {}", command.id.name), &command.run);
+            }
         }
         for (name, check) in deployment.checks_of(estate) {
             search.add_command(&format!("the check {name}"), &check.run);
