@@ -242,7 +242,7 @@ impl Target {
                     return false;
                 }
                 let Some(work) = self.as_planned(change, &config, None).await else { return false };
-                let may_start = self.walk.invoke_before(&self.address, work.result()).await;
+                let may_start = self.start_actions(&work).await;
                 (may_start && self.admit(&call)).then_some(work)
             }
             StepProgress::InFlight(claim) => {
@@ -285,6 +285,16 @@ impl Target {
             Some(Work::Accept(object)) => self.accept(change, *object).await,
             Some(Work::Nothing(plan)) => self.keep(change, plan).await,
         }
+    }
+
+    /// Invokes the actions that precede the work, and returns whether it may start. As in
+    /// Terraform, an update that turns out to change nothing invokes no action.
+    async fn start_actions(&self, work: &Work) -> bool {
+        if !matches!(work, Work::Nothing(_)) {
+            return self.walk.invoke_before(&self.address, work.result()).await;
+        }
+        let skipped = self.walk.skip_actions_after(&self.address).await;
+        skipped.map_err(|error| self.fail(&error.summary, error.detail)).is_ok()
     }
 
     /// Plans the change again with the values known now, and returns the work that is left.

@@ -39,6 +39,7 @@ pub(super) async fn remaining<'a>(
             let standing = recorder.invocation(&invocation.id()).await;
             vertex_work.has_begun |= standing.is_some();
             match standing {
+                None if recorder.is_invocation_skipped(&invocation.id()).await => {}
                 None => vertex_work.calls.push(PlannedCall::for_action(&invocation)),
                 Some(InvocationStanding::Done) => {}
                 Some(InvocationStanding::Failed) if planned.continues_after(&invocation) => {}

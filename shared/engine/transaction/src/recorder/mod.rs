@@ -178,6 +178,19 @@ pub trait Recorder: Send + Sync {
         Ok(())
     }
 
+    /// Durably records that the apply does not invoke the actions with these ids. A recorder whose
+    /// applies cannot be resumed need not remember them.
+    async fn skip_invocations(&self, ids: &[String]) -> Result<(), RecordError> {
+        let _ = ids;
+        Ok(())
+    }
+
+    /// Whether [`Recorder::skip_invocations`] has recorded this id.
+    async fn is_invocation_skipped(&self, id: &str) -> bool {
+        let _ = id;
+        false
+    }
+
     /// Durably records that a provider is about to change an object, if the call [needs
     /// that](Call::needs_announcement). [`Recorder::write`] or [`Recorder::doubt`] must follow,
     /// whatever the outcome. Provisioners that an earlier invocation left to do are recorded in the

@@ -65,6 +65,38 @@ fn an_interrupted_action_taints_as_configured() {
 }
 
 #[test]
+fn an_empty_update_invokes_nothing() {
+    let trigger = "events = [before_update, after_update]\n actions = [action.test_act.act]";
+    let unknown_size = "size = length(substr(timestamp(), 0, 1))";
+    let configuration = triggered(unknown_size, trigger, "name = \"act\"");
+    let planned = Estate::new(&configuration);
+    planned.succeed(&["apply", "-auto-approve"]);
+    let later = r#"
+resource "terraform_data" "later" {
+  depends_on = [test_thing.made]
+  lifecycle {
+    action_trigger {
+      events  = [after_create]
+      actions = [action.test_act.act]
+    }
+  }
+}
+"#;
+    planned.configure(&(configuration + later));
+    let printed = planned.succeed(&["plan", "-out=plan.bin"]).flat();
+    assert!(printed.contains("1 to change, 0 to destroy. Actions: 3 to invoke."), "{printed}");
+    let killed = killed_in_actions(&planned);
+    let [resumed] = killed.as_slice() else { panic!("{} were killed", killed.len()) };
+
+    let printed = planned.succeed(&["apply", "plan.bin"]).flat();
+    assert!(printed.contains("0 changed, 0 destroyed. Actions: 1 invoked."), "{printed}");
+    assert_eq!(invocations(&planned), 1);
+
+    resumed.run(&["apply", "plan.bin"]).assert_failed(&["after_create of terraform_data.later"]);
+    assert_eq!(invocations(resumed), 1);
+}
+
+#[test]
 fn destroy_provisioners_precede_the_actions() {
     let provisioner = "provisioner \"local-exec\" {\n when = destroy\n command = \"touch ran\"\n}";
     let action = "name = \"act\"\n fail_on = \"invoke\"";

@@ -21,7 +21,7 @@ use engine_model::plan::actions::{ActionInvocation, ActionOnFailure, Cause, Trig
 use engine_model::plan::changes::{Action, ResourceInstanceChange};
 use engine_model::record_format::body::transaction::InvocationStanding;
 use engine_model::state::InstanceState;
-use engine_transaction::recorder::CallRefused;
+use engine_transaction::recorder::{CallRefused, RecordError};
 use language::diagnostics::Diagnostic;
 use language::source::Span;
 use providers::InvokeActionRequest;
@@ -37,7 +37,7 @@ const HIDDEN: &str = "(sensitive value)";
 /// The result of an invocation, as it affects the work that follows it.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Outcome {
-    /// It succeeded, its condition is false, or its failure is only a warning.
+    /// It succeeded, it is skipped, its condition is false, or its failure is only a warning.
     Passed,
     /// It failed or is in doubt, and that has been reported.
     Failed,
@@ -88,6 +88,22 @@ impl ApplyWalk {
     ) -> bool {
         let invocations = self.plan.changes.actions.at_change(resource, true).collect();
         invoke_all(self, invocations, Some(planned)).await == Outcome::Passed
+    }
+
+    /// Skips the actions after a change, in this and all later attempts of the apply.
+    pub(super) async fn skip_actions_after(
+        &self,
+        resource: &ResourceInstance,
+    ) -> Result<(), RecordError> {
+        let invocations = self.plan.changes.actions.at_change(resource, false);
+        let ids: Vec<String> = invocations.map(ActionInvocation::id).collect();
+        if ids.is_empty() {
+            return Ok(());
+        }
+        self.recorder.skip_invocations(&ids).await?;
+        let mut outcomes = self.invoked.outcomes.lock().unwrap_or_else(PoisonError::into_inner);
+        outcomes.extend(ids.into_iter().map(|id| (id, Outcome::Passed)));
+        Ok(())
     }
 
     /// Like `invoke_before`, at the deletion of a replacement, if its actions can run that early.
@@ -156,6 +172,9 @@ impl Invocation<'_> {
         let Invocation { walk, invocation, id } = self;
         if let Some(standing) = walk.recorder.invocation(id).await {
             return self.resume(standing).await;
+        }
+        if walk.recorder.is_invocation_skipped(id).await {
+            return Outcome::Passed;
         }
         match arguments::is_wanted(walk, invocation, object).await {
             Ok(true) => {}

@@ -3,12 +3,33 @@
 use super::{EstateRecorder, lock};
 use crate::recorder::{CallRefused, RecordError};
 use crate::transaction::TransactionError;
+use engine_model::record_format::body::fields::SKIPPED_INVOCATIONS;
 use engine_model::record_format::body::transaction::InvocationStanding;
 use engine_model::record_format::body::{InvocationBody, JournalOutcome};
 
 impl EstateRecorder {
     pub(super) async fn standing_of(&self, id: &str) -> Option<InvocationStanding> {
         self.lease.body().await.invocations.get(id).map(|invocation| invocation.standing)
+    }
+
+    pub(super) async fn is_skipped(&self, id: &str) -> bool {
+        SKIPPED_INVOCATIONS.texts(&self.lease.body().await.unknown).contains(&id)
+    }
+
+    /// Records that actions are not invoked: one write.
+    pub(super) async fn skip(&self, ids: &[String]) -> Result<(), RecordError> {
+        let written = self.lease.change(|body| {
+            let mut skipped = SKIPPED_INVOCATIONS.read(&body.unknown).unwrap_or_default();
+            skipped.extend_from_slice(ids);
+            SKIPPED_INVOCATIONS.write(&mut body.unknown, Some(&skipped));
+        });
+        written.await.map(|_| ()).map_err(|error| RecordError {
+            summary: "Skipped actions could not be recorded".into(),
+            detail: format!(
+                "This update changes nothing, so its actions are skipped, but that could not be \
+                 recorded: {error}. Plan and apply again."
+            ),
+        })
     }
 
     /// Records that an action begins: one write.

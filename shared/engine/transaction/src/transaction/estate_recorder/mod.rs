@@ -212,6 +212,14 @@ impl Recorder for EstateRecorder {
         self.conclude(id, standing).await
     }
 
+    async fn skip_invocations(&self, ids: &[String]) -> Result<(), RecordError> {
+        self.skip(ids).await
+    }
+
+    async fn is_invocation_skipped(&self, id: &str) -> bool {
+        self.is_skipped(id).await
+    }
+
     async fn begin(&self, address: &ResourceInstance, call: &Call) -> Result<(), CallRefused> {
         self.begin_call(address, call).await
     }

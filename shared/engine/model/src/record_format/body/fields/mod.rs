@@ -149,6 +149,9 @@ fields! { unreadable_in_transaction:
     /// The paths of the files that validation has allowed to differ from the plan.
     CHANGED_FILES: Vec<String> = "changed_files", Essential,
         "the apply may be unable to resume, so make a new plan";
+    /// The ids of the actions after updates that have turned out to change nothing.
+    SKIPPED_INVOCATIONS: Vec<String> = "skipped_invocations", Optional,
+        "a resumed apply invokes the actions after an update that changed nothing";
     /// Written with the phase `done`.
     RESULT: StoredResult = "result", Optional,
         "it is unknown whether the apply succeeded";
