@@ -109,23 +109,6 @@ async fn a_removed_module_instance_is_planned_but_not_deleted() {
 }
 
 #[tokio::test]
-async fn a_removed_resource_is_a_part_of_its_module() {
-    let estate = created(&[("main.tf", CALL), ("m/main.tf", &block("old", ""))]).await;
-    let root = CALL.replace("count", "depends_on = [terraform_data.first]\n count")
-        + &block("first", "")
-        + "output \"size\" { value = length(module.m) }";
-    let files = [("main.tf", &*root), ("m/main.tf", "")];
-    let target = "module.m[0].terraform_data.old";
-    let plan = planned(&estate, &files, only(target)).await;
-    assert!(actions(&plan).contains(&"terraform_data.first Create".into()));
-    assert!(plan.changes.outputs.is_empty());
-    assert_eq!(planned(&estate, &files, only("module.m")).await.changes.outputs.len(), 1);
-    // The record does not keep the apply from evaluating the output.
-    applied(&estate, &files, only("terraform_data.first")).await;
-    assert!(estate.state().outputs.contains_key("size"));
-}
-
-#[tokio::test]
 async fn a_deposed_object_is_deleted_with_those_of_its_dependents() {
     let text = block("key", "triggers_replace = 1")
         + &block(

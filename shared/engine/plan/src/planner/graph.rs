@@ -1,7 +1,7 @@
 //! The graph of a planning walk.
 
 use super::import_targets::ImportBlock;
-use super::targeting::Targeting;
+use super::targeting::{Targeting, modules_include_removed};
 use super::{PlanOptions, Rehearsed, actions, generated};
 use engine_evaluate::evaluation::{EvalContext, Operation};
 use engine_evaluate::graph::references::references_of_block;
@@ -148,7 +148,7 @@ pub fn build(
             Some((resource.clone(), Arc::from(direct_resources(&graph, id))))
         })
         .collect();
-    if !destroying && !rehearsed.is_under_way {
+    if !destroying && !rehearsed.is_under_way && modules_include_removed(configuration) {
         add_orphans_to_modules(&mut graph, &resources);
     }
     let data_depends_on = data_depends_on(context, &mut graph, &declared);

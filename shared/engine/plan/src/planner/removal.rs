@@ -87,16 +87,18 @@ pub(super) fn keeps_replaced(walk: &PlanWalk, address: &ResourceInstance) -> boo
 }
 
 /// Whether an instance is forgotten without being read, because the user may no longer have
-/// permission to read it. OpenTofu reads the former instances of a block.
+/// permission to read it. OpenTofu reads every object that it forgets.
 pub(super) fn is_forgotten_unread(walk: &PlanWalk, address: &ResourceInstance) -> bool {
     let configuration = &walk.context.configuration;
+    if configuration.dialect() != Dialect::Terraform {
+        return false;
+    }
     let is_declared = || {
         let expansion = walk.context.working.expansion(&address.containing());
         expansion.is_some_and(|expansion| expansion.contains(&address.key))
     };
     is_forgotten_by_removed_block(walk, address)
-        || configuration.dialect() == Dialect::Terraform
-            && walk.options.mode == PlanMode::Normal
+        || walk.options.mode == PlanMode::Normal
             && is_kept_by_block(configuration, address)
             && !is_declared()
 }

@@ -4,7 +4,8 @@
 //!
 //! 1. A resource that a target names is planned in the named instances. Any other resource that it
 //!    depends on is planned in all instances.
-//! 2. A resource that was removed from a declared module is still a part of that module.
+//! 2. In OpenTofu's dialect, a resource that was removed from a declared module is still a part of
+//!    that module.
 //! 3. A root output is planned if it depends on resources, and all of them are planned.
 //! 4. A destroyed target takes its [dependents] with it, and a target's deposed object takes their
 //!    deposed objects.
@@ -20,6 +21,7 @@ use engine_model::plan::PlanMode;
 use engine_model::plan::moves::MovedInstances;
 use engine_model::state::State;
 use engine_model::target::Target;
+use language::Dialect;
 use language::diagnostics::Diagnostic;
 use language::module::Configuration;
 use std::collections::BTreeSet;
@@ -104,14 +106,7 @@ impl Targeting {
                 roots.push(id);
             }
         }
-        let removed: Vec<_> = prior
-            .instances
-            .iter()
-            .filter(|(address, instance)| {
-                instance.current.is_some() && configuration.resource(&address.config()).is_none()
-            })
-            .map(|(address, _)| address)
-            .collect();
+        let removed = removed_parts_of_modules(configuration, prior);
         let targeted = removed.iter().filter(|address| targeting.names(address));
         roots.extend(targeted.filter_map(|target| graph.id(&Vertex::Module(target.module.path()))));
         let mut keep = needed_for(graph, roots);
@@ -246,6 +241,30 @@ impl Targeting {
             ),
         ))
     }
+}
+
+/// Whether a dependency on a whole module includes the resources that were removed from it.
+/// Terraform has left them out since 1.16.
+pub(super) fn modules_include_removed(configuration: &Configuration) -> bool {
+    configuration.dialect() == Dialect::OpenTofu
+}
+
+/// The recorded instances that have no block, but still count as a part of their module.
+fn removed_parts_of_modules<'s>(
+    configuration: &Configuration,
+    prior: &'s State,
+) -> Vec<&'s ResourceInstance> {
+    if !modules_include_removed(configuration) {
+        return Vec::new();
+    }
+    prior
+        .instances
+        .iter()
+        .filter(|(address, instance)| {
+            instance.current.is_some() && configuration.resource(&address.config()).is_none()
+        })
+        .map(|(address, _)| address)
+        .collect()
 }
 
 fn resources(graph: &Graph<Vertex>) -> impl Iterator<Item = (VertexId, &ConfigResource)> {
