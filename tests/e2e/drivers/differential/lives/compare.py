@@ -35,16 +35,18 @@ def compare(life: Life, expected: list[Observation], plumb: Folder) -> Differenc
     refused = {index for index, seen in enumerate(expected) if listed.is_refused(seen)}
     before = listed.Pair(Observation(), Observation())
     obsolete: set[tuple[str, str]] = set()
+    protected: set[str] = set()
     with contextlib.closing(observe(life, plumb, is_terraform=False, unapplied=refused)) as actual:
         for index, (step, theirs, ours) in enumerate(zip(life, expected, actual, strict=True)):
             now = listed.Pair(theirs, ours)
-            known = listed.Listed(step, before, now, obsolete)
+            known = listed.Listed(step, before, now, obsolete, protected)
             for aspect, their_facts, our_facts in aspects(*known.masked()):
                 if their_facts != our_facts:
                     only = their_facts - our_facts, our_facts - their_facts
                     return Difference(index, aspect, *only, known.explanation(aspect, only[1]))
             if index not in refused:
                 before, obsolete = now, known.obsolete_afterwards()
+                protected = known.protected_afterwards()
     return None
 
 

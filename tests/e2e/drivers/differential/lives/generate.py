@@ -41,6 +41,8 @@ class Language:
     trait_chances: dict[Trait, float] = field(default_factory=dict)
     has_destroy_actions: bool = False
     has_module_imports: bool = False
+    # Whether one life may have resources with and without `create_before_destroy`.
+    mixes_orders: bool = True
 
 
 COMMON_LANGUAGE = Language()
@@ -51,7 +53,10 @@ def language_of(reference: Reference) -> Language:
         return Language({Trait.KEPT: 0.2, Trait.GUARDED: 0.15})
     if not reference.is_opentofu and reference.version >= (1, 16):
         store = {Trait.STORE: 0.25, Trait.STORE_VERSION: 0.4, Trait.STORE_REPLACES: 0.3}
-        return Language({Trait.KEPT: 0.15} | store, has_destroy_actions=True, has_module_imports=True)
+        # Lives avoid two bugs of 1.16.0-rc2, which compatibility.md lists. It destroys a kept object
+        # that it replaces, and it reorders or skips deletions next to `create_before_destroy`.
+        traits = {Trait.KEPT_UNREPLACED: 0.15} | store
+        return Language(traits, has_destroy_actions=True, has_module_imports=True, mixes_orders=False)
     return COMMON_LANGUAGE
 
 
@@ -94,6 +99,10 @@ class Author:
         self.dice = dice
         self.language = language
         self.trait_chances = TRAIT_CHANCES | language.trait_chances
+        self.toggled_traits = [Trait.CREATE_BEFORE_DESTROY, *self.trait_chances]
+        self.common_traits: set[Trait] = set()
+        if not language.mixes_orders:
+            self.choose_one_order()
         self.uids = itertools.count(VARIABLE + 1)
         self.kinds = [Kind.BUILTIN] * 3 + [Kind.LOCAL]
         if with_provider and self.chance(0.6):
@@ -105,6 +114,15 @@ class Author:
 
     def chance(self, probability: float) -> bool:
         return self.dice.random() < probability
+
+    def choose_one_order(self) -> None:
+        """Gives `create_before_destroy` to all resources of the life, or to none."""
+        del self.trait_chances[Trait.CREATE_BEFORE_DESTROY]
+        if self.chance(0.3):
+            self.common_traits.add(Trait.CREATE_BEFORE_DESTROY)
+            # If a kept object is tainted, Terraform would depose it and forget its successor.
+            del self.trait_chances[Trait.KEPT_UNREPLACED]
+        self.toggled_traits = list(self.trait_chances)
 
     def next_step(self) -> Step:
         drift, before = self.drift(), copy.deepcopy(self.root)
@@ -120,6 +138,8 @@ class Author:
         flags: list[str] = self.dice.choices(modes, [75, 15, 5, 5])[0]
         instances = list(root.instances())
         managed = [address + key for node, address, key in instances if node.kind.is_managed]
+        unreplaced = {at + key for node, at, key in self.root.instances() if Trait.KEPT_UNREPLACED in node.traits}
+        managed = [address for address in managed if address not in unreplaced]
         if managed and not flags and self.chance(0.12):
             flags.append(f"-replace={self.dice.choice(managed)}")
         if instances and self.chance(0.3):
@@ -149,7 +169,7 @@ class Author:
         if kind is None:
             kind = Kind.MODULE if self.chance(0.13 * (2 - depth)) else self.dice.choice(self.kinds)
         traits = {trait for trait, chance in self.trait_chances.items() if self.chance(chance)}
-        node = Node(uid, kind, f"n{uid}", self.repetition(kind), traits)
+        node = Node(uid, kind, f"n{uid}", self.repetition(kind), traits | self.common_traits)
         while self.has_actions and kind.is_managed and self.chance(0.35):
             node.triggers.append(self.trigger())
         module.nodes.insert(self.dice.randint(len(module.nodes) // 2, len(module.nodes)), node)
@@ -211,7 +231,7 @@ class Author:
                 at.record_move(at.node.address + old, at.node.address + new)
 
     def toggle(self, at: Place) -> None:
-        at.node.traits ^= {self.dice.choice([Trait.CREATE_BEFORE_DESTROY, *self.trait_chances])}
+        at.node.traits ^= {self.dice.choice(self.toggled_traits)}
 
     def link(self, at: Place) -> None:
         earlier = [node.uid for node in at.module.nodes[: at.module.nodes.index(at.node)]]

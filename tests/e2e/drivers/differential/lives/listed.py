@@ -1,4 +1,4 @@
-"""The differences that docs/reference/compatibility.md lists. Each rule here has an entry there."""
+"""The differences that compatibility.md and opentofu.md list. Each rule here has an entry there."""
 
 import copy
 import fnmatch
@@ -16,7 +16,7 @@ from .model import Step, Trait
 from .observe import Json, Observation, instance_address
 from .order import reachable
 
-ACTIONS_OF_EVENTS = {"BeforeCreate": "create", "BeforeUpdate": "update", "BeforeDestroy": "delete"}
+ACTIONS_OF_EVENTS = {"Create": "create", "Update": "update", "Destroy": "delete"}
 
 
 class Call(NamedTuple):
@@ -50,6 +50,8 @@ class Listed:
     now: Pair
     # Pairs of an instance and a dependency that only Terraform has kept through an empty update.
     obsolete: set[tuple[str, str]]
+    # The names of the blocks whose objects may be recorded with `prevent_destroy`.
+    protected: set[str]
 
     @property
     def targets(self) -> tuple[str, ...]:
@@ -59,6 +61,9 @@ class Listed:
     def masked(self) -> Pair:
         """The observations without the differences that leave the remote objects the same."""
         pair = copy.deepcopy(self.now)
+        # Only OpenTofu checks the imports that no target needs.
+        if self.targets and self.lacks_import_target(pair.theirs):
+            pair.ours.plan_code = pair.theirs.plan_code
         outputs = [name for name in differing_outputs(self.now) if self.may_differ(name)]
         # Only Terraform announces a change whose arguments have stayed unknown.
         unknown = re.findall(r"configuration for (\S+) still contains unknown", pair.theirs.errors)
@@ -84,10 +89,12 @@ class Listed:
         if pair.ours.apply_code and "-destroy" in self.step.flags:
             drop_extra_data(pair.theirs, pair.ours)
         self.hide_ignored_secrets(pair)
-        self.hide_actions_after_provisioners(pair)
+        hide_actions_after_provisioners(pair)
+        hide_actions_before_replacements(pair)
         hide_unstarted_changes(pair)
-        hide_actions_of_empty_updates(pair)
-        align_forgetting_changes(pair)
+        if settings.reference().is_opentofu:
+            # Before a migration, OpenTofu runs on both sides.
+            align_forgetting_changes(pair, pair if self.step.precedes_migration else [pair.theirs])
         for seen in pair:
             seen.message_keys = [key for key in seen.message_keys if self.compares_key(key, pair)]
             # Only Terraform 1.16 and plumb have this attribute.
@@ -128,23 +135,20 @@ class Listed:
             return False
         if path.startswith("planned_change.change.previous_resource"):
             return any("previous_resource" in change for change in masked.theirs.changes)
+        if path == "planned_change.change.reason":
+            # Terraform gives some creates a reason to replace.
+            return any("reason" in it and it["action"] != "create" for seen in masked for it in seen.changes)
         if path.startswith("refresh_") and self.targets and "-destroy" in self.step.flags:
             # `destroy -target` reads nothing for a target that does not exist.
             return bool(masked.theirs.changes)
         return is_shared_key(key)
 
-    def hide_actions_after_provisioners(self, pair: Pair) -> None:
-        """Drops the actions that only Terraform invokes after a provisioner has failed."""
-        if not self.step.failing.startswith("create"):
-            return
-        tainted = {address for address, it in pair.ours.objects() if it.get("status") == "tainted"}
-        for seen in pair:
-            seen.message_keys = [key for key in seen.message_keys if " action_" not in key]
-            seen.invocations = [
-                line
-                for line in seen.invocations
-                if not any(f" AfterCreate {address} " in line for address in tainted)
-            ]
+    def protected_afterwards(self) -> set[str]:
+        """The value of `protected` for the next step."""
+        nodes = self.step.root.all_nodes()
+        guarded = {node.name for node in nodes if Trait.GUARDED in node.traits and self.step.is_guarded}
+        is_partial = self.now.ours.apply_code or self.targets or "-refresh-only" in self.step.flags
+        return guarded | self.protected if is_partial else guarded
 
     def obsolete_afterwards(self) -> set[tuple[str, str]]:
         """The value of `obsolete` for the next step."""
@@ -210,17 +214,22 @@ class Listed:
         """Names a listed difference after which the two sides have different objects."""
         if aspect == "planned actions" and not only_plumb and self.spares_former_dependents():
             return "destroy -target spares a former dependent"
-        if self.keeps_replaced_objects():
-            return "destroy = false keeps the old object of every replacement"
-        if self.deletes_replaced_objects():
-            return "Terraform 1.16.0 can skip the deletion of a replacement"
+        if self.leaves_out_removed(aspect):
+            return "since Terraform 1.16, a removed resource is no part of its module"
+        if aspect in ("apply result", "calls", "invocations"):
+            if self.invokes_once():
+                return "an object that an earlier apply left deposed has no destroy actions"
+            if self.invokes_for_former_keys():
+                return "destroy actions with caller also run if a block gains or loses its keys"
         if aspect in ("apply result", "calls") and self.applies_dependencies_of_targets():
             return "-target applies the changes of a target's dependencies"
-        if aspect == "calls" and self.announces_stopped_deletion():
-            return "the messages for a change come after its before actions"
+        if aspect in ("apply result", "calls", "recorded objects") and self.destroys_dependents_of_kept():
+            return "destroy -target also destroys the dependents of an object that it forgets"
+        if aspect in ("plan result", "planned actions") and self.moves_outer_module():
+            return "an implied move also applies to a module that only calls others"
         if aspect == "planned actions" and self.plans_skipped_deletions():
             return "-target in a nested module can plan deletions that the apply skips"
-        if aspect == "plan result" and self.checks_imports_of_refresh():
+        if aspect == "plan result" and "-refresh-only" in self.step.flags and self.lacks_import_target(self.now.ours):
             return "a refresh-only plan checks the targets of imports"
         if aspect == "plan result" and self.remembers_protection():
             return "prevent_destroy is remembered"
@@ -234,48 +243,99 @@ class Listed:
             return "a saved plan checks that its objects exist"
         if aspect == "calls" and self.holds_back_related():
             return "a failure holds back more of the related changes"
+        if aspect == "recorded objects" and self.forgets_later():
+            return "a failure can hold back the forgetting of an object"
         return None
 
-    def keeps_replaced_objects(self) -> bool:
-        """Whether only Terraform deletes the old object of a block with `destroy = false`."""
-        theirs, ours = (set(calls_with(seen, "apply_start")) for seen in self.now)
-        kept = {node.address for node in self.step.root.all_nodes() if Trait.KEPT in node.traits}
-        # With create_before_destroy, Terraform calls the deletion "remove", and then fails.
-        replaced = {
-            Call(it["resource"]["addr"], action)
-            for it, action in itertools.product(self.now.theirs.changes, ("delete", "remove"))
-            if it["action"] == "replace" and without_keys(it["resource"]["resource"]) in kept
-        }
-        deposed = {address for address, it in self.now.theirs.objects() if "deposed" in it}
-        is_left = any(call.address in deposed for call in replaced)
-        # Or it fails, because it has not deleted the object that it planned to delete.
-        is_left |= bool(replaced) and "from DeleteThenCreate to" in self.now.theirs.errors
-        return not settings.reference().is_opentofu and bool((replaced & theirs) - ours or is_left)
-
-    def deletes_replaced_objects(self) -> bool:
-        """Whether only plumb tries to delete the old object of a replacement that both have made."""
+    def leaves_out_removed(self, aspect: str) -> bool:
+        """Whether an older Terraform plans differently for a resource that has left its module."""
         reference = settings.reference()
-        if reference.is_opentofu or reference.version != (1, 16):
+        if reference.is_opentofu or reference.version >= (1, 16) or "-destroy" in self.step.flags:
             return False
-        theirs, ours = (calls_with(seen, "apply_start") for seen in self.now)
-        replaced = {it["resource"]["addr"] for it in self.now.theirs.changes if it["action"] == "replace"}
-        deletions = (Call(address, "delete") for address in replaced if Call(address, "create") in theirs)
-        return any(ours.count(call) > theirs.count(call) for call in deletions)
+        configured = self.step.root.dependencies()
+        removed = {without_keys(address) for address, _ in self.before.ours.objects()} - configured.keys()
+        modules = (re.match(r"(module\.\w+\.)*", address) for address in removed)
+        if not any(module and module[0].rstrip(".") in configured for module in modules):
+            return False
+        theirs, ours = (set(planned_calls(seen)) for seen in self.now)
+        if aspect == "planned actions":
+            reads_later = any(call.action == "read" for call in theirs - ours)
+            return reads_later or bool(self.targets and ours < theirs)
+        # Only the outputs that depend on nothing but planned resources are planned.
+        return bool(self.targets) and self.now.theirs.outputs.keys() != self.now.ours.outputs.keys()
+
+    def invokes_once(self) -> bool:
+        """Whether only Terraform repeats a destroy action, for an instance that has deposed objects."""
+        theirs, ours = (Counter(seen.invocations) for seen in self.now)
+        deposed = {address for address, it in self.before.theirs.objects() if "deposed" in it}
+        return any(
+            line.startswith("action_start ")
+            and line.split(" ")[2].endswith("Destroy")
+            and line.split(" ")[3] in deposed
+            and count > theirs[line.replace("action_start", "planned")] >= ours[line]
+            for line, count in theirs.items()
+        )
+
+    def invokes_for_former_keys(self) -> bool:
+        """Whether only plumb plans the destroy actions of a block that has gained or lost its keys."""
+        theirs, ours = ({it for it in seen.invocations if it.startswith("planned")} for seen in self.now)
+        nodes = {node.address: node for node in self.step.root.all_nodes()}
+        resources = {it["resource"]["addr"]: it["resource"] for it in self.now.ours.changes}
+
+        def has_former_key(line: str) -> bool:
+            _, _, event, address, _ = line.split(" ")
+            node = nodes[without_keys(resources[address]["resource"])]
+            has_key = resources[address]["resource_key"] is not None
+            uses_caller = any(trigger.uses_caller for trigger in node.triggers)
+            return event.endswith("Destroy") and uses_caller and has_key == (node.repeat is None)
+
+        return theirs < ours and all(map(has_former_key, ours - theirs))
 
     def applies_dependencies_of_targets(self) -> bool:
-        """Whether only plumb makes planned changes of resources that no target names."""
+        """Whether only plumb changes the dependencies of targets that have no change themselves."""
+        if not (settings.reference().is_opentofu and self.targets):
+            return False
         theirs, ours = (set(calls_with(seen, "apply_start")) for seen in self.now)
-        extra = ours - theirs
-        names_none = all(not call.address.startswith(self.targets) for call in extra)
-        is_targeted = settings.reference().is_opentofu and self.targets
-        return bool(is_targeted and extra and theirs <= ours and names_none)
+        targets = tuple(f"{without_keys(target)}." for target in self.targets)
+        changed = {without_keys(it.address) for it in planned_calls(self.now.ours) if it.action != "delete"}
+        needed = {
+            dependency
+            for address, dependencies in self.step.root.dependencies().items()
+            if f"{address}.".startswith(targets) and address not in changed
+            for dependency in dependencies
+        }
+        return theirs < ours and all(without_keys(call.address) in needed for call in ours - theirs)
 
-    def announces_stopped_deletion(self) -> bool:
-        """Whether Terraform only announces deletions that an action stops, beside deposed objects."""
-        theirs, ours = (Counter(calls_with(seen, "apply_start")) for seen in self.masked())
-        failures = [line for line in self.now.ours.invocations if line.startswith("action_errored")]
-        stopped = {Call(line.split(" ")[3], "delete") for line in failures if " BeforeDestroy " in line}
-        return not ours - theirs and set(theirs - ours) <= stopped
+    def destroys_dependents_of_kept(self) -> bool:
+        """Whether OpenTofu only skips planned changes that depend on an object that is forgotten."""
+        if not (settings.reference().is_opentofu and self.targets and "-destroy" in self.step.flags):
+            return False
+        theirs, ours = self.now
+        their_calls, our_calls = (set(calls_with(seen, "apply_start")) for seen in self.now)
+        their_objects, our_objects = ({address for address, _ in seen.objects()} for seen in self.now)
+        planned = {it["resource"]["addr"] for it in theirs.changes}
+        skipped = {call.address for call in our_calls - their_calls} | (their_objects - our_objects) & planned
+        forgotten = {without_keys(it["resource"]["addr"]) for it in ours.changes if it["action"] == "remove"}
+        dependencies = self.dependencies()
+        depends = (forgotten & reachable(dependencies, without_keys(address)) for address in skipped)
+        return bool(skipped) and their_calls <= our_calls and all(depends)
+
+    def moves_outer_module(self) -> bool:
+        """Whether a module with objects only in its children gains or loses `count` under OpenTofu."""
+        if not settings.reference().is_opentofu:
+            return False
+        resources = self.before.theirs.state.get("resources", [])
+        recorded = {it.get("module", "") for it in resources if it["instances"]}
+        outer = {it[: found.start()] for it in recorded for found in re.finditer(r"\.module\.", it)}
+        calls = {node.name: node for node in self.step.root.all_nodes()}
+        for module in outer - recorded:
+            name, _, key = module.rpartition(".")[2].partition("[")
+            if name not in calls:
+                continue
+            repeat = calls[name].repeat
+            if (key == "" and isinstance(repeat, int)) or (key == "0]" and repeat is None):
+                return True
+        return False
 
     def plans_skipped_deletions(self) -> bool:
         """Whether plumb only plans more deletions of removed blocks, and makes the same calls."""
@@ -287,13 +347,29 @@ class Listed:
             and set(facts.calls(self.now.theirs)) == set(facts.calls(self.now.ours))
         )
 
-    def checks_imports_of_refresh(self) -> bool:
-        is_refresh = settings.reference().is_opentofu and "-refresh-only" in self.step.flags
-        return is_refresh and "Configuration for import target does not exist" in self.now.ours.errors
+    def lacks_import_target(self, seen: Observation) -> bool:
+        """Whether one side refuses a plan in OpenTofu's dialect for an import that has no target."""
+        root = self.step.root
+        imported = set(re.findall(r"import {\n  to = (.*)", "\n".join(root.blocks)))
+        return (
+            settings.reference().is_opentofu
+            and "Configuration for import target does not exist" in seen.errors
+            and not imported <= {address + key for _, address, key in root.instances()}
+        )
 
     def remembers_protection(self) -> bool:
-        """Whether plumb refuses to delete an object that was protected when it was last applied."""
-        return "had lifecycle.prevent_destroy set when it was last applied" in self.now.ours.errors
+        """Whether plumb only refuses to delete protected objects whose blocks are gone."""
+        errors = self.now.ours.errors.splitlines()
+        refused = re.findall(r"Resource (\S+) had lifecycle.prevent_destroy set when", "\n".join(errors))
+        origins = {it["resource"]["addr"]: it.get("previous_resource") for it in self.now.theirs.changes}
+        configured = self.step.root.dependencies()
+
+        def is_remembered(address: str) -> bool:
+            recorded = (origins.get(address) or {"addr": address})["addr"]
+            name = without_keys(recorded).rpartition(".")[2]
+            return name in self.protected and without_keys(address) not in configured
+
+        return len(refused) == len(errors) > 0 and all(map(is_remembered, refused))
 
     def spares_former_dependents(self) -> bool:
         """Whether only Terraform deletes objects that no block or record ties to a deleted one."""
@@ -373,9 +449,21 @@ class Listed:
         started = [Counter(calls_with(seen, "apply_start")) for seen in (theirs, ours)]
         if not (theirs.apply_code and ours.apply_code) or started[1] - started[0]:
             return False
-        unmade = Counter(planned_calls(ours)) - started[1]
-        failed = calls_with(ours, "apply_errored")
-        return set(started[0] - started[1]) <= waiting_for(failed, unmade, self.dependencies())
+        return set(started[0] - started[1]) <= self.held_back()
+
+    def forgets_later(self) -> bool:
+        """Whether only plumb still records objects, because a failure holds back their forgetting."""
+        theirs, ours = (set(facts.recorded_objects(seen)) for seen in self.masked())
+        # The calls are the same, so the reference has forgotten any object that it lacks.
+        unfinished = {call.address for call in self.held_back() | set(failed_calls(self.now.ours))}
+        forgetting = {it["resource"]["addr"] for it in self.now.ours.changes if it["action"] in ("remove", "replace")}
+        return theirs < ours and {fact.split()[0] for fact in ours - theirs} <= unfinished & forgetting
+
+    def held_back(self) -> set[Call]:
+        """The calls that plumb has not made, and that may wait for its failures."""
+        ours = self.now.ours
+        unmade = Counter(planned_calls(ours)) - Counter(calls_with(ours, "apply_start"))
+        return waiting_for(failed_calls(ours), unmade, self.dependencies())
 
     def dependencies(self) -> dict[str, set[str]]:
         """The configured and recorded dependencies of each resource, after the planned moves."""
@@ -392,46 +480,63 @@ class Listed:
         return found
 
 
+def hide_actions_after_provisioners(pair: Pair) -> None:
+    """Drops the actions that only Terraform invokes after a provisioner has failed."""
+    failed = [call.address for call in calls_with(pair.ours, "apply_errored") if call.action == "create"]
+    drop_invocations(pair.theirs, pair.ours, "AfterCreate", failed)
+
+
+def hide_actions_before_replacements(pair: Pair) -> None:
+    """Drops the actions that only plumb has invoked, because they precede a replacement's deletion."""
+    if not pair.ours.apply_code:
+        return
+    replaced = (it["resource"]["addr"] for it in pair.theirs.changes if it["action"] == "replace")
+    started = calls_with(pair.theirs, "apply_start")
+    stopped = [it for it in replaced if Call(it, "delete") in started and Call(it, "create") not in started]
+    drop_invocations(pair.ours, pair.theirs, "BeforeCreate", stopped)
+
+
+def drop_invocations(seen: Observation, other: Observation, event: str, addresses: list[str]) -> None:
+    """Drops one side's actions for an event of these instances, if the other has started none."""
+
+    def started(side: Observation, address: str) -> list[str]:
+        return [it for it in side.invocations if it.startswith("action_") and f" {event} {address} " in it]
+
+    dropped = {line for it in addresses if not started(other, it) for line in started(seen, it)}
+    if dropped:
+        seen.invocations = [line for line in seen.invocations if line not in dropped]
+        for side in seen, other:
+            side.message_keys = [key for key in side.message_keys if " action_" not in key]
+
+
 def hide_unstarted_changes(pair: Pair) -> None:
     """Drops the changes that only Terraform announces before an action that then fails."""
     if not pair.ours.apply_code:
         return
-    planned = [line.split(" ") for line in pair.ours.invocations if line.startswith("planned")]
-    stopped = {Call(words[3], ACTIONS_OF_EVENTS.get(words[2], "")) for words in planned}
-    stopped -= set(calls_with(pair.ours, "apply_start"))
-    stopped -= set(calls_with(pair.theirs, "apply_complete"))
-    if stopped & set(calls_with(pair.theirs, "apply_start")):
-        pair.theirs.events = [it for it in pair.theirs.events if Call(it[1], it[2]) not in stopped]
-        for seen in pair:
-            seen.message_keys = [key for key in seen.message_keys if " apply_" not in key]
+    started, completed = (
+        Counter(calls_with(pair.theirs, event)) - Counter(calls_with(pair.ours, event))
+        for event in ("apply_start", "apply_complete")
+    )
+    for call in set(triggering_calls(pair.ours, "planned", "Before")):
+        if started[call] == 1 and not completed[call]:
+            pair.theirs.events.remove(["apply_start", *call])
+            for seen in pair:
+                seen.message_keys = [key for key in seen.message_keys if " apply_" not in key]
 
 
-def hide_actions_of_empty_updates(pair: Pair) -> None:
-    """Drops the actions around an update that has turned out to change nothing."""
-    updated = {it["resource"]["addr"] for it in pair.theirs.changes if it["action"] == "update"}
-    for address in updated - {call.address for seen in pair for call in calls_with(seen, "apply_start")}:
-        lines = [it for it in pair.ours.invocations if it.startswith("action_") and f"Update {address} " in it]
-        pair.ours.invocations = [line for line in pair.ours.invocations if line not in lines]
-        for seen in pair if lines else []:
-            seen.message_keys = [key for key in seen.message_keys if " action_" not in key]
-
-
-def align_forgetting_changes(pair: Pair) -> None:
+def align_forgetting_changes(pair: Pair, of_opentofu: Iterable[Observation]) -> None:
     """Hides OpenTofu's reasons for forgetting, and its names for a replacement that forgets."""
     forgotten = set()
-    # Before a migration, OpenTofu runs on both sides.
-    for change in pair.theirs.changes + pair.ours.changes:
+    for change in (change for seen in of_opentofu for change in seen.changes):
         reason = change.get("reason", "")
         if reason.startswith("forgot_because_"):
             forgotten.add(change["resource"]["addr"])
-        elif reason and change["action"] in ("noop", "move", "import") and settings.reference().is_opentofu:
+        elif reason and change["action"] in ("noop", "move", "import"):
             change["action"] = "replace"
     for seen in pair:
         for change in seen.changes:
             if change["action"] == "remove" and change["resource"]["addr"] in forgotten:
                 change.pop("reason", None)
-        if forgotten:
-            seen.message_keys = [key for key in seen.message_keys if not key.endswith("change.reason")]
 
 
 def is_shared_key(message_key: str) -> bool:
@@ -450,9 +555,26 @@ def calls_with(seen: Observation, event: str) -> list[Call]:
     return [call for call in calls if call.action != "read"]
 
 
+def triggering_calls(seen: Observation, kind: str, when: str) -> list[Call]:
+    """The calls that have an action "Before" or "After" them, with a message of this kind."""
+    found = (re.match(rf"{kind} \S+ {when}(\w+) (\S+)", line) for line in seen.invocations)
+    return [Call(it[2], ACTIONS_OF_EVENTS[it[1]]) for it in found if it]
+
+
+def failed_calls(seen: Observation) -> list[Call]:
+    """The calls that have failed, or whose action has."""
+    return [
+        *calls_with(seen, "apply_errored"),
+        *triggering_calls(seen, "action_errored", "Before"),
+        *triggering_calls(seen, "action_errored", "After"),
+    ]
+
+
 def planned_calls(seen: Observation) -> Iterator[Call]:
+    """The planned calls. Forgetting an object counts as a deletion, because it is ordered like one."""
+    calls = {"replace": ["delete", "create"], "remove": ["delete"]}
     for change in seen.changes:
-        actions = ["delete", "create"] if change["action"] == "replace" else [change["action"]]
+        actions = calls.get(change["action"], [change["action"]])
         yield from (Call(change["resource"]["addr"], action) for action in actions)
 
 

@@ -60,6 +60,8 @@ class Trait(StrEnum):
     OWN_OUTPUT = auto()
     # `destroy = false`.
     KEPT = auto()
+    # `destroy = false` on a block whose objects are replaced only if they are tainted.
+    KEPT_UNREPLACED = auto()
     # `prevent_destroy`, from a local value that is true in some steps.
     GUARDED = auto()
     # The `store` block of `terraform_data`, and its options.

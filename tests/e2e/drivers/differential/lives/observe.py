@@ -209,8 +209,9 @@ class Session:
         seen.add(done, plans=True)
         has_changed = any(action != "read" for _, _, action in seen.events)
         has_invoked = any(line.startswith("action_") for line in seen.invocations)
-        # Forgetting an object has no messages.
-        if has_changed or has_invoked or "Destroy was successful" in seen.errors:
+        # No message precedes the error for forgotten objects, or for an action's unknown arguments.
+        has_late_error = "Destroy was successful" in seen.errors or "unknown during apply" in seen.errors
+        if has_changed or has_invoked or has_late_error:
             seen.apply_code = done.returncode
         else:
             seen.plan_code = done.returncode

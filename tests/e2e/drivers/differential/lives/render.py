@@ -24,6 +24,8 @@ PROVIDER = 'variable "world" {}\nprovider "test" { world = var.world }'
 RESULTS = {Kind.THING: "tags", Kind.LEGACY: "value", Kind.DATA: "tags"}
 # The argument whose change is an update.
 UPDATED = {Kind.BUILTIN: "input", Kind.THING: "tags", Kind.LEGACY: "item"}
+# The argument whose change is a replacement.
+REPLACED = {Kind.BUILTIN: "triggers_replace", Kind.THING: "kind"}
 
 
 def configurations(life: Life) -> list[dict[str, str]]:
@@ -121,7 +123,8 @@ def expressions(node: Node, earlier: dict[int, Node], is_root: bool) -> dict[Use
         if link.instances is Instances.SAME_KEY and node.repeat and {*node.keys} <= {*other.keys}:
             key = f"[{own_key(node)}]"
         read = reference(other, link.reads_id, key)
-        can_trigger = node.kind.is_managed and other.kind.is_managed and other.keys
+        is_replaceable = node.kind.is_managed and Trait.KEPT_UNREPLACED not in node.traits
+        can_trigger = is_replaceable and other.kind.is_managed and other.keys
         if link.use in (Use.UPDATING, Use.REPLACING):
             uses[link.use].append(read)
         elif link.use is Use.REPLACE_TRIGGERED_BY and can_trigger:
@@ -176,7 +179,7 @@ def store(node: Node, value: str) -> list[str]:
     lines = [f"input = {value}"]
     if Trait.STORE_VERSION in node.traits:
         lines.append(f"version = {node.updates // 2}")
-    if Trait.STORE_REPLACES in node.traits:
+    if Trait.STORE_REPLACES in node.traits and Trait.KEPT_UNREPLACED not in node.traits:
         lines.append("replace = true")
     if Trait.SENSITIVE in node.traits:
         lines.append("sensitive = true")
@@ -200,11 +203,14 @@ def lifecycle(node: Node, uses: dict[Use, str]) -> list[str]:
     lines = []
     if Trait.CREATE_BEFORE_DESTROY in node.traits:
         lines.append("create_before_destroy = true")
-    if Trait.IGNORE_CHANGES in node.traits:
-        lines.append(f"ignore_changes = [{UPDATED[node.kind]}]")
+    ignored = [UPDATED[node.kind]] if Trait.IGNORE_CHANGES in node.traits else []
+    if Trait.KEPT_UNREPLACED in node.traits and node.kind in REPLACED:
+        ignored.append(REPLACED[node.kind])
+    if ignored:
+        lines.append(f"ignore_changes = [{', '.join(ignored)}]")
     if Use.REPLACE_TRIGGERED_BY in uses:
         lines.append(f"replace_triggered_by = {uses[Use.REPLACE_TRIGGERED_BY]}")
-    if Trait.KEPT in node.traits:
+    if node.traits & {Trait.KEPT, Trait.KEPT_UNREPLACED}:
         lines.append("destroy = false")
     if Trait.GUARDED in node.traits:
         lines.append("prevent_destroy = local.guarded")

@@ -57,20 +57,21 @@ def main(argv: list[str]) -> int:
     def check(life: Life) -> Difference | None:
         return under_plumb(life, under_terraform(life, options.cache))
 
-    differing = applied = 0
+    differing = ended = applied = 0
     for seed in options.seeds:
         life = generate(seed, language=language_of(settings.reference()))
         expected = under_terraform(life, options.cache)
         applied += sum(seen.plan_code == 0 for seen in expected)
         difference = under_plumb(life, expected)
         if difference and difference.listed_as:
+            ended += 1
             print(f"life {seed} ends at a listed difference: {difference.listed_as}", flush=True)
         elif difference:
             differing += 1
             life, difference = shrink(life, difference, check, options.shrink)
             print(f"life {seed}: {difference}")
             print(textwrap.indent(reproduction(life), "    "), flush=True)
-    cost = f"{applied} applies, {sum(os.times()[:4]):.0f} s of CPU"
+    cost = f"{ended} end early, {applied} applies, {sum(os.times()[:4]):.0f} s of CPU"
     print(f"{differing} of {len(options.seeds)} lives differ ({cost})")
     # If Terraform refuses every step, the setup is broken and agreement proves nothing.
     return 1 if differing or not applied else 0
