@@ -12,6 +12,7 @@ use backends::resolver::{Caller, Location, Lookup, Owners, Resolution};
 use backends::terraform::{BackendSettings, StateBackend};
 use project_settings::workspace::WorkspaceName;
 use records::Opening;
+use std::path::Path;
 use std::sync::OnceLock;
 
 pub(crate) struct CommandFacts<'a> {
@@ -35,6 +36,11 @@ impl<'a> CommandFacts<'a> {
         Lookup { resolver: self.session.resolver(), resolution: self.resolution, caller: self }
     }
 
+    /// The top of the repository, if it is a Git clone.
+    fn clone_root(&self) -> Option<&Path> {
+        self.resolution.module.repository.as_deref().filter(|top| top.join(".git").exists())
+    }
+
     async fn location_of(&self, workspace: WorkspaceName) -> Result<Location, RunError> {
         let module = self.resolution.module.in_workspace(workspace);
         Ok(self.session.resolver().resolve(module).await?.location)
@@ -48,9 +54,7 @@ impl Caller for CommandFacts<'_> {
     }
 
     fn repository(&self, recorded: &Repository) -> Repository {
-        let top =
-            self.resolution.module.repository.as_ref().filter(|top| top.join(".git").exists());
-        top.map(|top| git::repository(top, recorded)).unwrap_or_default()
+        self.clone_root().map(|top| git::repository(top, recorded)).unwrap_or_default()
     }
 
     fn last_used(&self) -> Option<String> {
@@ -62,8 +66,8 @@ impl Caller for CommandFacts<'_> {
             .map_or_else(|| rivals::find(self.session, &self.resolution.module), <[_]>::to_vec)
     }
 
-    fn sees_all_estates(&self) -> bool {
-        true
+    fn may_have_removed(&self, directory: &str) -> bool {
+        self.clone_root().is_none_or(|top| !git::never_had(top, directory))
     }
 
     /// A workspace is confirmed by `workspace new`. As in Terraform, a `local` backend creates

@@ -156,7 +156,8 @@ pub enum Tie {
     Address,
     /// It has the same directory, workspace and environment, and no backend.
     Directory,
-    /// The same, but its directory is gone, and this configuration declares some of its objects.
+    /// The same, but its directory was removed from this checkout's history, and this configuration
+    /// declares some of its objects.
     Objects,
 }
 

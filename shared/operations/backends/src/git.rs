@@ -65,6 +65,14 @@ pub fn repository(top: &Path, recorded: &Repository) -> Repository {
     repository
 }
 
+/// Whether no commit up to `HEAD` has had the path. False if the clone lacks some of that history.
+pub fn never_had(top: &Path, path: &str) -> bool {
+    let is_whole = output_lines(top, &["rev-parse", "--is-shallow-repository"]) == ["false"];
+    let path = format!(":(literal){path}");
+    let count = ["rev-list", "--count", "--max-count=1", "--full-history", "HEAD", "--", &path];
+    is_whole && output_lines(top, &count) == ["0"]
+}
+
 /// The lines that a git command prints, or none if it fails.
 pub(crate) fn output_lines(top: &Path, arguments: &[&str]) -> Vec<String> {
     // A partial clone must not fetch the commits that it lacks.

@@ -51,8 +51,8 @@ impl Caller for RunFacts {
         Vec::new()
     }
 
-    /// A deployment's estates may follow different branches.
-    fn sees_all_estates(&self) -> bool {
+    /// A deployment's estates may follow different branches, so `fetch` looks for such a rename.
+    fn may_have_removed(&self, _: &str) -> bool {
         false
     }
 

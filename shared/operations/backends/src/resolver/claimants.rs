@@ -38,7 +38,8 @@ impl Lookup<'_> {
             }
             match entry.tie(&sought) {
                 Some(Tie::Objects) => {
-                    self.caller.sees_all_estates()
+                    let directory = entry.summary.directory.as_deref();
+                    directory.is_some_and(|directory| self.caller.may_have_removed(directory))
                         && (self.resolution.is_in_checkout()
                             || relation(&repository, &entry.summary.repository) == Relation::Same)
                 }

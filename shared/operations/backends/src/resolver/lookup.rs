@@ -17,8 +17,9 @@ pub trait Caller: Sync {
     fn last_used(&self) -> Option<String>;
     /// The other estates of `plumb.toml` whose settings lead to the same state.
     fn rivals(&self) -> Vec<String>;
-    /// Whether an estate that the checkout lacks is probably gone.
-    fn sees_all_estates(&self) -> bool;
+    /// Whether a directory that the checkout lacks may have been removed from it, and is not just
+    /// another branch's. The path is from the top of the repository.
+    fn may_have_removed(&self, directory: &str) -> bool;
     async fn workspace_choice(&self) -> Result<WorkspaceChoice, RunError>;
     /// The file of a `local` backend, unless it is in a temporary checkout.
     fn local_state(&self) -> Option<Box<dyn StateBackend>>;
