@@ -80,10 +80,6 @@ impl SettingsChange {
     pub fn removes(&self, estate: &str) -> bool {
         names(&self.removed, estate)
     }
-
-    pub fn removes_any(&self) -> bool {
-        !self.removed.is_empty()
-    }
 }
 
 fn names(list: &BTreeSet<String>, estate: &str) -> bool {

@@ -32,14 +32,8 @@ pub(super) async fn record_predecessor(
     let log = states.branch_log(&Branch::from_commit(commit)).await?;
     let log = log.unwrap_or_else(|| BranchLog::starting_at(&commit.sha));
     let directory = normalize(&bundle.settings.directory);
-    let name = gone_estate(step, bundle, &log, &directory).await?;
-    // An estate that has had no run leaves no trace but the edit of `plumb.toml`.
-    let is_only_named = log.pushes().any(|push| {
-        push.iter().any(|moved| moved.settings.affects(run.estate.0.as_str()))
-            && push.iter().any(|moved| moved.settings.removes_any())
-            && !changes(push, &directory)
-    });
-    if name.is_some() || is_only_named {
+    if let Some(name) = gone_estate(step, bundle, &log, &directory).await? {
+        let name = Some(name);
         states.record_in_ledger(run, Event::PredecessorFound(&Predecessor { name })).await?;
     }
     Ok(())
