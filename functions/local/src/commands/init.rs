@@ -197,6 +197,9 @@ async fn configure_backend(
     } else {
         saved_answer::forget_unused(session)?;
     }
+    if flags.switch("new-estate", false) {
+        Box::pin(crate::resolver::former_name::free(session)).await?;
+    }
     let keep = flags.switch("keep-records", false);
     if keep {
         for workspace in keep_records::all_workspaces(session).await? {

@@ -83,6 +83,12 @@ async fn migrate(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     session.register(&session.workspace, Occasion::Migration).await?;
     session.reporter.say(&match migrated.records {
         None => format!("The records are already in {}.\n", place(&to)),
+        // After a rename, the old store is the one that has the records.
+        Some(count) if from.location() == to.location() => format!(
+            "Copied and verified the records ({count}). They are now in {}.\nThe former name, {}, is sealed.\n",
+            place(&to),
+            from.name()
+        ),
         Some(count) => format!(
             "Copied and verified the records ({count}). They are now in {}.\nThe old store, {}, is sealed; you can delete it when you no longer need it.\n",
             place(&to),

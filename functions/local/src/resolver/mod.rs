@@ -10,6 +10,7 @@ mod computed_backend;
 mod definition;
 mod facts;
 mod first_store;
+pub(crate) mod former_name;
 mod inherited;
 mod owner;
 pub(crate) mod rivals;

@@ -245,7 +245,7 @@ impl Estate {
             .await
     }
 
-    fn place(&self) -> String {
+    pub(super) fn place(&self) -> String {
         format!("{} (estate {})", self.location(), self.name)
     }
 

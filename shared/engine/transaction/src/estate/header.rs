@@ -164,8 +164,10 @@ impl Estate {
 
     fn header_in(&self, key: &Key, record: Record) -> Result<EstateHeader, EstateError> {
         let body = decode::<EstateBody>(key, &record.body)?;
+        // Records that have moved stand for no state here, and their seal says what to do.
+        let has_moved = matches!(body.sealed, Some(Seal::MovedTo(_)));
         match (&self.backend, &body.backend) {
-            (Some(configured), Some(recorded)) if !configured.may_be(recorded) => {
+            (Some(configured), Some(recorded)) if !has_moved && !configured.may_be(recorded) => {
                 Err(EstateError::OtherBackend {
                     estate: self.name.clone(),
                     recorded: recorded.clone(),

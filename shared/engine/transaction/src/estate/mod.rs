@@ -10,6 +10,7 @@ mod copying;
 mod damage;
 mod excerpt;
 pub mod foreign;
+mod former_name;
 mod handover;
 mod header;
 pub mod history;
@@ -79,7 +80,7 @@ pub enum EstateError {
     /// or removed.
     #[error(
         "estate {estate} in {place} is sealed and cannot be planned or changed: {seal}. {}",
-        remedy(seal)
+        remedy(seal, place)
     )]
     Sealed { estate: EstateName, place: String, seal: Seal },
     /// The configured backend names a different state than the one that the records belong to.
@@ -122,7 +123,15 @@ fn vanished(addresses: &[ResourceInstance]) -> String {
     )
 }
 
-fn remedy(seal: &Seal) -> String {
+fn remedy(seal: &Seal, place: &str) -> String {
+    if let Some(name) = former_name::new_name(seal, place) {
+        return format!(
+            "Its name is now {name}, so use that in plumb.toml. If this is another estate, with no \
+             infrastructure yet, run `{PLUMB} init -new-estate` to use the former name again. If \
+             the copy did not finish, repeat the migrate-store command to resume it, or add \
+             -abandon to that command"
+        );
+    }
     match seal {
         Seal::MovedTo(_) => {
             "Set that store in plumb.toml. If the copy did not finish, repeat the migrate-store \
