@@ -10,12 +10,28 @@ use test_servers::BucketServer;
 fn repository(store: &Scene, address: &str, estate: &str) -> Scene {
     let scene = Scene::new(&[("main.tf", OUTPUT)]);
     let url = format!("https://git.example.test/{address}");
-    for arguments in [&["init", "-q"][..], &["remote", "add", "origin", &url]] {
-        let status = Command::new("git").args(arguments).current_dir(scene.path()).status();
-        assert!(status.unwrap().success());
-    }
+    git(&scene, &["init", "-q"]);
+    git(&scene, &["remote", "add", "origin", &url]);
     declare(&scene, store, &[estate], "");
     scene
+}
+
+fn git(scene: &Scene, arguments: &[&str]) {
+    let mut command = Command::new("git");
+    command.args(["-c", "user.name=ada", "-c", "user.email=ada@example.test"]).args(arguments);
+    assert!(command.current_dir(scene.path()).status().unwrap().success());
+}
+
+/// Commits these estates, each with a directory of its name and the same resource.
+fn commit_estates(scene: &Scene, store: &Scene, estates: &[&str]) {
+    let mut text = format!("[store.dir]\npath = '{}'\n", store.path().join("store").display());
+    for name in estates {
+        text += &format!("[estates.{name}]\ndirectory = '{name}'\n");
+        scene.write(&format!("{name}/main.tf"), b"resource \"terraform_data\" \"this\" {}");
+    }
+    scene.write("plumb.toml", text.as_bytes());
+    git(scene, &["add", "-A"]);
+    git(scene, &["commit", "-qm", "Estates"]);
 }
 
 /// Replaces the estates, and removes the files that a fresh clone would lack.
@@ -106,6 +122,62 @@ fn an_estate_that_is_renamed_along_with_its_directory_is_not_new() {
     assert_eq!(job("net", "network").code, 0);
     job("vpc", "network").assert_refused("-from-estate=net");
     assert_eq!(job("app", "server").code, 0);
+}
+
+#[test]
+fn only_a_removed_estate_is_offered_as_the_former_one() {
+    let store = Scene::new(&[]);
+    let [colleague, own] = [(); 2].map(|()| repository(&store, "acme/shop", "net"));
+    commit_estates(&colleague, &store, &["queue"]);
+    colleague.succeed(&["-chdir=queue", APPLY[0], APPLY[1]]);
+    commit_estates(&own, &store, &["topic"]);
+    own.succeed(&["-chdir=topic", "plan"]);
+
+    std::fs::remove_dir_all(colleague.path().join("queue")).unwrap();
+    commit_estates(&colleague, &store, &["jobs"]);
+    colleague.run(&["-chdir=jobs", "plan"]).assert_refused("-from-estate=queue");
+}
+
+/// A repository whose estate `app` is now `legacy`, and which has a new `app`.
+fn with_reused_name(store: &Scene) -> Scene {
+    let scene = repository(store, "acme/shop", "net");
+    commit_estates(&scene, store, &["app"]);
+    scene.succeed(&["-chdir=app", APPLY[0], APPLY[1]]);
+    git(&scene, &["mv", "app", "legacy"]);
+    commit_estates(&scene, store, &["legacy"]);
+    scene.succeed(&["-chdir=legacy", "migrate-store", "-from=../plumb.toml", "-from-estate=app"]);
+    commit_estates(&scene, store, &["legacy", "app"]);
+    scene
+}
+
+#[test]
+fn a_former_name_can_be_used_again() {
+    let store = Scene::new(&[]);
+    let scene = with_reused_name(&store);
+    scene.run(&["-chdir=app", "plan"]).assert_refused("init -new-estate");
+    scene.succeed(&["-chdir=app", "init", "-new-estate"]);
+    assert!(scene.run(&["-chdir=app", APPLY[0], APPLY[1]]).stdout.contains("1 added"));
+    scene.succeed(&["-chdir=legacy", "plan", "-detailed-exitcode"]);
+}
+
+#[test]
+fn a_former_name_stays_sealed_for_the_same_state() {
+    let store = Scene::new(&[]);
+    let scene = with_reused_name(&store);
+    scene.write("app/terraform.tfstate", &scene.read("legacy/terraform.tfstate"));
+    scene.run(&["-chdir=app", "init", "-new-estate"]).assert_refused("legacy");
+    scene.run(&["-chdir=app", "plan"]).assert_refused("is sealed");
+}
+
+#[test]
+fn the_only_copy_of_renamed_records_is_not_removed() {
+    let store = Scene::new(&[]);
+    let scene = with_reused_name(&store);
+    // A rename that is interrupted after its first write has no copy yet.
+    std::fs::remove_dir_all(store.path().join("store/records/legacy")).unwrap();
+    scene.run(&["-chdir=app", "init", "-new-estate"]).assert_refused("is sealed");
+    scene.succeed(&["-chdir=legacy", "migrate-store", "-from=../plumb.toml", "-from-estate=app"]);
+    scene.succeed(&["-chdir=legacy", "plan", "-detailed-exitcode"]);
 }
 
 #[test]

@@ -22,6 +22,11 @@ pub(super) enum Action {
     SecondRepository,
     RenameEstate,
     RenameDirectory,
+    RenameEstateAndDirectory,
+    /// Renames an estate, and gives its former name to a new one.
+    ReuseName,
+    /// Adds and applies two estates, each on a branch that lacks the other.
+    AddOnTwoBranches,
     MistypeKey,
     MoveState,
     ChangeStore,
@@ -30,7 +35,7 @@ pub(super) enum Action {
 
 /// The seeds take these in turn as their first action, so that the gate's few seeds differ.
 /// The length has no factor in common with the cycle of backends.
-const ACTIONS: [Action; 27] = [
+const ACTIONS: [Action; 31] = [
     Action::Run,
     Action::Run,
     Action::Run,
@@ -58,6 +63,10 @@ const ACTIONS: [Action; 27] = [
     Action::Apply,
     Action::DeleteWorkspace,
     Action::GoBack,
+    Action::ReuseName,
+    Action::AddOnTwoBranches,
+    Action::RenameEstateAndDirectory,
+    Action::AddOnTwoBranches,
 ];
 
 impl Story {
@@ -150,7 +159,10 @@ impl Story {
         match action {
             Action::Apply | Action::CopyDirectory | Action::RenameDirectory => true,
             Action::CopySettings => self.tables == Tables::WithKeys,
-            Action::RenameEstate => has_tables,
+            Action::RenameEstate | Action::RenameEstateAndDirectory => has_tables,
+            Action::ReuseName | Action::AddOnTwoBranches => {
+                has_tables && self.backend.holds_states()
+            }
             _ if !self.backend.holds_states() => false,
             Action::Run => self.can_use_service(),
             Action::TerraformApply => self.estate().phase != Phase::BeganInPlumbline,
@@ -193,6 +205,9 @@ impl Story {
             Action::SecondRepository => self.add_repository(),
             Action::RenameEstate => self.rename_estate(),
             Action::RenameDirectory => self.rename_directory(),
+            Action::RenameEstateAndDirectory => self.rename_estate_and_directory(),
+            Action::ReuseName => self.reuse_name(),
+            Action::AddOnTwoBranches => self.add_on_two_branches(),
             Action::MistypeKey => self.mistype_key(),
             Action::MoveState => self.move_state(),
             Action::ChangeStore => self.change_store(),
@@ -350,6 +365,39 @@ impl Story {
         if shares_directory {
             self.terraform_init();
         }
+        Ok(())
+    }
+
+    /// Adds and applies an estate with a directory and a key of its own.
+    pub(super) fn add_estate(&mut self, name: String, key: usize) -> Verdict {
+        let repository = self.estate().repository;
+        let directory = format!("added{key}");
+        self.current = self.estates.len();
+        self.estates.push(Estate { repository, name, directory, key, ..Estate::default() });
+        self.edit();
+        self.select_workspace();
+        self.apply_first()
+    }
+
+    fn add_on_two_branches(&mut self) -> Verdict {
+        let root = self.root();
+        self.commit();
+        self.record_line("git switch -c colleague");
+        files::git(&root, &["switch", "-C", "colleague"]);
+        self.add_estate(format!("theirs{}", self.step()), self.step())?;
+        self.commit();
+        let theirs = self.current;
+        self.estates[theirs].is_unmerged = true;
+
+        self.record_line("git switch main");
+        files::git(&root, &["switch", "main"]);
+        self.add_estate(format!("ours{}", self.step()), LENGTH + self.step())?;
+        self.commit();
+
+        self.record_line("git merge colleague");
+        files::git(&root, &["merge", "--no-edit", "-X", "ours", "colleague"]);
+        self.estates[theirs].is_unmerged = false;
+        self.edit();
         Ok(())
     }
 

@@ -5,8 +5,8 @@ use serde_json::{Value, json};
 use std::path::PathBuf;
 use test_servers::{BucketServer, ClusterServer, GcsServer, HttpBackend, Page, Site};
 
-/// How many states a story can need: one at first, and one for each action.
-const STATES: usize = super::LENGTH + 1;
+/// How many states a story can need: one at first, and two for each action.
+const STATES: usize = 2 * super::LENGTH + 1;
 
 pub(crate) enum Backend {
     /// The configuration has no `backend` block.

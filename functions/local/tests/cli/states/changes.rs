@@ -68,6 +68,28 @@ impl Story {
         } else {
             Known::Nothing
         })?;
+        self.rename()
+    }
+
+    pub(super) fn rename_estate_and_directory(&mut self) -> Verdict {
+        self.establish(Known::Repository)?;
+        self.commit();
+        self.move_directory();
+        self.rename()
+    }
+
+    pub(super) fn reuse_name(&mut self) -> Verdict {
+        let old = self.estate().name.clone();
+        self.rename_estate()?;
+        self.go_home();
+        // The team may have followed the advice to restore the name.
+        if self.estate().name == old {
+            return Ok(());
+        }
+        self.add_estate(old, self.step())
+    }
+
+    fn rename(&mut self) -> Verdict {
         let old = self.estate().name.clone();
         self.estate_mut().name = format!("renamed{}", self.step());
         // Only records next to a state are kept without the estate's name.
@@ -89,6 +111,12 @@ impl Story {
     }
 
     pub(super) fn rename_directory(&mut self) -> Verdict {
+        self.move_directory();
+        self.go_to_records();
+        self.apply()
+    }
+
+    fn move_directory(&mut self) {
         let old = self.estate().directory.clone();
         let new = format!("moved{}", self.step());
         self.record_line(format!("git mv {old} {new}"));
@@ -101,8 +129,6 @@ impl Story {
             }
         }
         self.edit();
-        self.go_to_records();
-        self.apply()
     }
 
     /// Names an unused key in an initialized directory, where Terraform stops too, and corrects it.

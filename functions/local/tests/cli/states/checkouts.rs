@@ -58,7 +58,7 @@ impl Story {
         self.select_workspace();
     }
 
-    fn commit(&self) {
+    pub(super) fn commit(&self) {
         git(&self.root(), &["add", "-A"]);
         git(&self.root(), &["commit", "--allow-empty", "-m", &self.url()]);
     }

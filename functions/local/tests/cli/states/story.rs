@@ -84,6 +84,8 @@ pub(super) struct Estate {
     pub(super) key: usize,
     pub(super) phase: Phase,
     pub(super) known: Known,
+    /// Whether only another branch has it.
+    pub(super) is_unmerged: bool,
     /// The checkouts that were last used with other settings, and may need another `init`.
     pub(super) outdated: BTreeSet<Checkout>,
 }
@@ -217,10 +219,11 @@ impl Story {
         &mut self.repositories[self.estates[self.current].repository]
     }
 
-    /// The indexes of all estates in the current repository.
+    /// The indexes of all estates on the current repository's branch.
     pub(super) fn members(&self) -> Vec<usize> {
         (0..self.estates.len())
             .filter(|index| self.estates[*index].repository == self.estate().repository)
+            .filter(|index| !self.estates[*index].is_unmerged)
             .collect()
     }
 

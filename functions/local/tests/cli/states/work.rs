@@ -31,6 +31,9 @@ impl Story {
         ));
         self.last_output = format!("{stdout}{stderr}");
         self.cloud.judge(self.current)?;
+        // A new estate is never offered the records of another.
+        let is_offered = self.estate().phase == Phase::New && self.said("-from-estate=");
+        require(!is_offered, Fault::WrongMessage)?;
         require(matches!(code, 0 | 1) && !stderr.contains("panicked"), Fault::Crash)?;
         Ok(CommandOutput { code, stdout, stderr })
     }
