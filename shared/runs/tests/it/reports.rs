@@ -10,6 +10,7 @@ pub(crate) mod fake_host;
 mod ledger;
 mod merge_authors;
 mod merging;
+mod paging;
 mod pipelines;
 mod pushes;
 mod ranges;

@@ -95,3 +95,20 @@ async fn a_merged_result_ends_only_its_own_commits_pending_statuses() {
     }
     assert_eq!(set(&host, Some(7), CommitState::Success).await, json!([9, 1, 8]));
 }
+
+#[tokio::test]
+async fn a_status_names_its_ref() {
+    for (pipeline, pull_request, merge_base, expected) in [
+        ("main", None, 'a', json!("main")),
+        ("other", None, 'a', json!("main")),
+        ("other", None, '0', Value::Null),
+        ("other", Some(7), '0', json!("feature")),
+        ("refs/merge-requests/7/head", Some(7), '0', json!("refs/merge-requests/7/head")),
+    ] {
+        let host = with_pipelines(&[pipeline]);
+        host.json("merge_requests/7", &json!({"source_branch": "feature"}));
+        host.json("refs%5B%5D=main", &json!({"id": sha(merge_base)}));
+        set(&host, pull_request, CommitState::Pending).await;
+        assert_eq!(host.statuses()[0]["ref"], expected, "{pipeline} {pull_request:?}");
+    }
+}

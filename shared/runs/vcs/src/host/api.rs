@@ -33,6 +33,9 @@ pub(super) struct Dialect {
 pub(super) enum Paging {
     /// Every page but the last has the size `per_page`.
     BySize,
+    /// The header `X-Next-Page` is empty on the last page. Any page may be short, because the
+    /// server hides items after it has divided the list.
+    ByNextPage,
     /// The header `X-Total-Count` has the length. The server may lower or ignore `limit`, and may
     /// count items that it hides.
     ByTotal,

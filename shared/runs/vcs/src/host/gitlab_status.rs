@@ -1,7 +1,8 @@
 //! Commit statuses at GitLab, where each is a job of one of the commit's pipelines.
 //!
-//! Without a pipeline's ID, a status goes to the newest one, which may belong to another ref. And a
-//! pending status keeps its pipeline from ending, even if the result has gone to a newer one.
+//! Without a pipeline's ID or a ref, a status goes to the newest pipeline, or to a new one of the
+//! first branch that has the commit. Either may belong to another ref. And a pending status keeps
+//! its pipeline from ending, even if the result has gone to a newer one.
 //!
 //! A merge request shows only its `head_pipeline`. With merged results, that pipeline belongs to a
 //! temporary merge commit, and takes statuses only under that commit's hash.
@@ -45,6 +46,12 @@ struct Pipeline {
 #[derive(Default, Deserialize)]
 struct MergeRequest {
     head_pipeline: Option<Pipeline>,
+    source_branch: Option<String>,
+}
+
+#[derive(Default, Deserialize)]
+struct MergeBase {
+    id: Option<String>,
 }
 
 #[derive(Default, Deserialize)]
@@ -62,6 +69,8 @@ impl Pipeline {
 struct Job {
     status: String,
     pipeline_id: Option<u64>,
+    #[serde(rename = "ref")]
+    reference: Option<String>,
 }
 
 impl Status<'_> {
@@ -71,7 +80,7 @@ impl Status<'_> {
         let Commit { sha, branch, pull_request, .. } = self.commit;
         let pipelines: Vec<Pipeline> =
             self.read(&format!("pipelines?sha={}&per_page=100", percent_encoded(sha))).await?;
-        let (own_ref, MergeRequest { head_pipeline }) = match pull_request {
+        let (own_ref, MergeRequest { head_pipeline, source_branch }) = match pull_request {
             Some(number) => (
                 format!("refs/merge-requests/{number}/head"),
                 self.read(&format!("merge_requests/{number}")).await?,
@@ -86,12 +95,20 @@ impl Status<'_> {
                 .max_by_key(|pipeline| pipeline.id),
         };
         let tested = current.map_or(sha, |pipeline| &pipeline.sha);
-        match self.post(tested, current.map(|pipeline| pipeline.id)).await {
-            // The pipeline is archived, or of a kind that takes no statuses.
-            Err(error) if current.is_some() && error.kind == HostErrorKind::Absent => {
-                self.post(sha, None).await?
+        let is_posted = match current {
+            Some(Pipeline { id, reference, .. }) => {
+                match self.post(tested, Some(*id), Some(reference)).await {
+                    // The pipeline is archived, or of a kind that takes no statuses.
+                    Err(error) if error.kind == HostErrorKind::Absent => false,
+                    posted => posted.map(|()| true)?,
+                }
             }
-            posted => posted?,
+            None => false,
+        };
+        if !is_posted {
+            let reference =
+                if pull_request.is_some() { source_branch } else { self.own_branch().await? };
+            self.post(sha, None, reference.as_deref()).await?;
         }
         if self.state == CommitState::Pending {
             return Ok(());
@@ -115,6 +132,19 @@ impl Status<'_> {
         Ok(())
     }
 
+    /// The commit's branch, unless a person has submitted a commit that it lacks. A pipeline for
+    /// that commit would become the branch's latest.
+    async fn own_branch(&self) -> Result<Option<String>, HostError> {
+        let Commit { sha, branch, .. } = self.commit;
+        let path = format!(
+            "repository/merge_base?refs%5B%5D={}&refs%5B%5D={}",
+            percent_encoded(sha),
+            percent_encoded(branch)
+        );
+        let MergeBase { id } = self.read(&path).await?;
+        Ok(id.is_none_or(|base| base == *sha).then(|| branch.clone()))
+    }
+
     /// Whether a pipeline is for this commit. A merge request's may be for an earlier or later one.
     async fn is_tested_by(&self, pipeline: &Pipeline) -> Result<bool, HostError> {
         if !pipeline.is_merged_result() {
@@ -131,9 +161,10 @@ impl Status<'_> {
         let name = percent_encoded(self.name);
         let path = format!("repository/commits/{commit}/statuses?name={name}&per_page=100");
         let jobs: Vec<Job> = self.read(&path).await?;
-        let waiting = jobs.into_iter().filter(|job| job.status == "pending");
-        for pipeline in waiting.filter_map(|job| job.pipeline_id).collect::<Vec<_>>() {
-            unless_refused(self.post(sha, Some(pipeline)).await)?;
+        for job in jobs {
+            if job.status == "pending" && job.pipeline_id.is_some() {
+                unless_refused(self.post(sha, job.pipeline_id, job.reference.as_deref()).await)?;
+            }
         }
         Ok(())
     }
@@ -143,7 +174,12 @@ impl Status<'_> {
         unless_refused(self.api.get(&format!("{}/{path}", self.project)).await)
     }
 
-    async fn post(&self, sha: &str, pipeline: Option<u64>) -> Result<(), HostError> {
+    async fn post(
+        &self,
+        sha: &str,
+        pipeline: Option<u64>,
+        reference: Option<&str>,
+    ) -> Result<(), HostError> {
         let Status { api, project, name, state, description, link, .. } = self;
         let state = match state {
             CommitState::Pending => "pending",
@@ -157,6 +193,9 @@ impl Status<'_> {
         }
         if let Some(pipeline) = pipeline {
             body["pipeline_id"] = Value::from(pipeline);
+        }
+        if let Some(reference) = reference {
+            body["ref"] = json!(reference);
         }
         let body = body.to_string().into();
         let response = api.exchange(&Method::POST, &path, body, MAX_RESPONSE_BYTES).await?;

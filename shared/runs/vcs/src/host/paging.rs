@@ -17,6 +17,8 @@ pub(super) struct Page<T> {
     pub(super) items: Vec<T>,
     /// The length of the whole list, if the host reports it.
     total: Option<usize>,
+    /// Whether another page follows, if the host reports that.
+    has_next: Option<bool>,
 }
 
 #[derive(Deserialize)]
@@ -34,7 +36,7 @@ impl Api {
         number: usize,
     ) -> Result<Page<T>, HostError> {
         let size = match self.dialect.paging {
-            Paging::BySize => "per_page",
+            Paging::BySize | Paging::ByNextPage => "per_page",
             Paging::ByTotal => "limit",
         };
         let separator = if path.contains('?') { '&' } else { '?' };
@@ -42,15 +44,18 @@ impl Api {
         let response = self.exchange(&Method::GET, &path, Bytes::new(), MAX_RESPONSE_BYTES).await?;
         let total = response.headers().get("x-total-count");
         let total = total.and_then(|total| total.to_str().ok()?.parse().ok());
+        let has_next = response.headers().get("x-next-page").map(|next| !next.is_empty());
         let items = self.parse_response(&path, &self.successful(&Method::GET, &path, response)?)?;
-        Ok(Page { items, total })
+        Ok(Page { items, total, has_next })
     }
 
     /// Whether a page that follows `earlier` items ends its list.
-    fn is_last<T>(&self, Page { items, total }: &Page<T>, earlier: usize) -> bool {
+    fn is_last<T>(&self, Page { items, total, has_next }: &Page<T>, earlier: usize) -> bool {
         match self.dialect.paging {
             // More than a page means that the server has not divided the list.
             Paging::BySize => items.len() != PAGE,
+            // A proxy may drop the header.
+            Paging::ByNextPage => !has_next.unwrap_or(items.len() == PAGE),
             Paging::ByTotal => {
                 items.is_empty() || total.is_some_and(|total| earlier + items.len() >= total)
             }
@@ -73,6 +78,10 @@ impl Api {
             }
             if is_last {
                 return Ok(Some(all_items));
+            }
+            // Hidden items count too, so that short pages cannot go on forever.
+            if page.has_next == Some(true) && number * PAGE >= most {
+                break;
             }
         }
         Ok(None)

@@ -40,6 +40,7 @@ pub(super) fn respond(hosted: &mut Hosted, request: &Request<Bytes>, now: i64) -
         }
         ("GET", ["repository", "compare"]) => found(&comparison(hosted, &query)),
         ("GET", ["repository", "commits"] | ["repository", "commits", _, "diff"]) => status(404),
+        ("GET", ["repository", "merge_base"]) => status(404),
         ("GET", ["merge_requests", _, "merge_ref"]) => status(400),
         ("GET", ["repository", "branches", "main"]) => {
             found(&json!({"commit": {"id": hosted.reported_head()}}))
