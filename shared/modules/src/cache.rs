@@ -3,6 +3,7 @@
 use super::error::PackageError;
 use super::folder::{self, LeftOut};
 use super::packages::{Package, PackageKind, PackageSources};
+use super::pinned::{self, PinnedPackages};
 use super::registry::{Offered, RegistryError};
 use language::Dialect;
 use language::module::{RegistryModule, RemoteModule};
@@ -41,6 +42,7 @@ pub struct PackageCache {
     /// Where packages are kept. Without it, each installation downloads its own.
     folder: Option<PathBuf>,
     downloads: AtomicUsize,
+    pinned: Option<Box<dyn PinnedPackages>>,
     packages: Memo<Package, Shared<(PathBuf, LeftOut), PackageError>>,
     offered: Memo<String, Shared<Arc<Offered>, RegistryError>>,
     locations: Memo<LocationKey, Shared<(RemoteModule, PackageKind), RegistryError>>,
@@ -51,6 +53,24 @@ impl PackageCache {
     /// it, so they must only be read.
     pub fn in_folder(folder: PathBuf) -> PackageCache {
         PackageCache { folder: Some(folder), ..PackageCache::default() }
+    }
+
+    /// A cache that shares the packages of pinned commits with other processes.
+    pub fn with_pinned(store: Box<dyn PinnedPackages>) -> PackageCache {
+        PackageCache { pinned: Some(store), ..PackageCache::default() }
+    }
+
+    /// Puts a copy of the package in `to`, as [`PackageSources::fetch`] does.
+    pub(super) async fn fetch(
+        &self,
+        sources: &PackageSources<'_>,
+        package: &Package,
+        to: &Path,
+    ) -> Result<LeftOut, PackageError> {
+        match &self.pinned {
+            Some(store) => pinned::fetch(&**store, sources, package, to).await,
+            None => sources.fetch(package, to).await,
+        }
     }
 
     pub(super) async fn versions(

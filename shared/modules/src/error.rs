@@ -121,6 +121,12 @@ pub enum PackageError {
     /// The server returned an error status.
     #[error("bad response code: {}{}", .0.as_u16(), advice(.0.as_u16()))]
     Status(StatusCode),
+    /// The server returned 403 because of a rate limit, as GitHub does.
+    #[doc(hidden)]
+    #[error(
+        "bad response code: 403; the rate limit is exceeded. Try again later, or give the host a login, which has a higher limit"
+    )]
+    RateLimited,
     /// The server returned no source address.
     #[error("no source URL was returned")]
     NoSource,
@@ -168,7 +174,7 @@ impl PackageError {
             PackageError::Folder { source, .. } => source.may_pass(),
             PackageError::Https(error) => error.may_pass(),
             PackageError::Status(status) => is_transient(status.as_u16()),
-            PackageError::ObjectsUnanswered(_) => true,
+            PackageError::RateLimited | PackageError::ObjectsUnanswered(_) => true,
             _ => false,
         }
     }

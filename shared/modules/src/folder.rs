@@ -88,6 +88,16 @@ fn entries(
     Ok(())
 }
 
+/// Whether a package has any symbolic link.
+pub(super) fn has_links(root: &Path, bounds: Bounds) -> Result<bool, PackageError> {
+    let mut has_links = false;
+    entries(root, Exclude::Repository, bounds, |_, metadata| {
+        has_links |= metadata.is_symlink();
+        Ok(())
+    })?;
+    Ok(has_links)
+}
+
 /// Copies a package's folder, without `.git`. The destination must not exist.
 ///
 /// # Errors

@@ -2,9 +2,10 @@
 
 use super::address::PackageUrl;
 use super::error::PackageError;
+use super::rate_limit::is_rate_limited;
 use bytes::Bytes;
 use http::header::{AUTHORIZATION, USER_AGENT};
-use http::{HeaderValue, Request, StatusCode};
+use http::{HeaderValue, Request, Response, StatusCode};
 use providers::https::{AnsweredFrom, Https, Netrc, basic_of, retrying};
 use url::Url;
 
@@ -38,8 +39,20 @@ pub(super) async fn get_with_token(
         request.headers_mut().insert(AUTHORIZATION, token);
     }
     let answer = retrying::download(https, request, limit).await?;
-    granted(answer.status())?;
+    granted(&answer)?;
     Ok(answer.into_body())
+}
+
+/// Like [`get`], but also reads the body of an error, which may be the only sign of a rate limit.
+pub(super) async fn get_from_api(
+    https: &dyn Https,
+    netrc: &Netrc,
+    url: &PackageUrl,
+    limit: u64,
+) -> Result<Bytes, PackageError> {
+    let response = retrying::send(https, request(url, netrc)?, limit).await?;
+    granted(&response)?;
+    Ok(response.into_body())
 }
 
 /// Requests the real source address for a URL that is not an archive.
@@ -54,7 +67,7 @@ pub(super) async fn redirect_address(
     let mut url = url.clone();
     url.add("terraform-get", "1");
     let answer = retrying::send(https, request(&url, netrc)?, PAGE_LIMIT).await?;
-    granted(answer.status())?;
+    granted(&answer)?;
     let header = answer.headers().get(HEADER).and_then(|value| value.to_str().ok());
     let target = match header.filter(|value| !value.is_empty()) {
         Some(value) => value.to_owned(),
@@ -88,8 +101,12 @@ fn request(url: &PackageUrl, netrc: &Netrc) -> Result<Request<Bytes>, PackageErr
     request.body(Bytes::new()).map_err(|_| invalid())
 }
 
-fn granted(status: StatusCode) -> Result<(), PackageError> {
-    if status.is_success() { Ok(()) } else { Err(PackageError::Status(status)) }
+fn granted(response: &Response<Bytes>) -> Result<(), PackageError> {
+    match response.status() {
+        status if status.is_success() => Ok(()),
+        StatusCode::FORBIDDEN if is_rate_limited(response) => Err(PackageError::RateLimited),
+        status => Err(PackageError::Status(status)),
+    }
 }
 
 /// Finds the address in a page's `<meta name="terraform-get" content="…">` tag.

@@ -16,6 +16,9 @@ mod http;
 mod objects;
 mod packages;
 mod paths;
+mod pinned;
+#[doc(hidden)]
+pub mod rate_limit;
 mod reach;
 mod registry;
 mod walk;
@@ -27,6 +30,8 @@ pub use error::PackageError;
 pub use git::{GitLogin, GitProgram};
 pub use objects::{ModuleObjects, ObjectLocation, S3ModuleObjects};
 pub use packages::{GITHUB, PackageClients, PackageSources, ReadyClients};
+#[doc(hidden)]
+pub use pinned::PinnedPackages;
 pub use reach::Reach;
 pub use registry::RegistryError;
 

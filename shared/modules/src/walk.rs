@@ -444,7 +444,7 @@ impl<'a> Walk<'a> {
         let packages = self.installer.packages;
         let fetched = match self.fetched.get(package) {
             Some(earlier_copy) => folder::copy(earlier_copy, &partial, packages.bounds),
-            None => packages.fetch(package, &partial).await,
+            None => self.cache.fetch(packages, package, &partial).await,
         };
         if fetched.is_err() {
             // Clean up, but report the original error.

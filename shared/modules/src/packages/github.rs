@@ -156,7 +156,8 @@ impl<'a> GitHubRevision<'a> {
     async fn get(&self, url: &str, limit: u64) -> Result<Bytes, PackageError> {
         let mut url = PackageUrl::parse(url)?;
         url.user = self.user.clone();
-        super::http::get(&*self.sources.clients.https(), &self.sources.netrc, &url, limit).await
+        let https = self.sources.clients.https();
+        super::http::get_from_api(&*https, &self.sources.netrc, &url, limit).await
     }
 }
 

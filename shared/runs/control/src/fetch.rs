@@ -21,6 +21,7 @@ mod proposal;
 mod provider_installation;
 mod renames;
 mod requested_variables;
+mod scanned_modules;
 mod selection;
 mod shared_refs;
 mod submodules;

@@ -1,5 +1,6 @@
 //! Installs remote modules into a run's source archive.
 
+use super::scanned_modules;
 use language::diagnostics::{Diagnostic, Diagnostics};
 use language::module::{
     Configuration, LoadInputs, LoadOptions, ModuleManifest, ModuleSource, load_with, read_module_as,
@@ -128,7 +129,8 @@ pub(super) async fn add(
     let inputs = variables::load_inputs(&*disk, bundle, &step.environment.variables, settings);
     let (configuration, _) =
         load_with(&*disk, Path::new("."), sources.clone(), LoadOptions::default(), &inputs);
-    let installed = install(step, network, bundle, &configuration, &inputs, Arc::default()).await?;
+    let cache = Arc::new(scanned_modules::cache(step, settings));
+    let installed = install(step, network, bundle, &configuration, &inputs, cache).await?;
     let Some((manifest, diagnostics)) = installed else {
         return Ok(InstallDiagnostics { diagnostics: Diagnostics::new(), sources });
     };

@@ -1,8 +1,24 @@
 //! Module and provider sources that depend on variables, and `required_version`, in a deployment.
 
-use super::{DEPLOYMENT, PLUMB, Scene, scene, success};
+use super::{DEPLOYMENT, Hosted, PLUMB, Scene, commit, scene, success};
+use crate::reports::fake_host::{FakeHost, response};
+use engine_model::environment::identifiers::RunId;
+use http::Response;
+use modules::Reach;
 use modules::bundle::BundleFiles;
+use run_control::fetch::module_installation::ModuleNetwork;
+use run_model::author::Author;
+use run_model::reference::Invocation;
 use run_model::reference::{Answer, Mode, Outcome};
+use run_model::source::RunSource;
+use run_model::state::NewRun;
+use run_step::environment::local::LocalDeployment;
+use run_step::error::StepError;
+use serde_json::json;
+use std::collections::BTreeSet;
+use std::fs::Permissions;
+use std::os::unix::fs::PermissionsExt;
+use std::sync::Arc;
 use test_servers::{Page, Site};
 
 /// The report of a fetch that has to fail on the configuration.
@@ -81,4 +97,109 @@ async fn plumb_toml_can_skip_required_version() {
     let Answer::ApprovalRequired { run } = scene.plan(&run).await else { panic!("no plan") };
     scene.approve(&run).await;
     success(scene.apply(&success(scene.validate(&run).await)).await);
+}
+
+const PINNED: &str = "0123456789abcdef0123456789abcdef01234567";
+
+/// A GitHub that has one module, at [`PINNED`] and at the tag `v1`.
+fn github() -> Arc<FakeHost> {
+    let module: BundleFiles = [("top/main.tf", "output \"o\" { value = 1 }")].into_iter().collect();
+    let host = Arc::new(FakeHost::default());
+    for reference in [PINNED, "v1"] {
+        host.page(&format!("tar.gz/{reference}"), Response::new(module.to_archive().unwrap()));
+    }
+    host
+}
+
+/// Fetches a scheduled run that calls the module.
+async fn fetch_module(
+    scene: &Scene,
+    host: &Arc<FakeHost>,
+    mode: Mode,
+    reference: &str,
+) -> Result<Answer, StepError> {
+    scene.settle_in().await;
+    let new = NewRun {
+        run: RunId::new(&*scene.environment.random),
+        estate: "network".to_owned().try_into().unwrap(),
+        mode,
+        source: RunSource::Commit(commit()),
+        before: None,
+        author: Author::Schedule,
+        authors: BTreeSet::new(),
+        bundle: None,
+        plan: None,
+    };
+    let states = scene.environment.run_states().await.unwrap();
+    let run = states.begin(new).await.unwrap().0.reference();
+    let main = format!("module \"m\" {{ source = \"github.com/acme/vpc?ref={reference}\" }}");
+    let hosted = Hosted::with(&[("plumb.toml", PLUMB), ("network/main.tf", &main)]);
+    let network = ModuleNetwork { https: host.clone(), reach: Reach::Networks };
+    let invocation = Invocation { run };
+    Box::pin(run_control::fetch::fetch(&scene.environment, &hosted, &network, invocation)).await
+}
+
+#[tokio::test]
+async fn only_scans_share_a_pinned_module() {
+    let scene = scene(DEPLOYMENT);
+    let host = github();
+    let mut bundles = Vec::new();
+    for (mode, downloads) in
+        [(Mode::Plan, 1), (Mode::Drift, 2), (Mode::Drift, 2), (Mode::Deploy, 3), (Mode::Plan, 4)]
+    {
+        bundles.push(success(fetch_module(&scene, &host, mode, PINNED).await.unwrap()).bundle);
+        assert_eq!(host.count("tar.gz"), downloads, "{mode}");
+    }
+    assert!(bundles.iter().all(|bundle| *bundle == bundles[0]));
+}
+
+#[tokio::test]
+async fn scans_do_not_share_a_tag() {
+    let scene = scene(DEPLOYMENT);
+    let host = github();
+    for downloads in [1, 2] {
+        success(fetch_module(&scene, &host, Mode::Drift, "v1").await.unwrap());
+        assert_eq!(host.count("tar.gz"), downloads);
+    }
+}
+
+#[tokio::test]
+async fn a_scan_gets_no_module_that_another_login_has_downloaded() {
+    let login = "modules.git.'github.com' = { username = 'x', token = 'a' }";
+    let mut scene = scene("");
+    let project = scene.environment.project().unwrap();
+    let local = LocalDeployment { project, folder: scene.folder.path().join("local") };
+    let settings = local.settings();
+    let secret = local.secrets_folder().join("a");
+    std::fs::create_dir_all(local.secrets_folder()).unwrap();
+    std::fs::write(&secret, "secret-token").unwrap();
+    std::fs::set_permissions(&secret, Permissions::from_mode(0o600)).unwrap();
+    std::fs::write(&settings, format!("{DEPLOYMENT}{login}")).unwrap();
+    scene.environment.local = Some(local);
+    let host = Arc::new(FakeHost::default());
+    let module: BundleFiles = [("top/main.tf", "# private")].into_iter().collect();
+    host.page(&format!("tarball/{PINNED}"), Response::new(module.to_archive().unwrap()));
+    host.json("?recursive=1", &json!({"tree": [], "truncated": false}));
+    success(fetch_module(&scene, &host, Mode::Drift, PINNED).await.unwrap());
+
+    std::fs::write(&settings, DEPLOYMENT).unwrap();
+    let answer = fetch_module(&scene, &host, Mode::Drift, PINNED).await.unwrap();
+    assert!(matches!(answer, Answer::Failed { .. }), "{answer:?}");
+}
+
+#[tokio::test]
+async fn a_403_is_retried_only_for_a_rate_limit() {
+    for (headers, message, is_limit) in [
+        (&[("x-ratelimit-remaining", "0")][..], "", true),
+        (&[("retry-after", "60")], "", true),
+        (&[], "You have exceeded a secondary rate limit", true),
+        (&[("x-ratelimit-remaining", "59")], "Forbidden", false),
+    ] {
+        let host = github();
+        host.once("tar.gz", response(403, headers, &json!({"message": message})));
+        match fetch_module(&scene(DEPLOYMENT), &host, Mode::Deploy, "v1").await {
+            Err(error) => assert!(is_limit && error.is_retryable(), "{error}"),
+            Ok(answer) => assert!(!is_limit && matches!(answer, Answer::Failed { .. })),
+        }
+    }
 }

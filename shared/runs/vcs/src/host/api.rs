@@ -1,10 +1,11 @@
 //! Requests to a host's REST API.
 
-use super::rate_limit::{PacedWrite, is_rate_limited};
+use super::rate_limit::PacedWrite;
 use async_trait::async_trait;
 use bytes::Bytes;
 use http::header::{CONTENT_TYPE, LOCATION, USER_AGENT};
 use http::{HeaderName, HeaderValue, Method, Request, Response, StatusCode};
+use modules::rate_limit::is_rate_limited;
 use project_settings::secrets::Secret;
 use providers::https::Https;
 use run_model::host_error::HostError;

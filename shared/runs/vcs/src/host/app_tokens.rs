@@ -67,7 +67,7 @@ impl Https for TokenClient {
     ) -> Result<Response<Bytes>, HttpsError> {
         let response = self.https.send(request, limit).await?;
         if matches!(response.status(), StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN)
-            && !super::rate_limit::is_rate_limited(&response)
+            && !modules::rate_limit::is_rate_limited(&response)
         {
             *self.token.0.lock().await = None;
         }

@@ -4,7 +4,8 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use engine_model::environment::clock::Clock;
 use http::header::RETRY_AFTER;
-use http::{Method, Request, Response, StatusCode};
+use http::{Method, Request, Response};
+use modules::rate_limit::{is_rate_limited, is_used_up};
 use providers::https::{Https, HttpsError};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, Ordering};
@@ -27,24 +28,6 @@ const UNPACED_WRITES: usize = 20;
 /// An extension of a request that counts towards the host's limit on writes.
 #[derive(Clone)]
 pub(super) struct PacedWrite;
-
-/// Whether a response reports a rate limit. GitHub also uses 403, and only the message identifies
-/// some secondary limits.
-pub(super) fn is_rate_limited(response: &Response<Bytes>) -> bool {
-    match response.status() {
-        StatusCode::TOO_MANY_REQUESTS => true,
-        StatusCode::FORBIDDEN => {
-            response.headers().contains_key(RETRY_AFTER)
-                || is_used_up(response)
-                || String::from_utf8_lossy(response.body()).contains("rate limit")
-        }
-        _ => false,
-    }
-}
-
-fn is_used_up(response: &Response<Bytes>) -> bool {
-    header(response, "x-ratelimit-remaining") == Some("0")
-}
 
 fn header<'r>(response: &'r Response<Bytes>, name: &str) -> Option<&'r str> {
     Some(response.headers().get(name)?.to_str().ok()?.trim())
