@@ -144,7 +144,16 @@ impl RunStates {
         &self,
         new: Origin,
     ) -> Result<(StoredRun, Begun), RunStateError> {
-        let state = StoredRun::new(new, WriteId::new(&*self.random), self.clock.seconds());
+        let saved_plan = match &new.planned_by {
+            Some(planner) => self.rendering(&new.estate, planner).await?,
+            None => None,
+        };
+        let mut state = StoredRun::new(new, WriteId::new(&*self.random), self.clock.seconds());
+        // A run that applies an earlier plan has no plan step that would record its changes.
+        if let Some(rendering) = saved_plan {
+            state.progress.changes = Some(rendering.counts());
+            state.progress.has_changes = rendering.has_changes;
+        }
         // Write the index entry first. If the request is interrupted, recovery can only find and
         // finish a run that is in the index.
         let entry = recent(&state)?;

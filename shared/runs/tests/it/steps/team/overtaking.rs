@@ -112,6 +112,22 @@ fn a_superseded_plan_cannot_undo_its_revert() {
     });
 }
 
+#[test]
+fn an_applied_saved_plan_is_listed_with_its_changes() {
+    scenario(|team| {
+        team.push_own("ada", team.with(GUARDED, 1, 4));
+        let planned = team.only_waiting();
+        let applied = apply_saved(team, &planned);
+        assert_eq!(final_status(team, &applied), "applied");
+        let list = team.get("/runs", GUARDED);
+        let listed = |id: &str| {
+            list["runs"].as_array().unwrap().iter().find(|run| run["run"] == id).unwrap()
+        };
+        assert_eq!(listed(&applied)["has_changes"], true);
+        assert_eq!(listed(&applied)["changes"], listed(planned.run.as_str())["changes"]);
+    });
+}
+
 fn final_status(team: &mut Team, run: &str) -> Value {
     team.work();
     team.get(&format!("/runs/{run}"), GUARDED)["status"].clone()
