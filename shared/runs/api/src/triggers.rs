@@ -67,7 +67,7 @@ impl Api<'_> {
     }
 
     /// Starts the runs of a webhook, and completes interrupted work on their estates.
-    pub(super) async fn start_runs(&self, request: &RunsRequest) -> Result<Received, ApiError> {
+    async fn start_runs(&self, request: &RunsRequest) -> Result<Received, ApiError> {
         let states = &self.states;
         let deployment = &self.deployment;
         let starter = Starter { states, deployment, executions: self.executions };
@@ -153,7 +153,7 @@ impl Api<'_> {
     }
 }
 
-/// The response to a webhook, given the result of [`Api::start_runs`].
+/// The response to a webhook, given the runs that it has started.
 pub(super) fn delivered(received: &Received) -> ApiResponse {
     let runs = received.runs.iter().map(|(run, _)| run.to_string()).collect();
     ApiResponse::json(202, &Delivered { runs, reason: None, approved: None })

@@ -132,7 +132,7 @@ pub(crate) async fn follow_pull_request(
         Err(error) if error.is_retryable() => return Err(RepositoryError::from(error).into()),
         // The token may lack access to pull requests. The last commit from a webhook is planned in
         // that case.
-        sha => sha.unwrap_or_default(),
+        head => head.unwrap_or_default().map(|head| head.sha),
     };
     let latest = Commit { sha: sha.unwrap_or_else(|| known.sha.clone()), ..known };
     let pin = |origin: &mut Origin| {

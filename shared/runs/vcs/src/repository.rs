@@ -76,12 +76,13 @@ pub trait Repository: Send + Sync {
         Ok(Description::default())
     }
 
-    /// The latest commit of a pull request. `None` if it comes from a fork, or the repository has
+    /// The latest commit and the target of a pull request. `None` if it comes from a fork, or the repository has
     /// no pull requests.
     ///
     /// # Errors
     /// If the request fails.
-    async fn pull_request_head(&self, _number: u64) -> Result<Option<String>, HostError> {
+    #[doc(hidden)]
+    async fn pull_request_head(&self, _number: u64) -> Result<Option<PullRequestHead>, HostError> {
         Ok(None)
     }
 
@@ -112,6 +113,15 @@ pub trait Repository: Send + Sync {
         let problem = format!("has no blob {id}");
         Err(HostError { host, problem, kind: HostErrorKind::Absent })
     }
+}
+
+/// The present state of a pull request whose commits took push access to create.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct PullRequestHead {
+    /// Its latest commit.
+    pub sha: String,
+    /// The branch that it would be merged into, if the host names it.
+    pub target: Option<String>,
 }
 
 /// The result of a host's attempt to merge a pull request without changing its branch.

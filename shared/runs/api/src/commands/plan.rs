@@ -1,4 +1,4 @@
-//! `plumb plan`: plans a pull request again.
+//! `plumb plan`: plans a pull request.
 
 use super::{code, list};
 use crate::error::ApiError;
@@ -6,9 +6,9 @@ use crate::names::{named, nothing};
 use crate::triggers::delivered;
 use crate::{Api, ApiResponse};
 use engine_model::environment::identifiers::RunId;
-use run_control::order::{MAX_UNCOMPARED_RUNS, PlanComment, Received, RunsRequest};
+use run_control::order::{MAX_UNCOMPARED_RUNS, PlanCommand, PlanComment, Received, Starter};
 use run_model::deployment::Action;
-use run_model::reference::{EstateReference, Mode};
+use run_model::reference::EstateReference;
 use run_model::source::Commit;
 use std::collections::{BTreeMap, BTreeSet};
 use vcs::webhook::CommandComment;
@@ -19,14 +19,9 @@ const NOT_PERMITTED: &str = "not planned. You need the `plan` permission for thi
                              `deployment.toml`.";
 const NONE_PERMITTED: &str = "You may not plan any estate of this repository. That needs the \
                               `plan` permission in `deployment.toml`.";
-const NO_EARLIER_PLAN: &str = "This pull request has no earlier plan to repeat. Push a commit to \
-                               plan it. Pull requests from forks are never planned.";
 
 impl Api<'_> {
     /// Plans the estates at the pull request's latest commit. Returns the response and the reply.
-    ///
-    /// The pull request must have been planned before. One from a fork never was, so a comment
-    /// cannot start a plan of it.
     pub(super) async fn plan_command(
         &self,
         comment: &CommandComment,
@@ -46,55 +41,42 @@ impl Api<'_> {
                 estates.insert(estate);
             }
         }
-        let mut received = Received::default();
-        if let Some(commit) = self.last_commit(comment, &estates).await? {
-            let request = RunsRequest {
-                commit,
-                mode: Mode::Plan,
-                before: None,
-                files: None,
-                login: comment.login.clone(),
-                // This plan is never applied, so it needs no authors.
-                authors: BTreeSet::new(),
-                title: comment.title.clone(),
-                repetition: 0,
-                comment: Some(PlanComment { id: comment.id, estates: estates.clone() }),
+        if estates.is_empty() {
+            let reply = if names.is_empty() {
+                NONE_PERMITTED.to_owned()
+            } else {
+                results(&names, &estates, &Received::default())
             };
-            received = self.start_runs(&request).await?;
+            return Ok((nothing("the comment's author may not plan these estates"), reply));
         }
-        let is_refused = received.runs.is_empty();
-        let reply = match (names.is_empty(), estates.is_empty(), is_refused) {
-            (false, ..) => {
-                let runs = received.runs.iter().map(|(run, estate)| (estate.0.as_str(), run));
-                let runs = (!received.is_deferred).then(|| runs.collect());
-                results(&names, &estates, runs.as_ref())
-            }
-            (true, true, _) => NONE_PERMITTED.to_owned(),
-            (true, false, true) => NO_EARLIER_PLAN.to_owned(),
-            // No reply is needed, because the pull request's plan comment gets updated.
-            (true, false, false) => String::new(),
+        let command = PlanCommand {
+            repository: comment.repository.clone(),
+            pull_request: comment.pull_request,
+            login: comment.login.clone(),
+            title: comment.title.clone(),
+            comment: PlanComment { id: comment.id, estates: estates.clone() },
+            delivered: self.last_commit(comment, &estates).await?,
         };
-        let response = if estates.is_empty() {
-            nothing("the comment's author may not plan these estates")
-        } else if is_refused {
-            nothing("the pull request has no earlier plan to repeat")
-        } else {
-            delivered(&received)
+        let starter = Starter {
+            states: &self.states,
+            deployment: &self.deployment,
+            executions: self.executions,
         };
-        Ok((response, reply))
+        let received = starter.receive_command::<ApiError>(command).await?;
+        // A comment gets one reply. If there is nothing to say yet, the plan's comment follows, or
+        // the reason why there is no plan.
+        let has_news = !received.runs.is_empty() || estates.len() < names.len();
+        let reply = if has_news { results(&names, &estates, &received) } else { String::new() };
+        Ok((delivered(&received), reply))
     }
 
-    /// The last commit that a webhook has named for the comment's pull request. `None` also if
-    /// there is no estate to plan.
+    /// The last commit that a webhook has named for the comment's pull request.
     async fn last_commit(
         &self,
         CommandComment { repository, pull_request, .. }: &CommandComment,
         estates: &BTreeSet<EstateReference>,
     ) -> Result<Option<Commit>, ApiError> {
         let mut known_commit = self.states.pull_request(repository, *pull_request).await?;
-        if estates.is_empty() {
-            return Ok(None);
-        }
         // Earlier releases kept no such record, but gave every estate of the branch a run.
         for estate in estates.iter().take(MAX_UNCOMPARED_RUNS) {
             if known_commit.is_none() {
@@ -106,19 +88,21 @@ impl Api<'_> {
     }
 }
 
-/// The result for each estate that the comment names. `runs` is `None` if they have yet to be
-/// started.
+/// The result for each estate that the comment names.
 fn results(
     names: &BTreeSet<&String>,
     permitted: &BTreeSet<EstateReference>,
-    runs: Option<&BTreeMap<&str, &RunId>>,
+    received: &Received,
 ) -> String {
     let permitted: BTreeSet<&str> = permitted.iter().map(|estate| estate.0.as_str()).collect();
-    let result = |name: &str| match runs.map(|runs| runs.get(name)) {
+    let runs: BTreeMap<&str, &RunId> =
+        received.runs.iter().map(|(run, estate)| (estate.0.as_str(), run)).collect();
+    let result = |name: &str| match runs.get(name) {
         _ if !permitted.contains(name) => NOT_PERMITTED.to_owned(),
-        Some(Some(run)) => format!("planning again in run {}.", code(run.as_str())),
-        Some(None) => format!("not planned. {NO_EARLIER_PLAN}"),
-        None => "planning again, if the pull request affects it.".to_owned(),
+        Some(run) if !received.is_deferred => {
+            format!("planning again in run {}.", code(run.as_str()))
+        }
+        _ => "planning, if the pull request affects it and is not from a fork.".to_owned(),
     };
     list(&names.iter().map(|name| ((*name).clone(), result(name))).collect::<Vec<_>>())
 }

@@ -30,10 +30,8 @@ pub(super) async fn supersede(
         return Ok(None);
     }
     let request = async {
-        Ok(unless_permanent_failure(repository.pull_request_head(number).await)?
-            .flatten()
-            .unwrap_or_default()
-            .into())
+        let head = unless_permanent_failure(repository.pull_request_head(number).await)?.flatten();
+        Ok(head.map(|head| head.sha).unwrap_or_default().into())
     };
     // The runs that one delivery has started within a second share the response.
     let count = pushes.count();

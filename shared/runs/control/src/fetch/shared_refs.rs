@@ -14,7 +14,9 @@ use run_store::states::RunStates;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use vcs::commits::{Description, HistoryCommit};
-use vcs::repository::{Additions, Comparison, RefKind, Repositories, Repository, TestMerge};
+use vcs::repository::{
+    Additions, Comparison, PullRequestHead, RefKind, Repositories, Repository, TestMerge,
+};
 
 pub(super) struct SharedRefs<'a> {
     pub(super) repositories: &'a dyn Repositories,
@@ -86,7 +88,7 @@ impl Repository for Opened {
         self.inner.describe(sha).await
     }
 
-    async fn pull_request_head(&self, number: u64) -> Result<Option<String>, HostError> {
+    async fn pull_request_head(&self, number: u64) -> Result<Option<PullRequestHead>, HostError> {
         self.inner.pull_request_head(number).await
     }
 

@@ -19,6 +19,7 @@ mod graph;
 pub mod objections;
 mod owed;
 mod own_applies;
+mod plan_command;
 pub(crate) mod previews;
 mod relations;
 mod repair;
@@ -29,6 +30,7 @@ mod waiting;
 pub use catch_up::{ReconcileInvocation, ReconcileRequest};
 pub(crate) use graph::record_declared;
 pub use graph::{Dependencies, Dependency, Graph};
+pub use plan_command::PlanCommand;
 pub use previews::enlist;
 pub use starting::{
     MAX_UNCOMPARED_RUNS, PlanComment, Received, RunsRequest, StartInvocation, Starter,

@@ -5,11 +5,12 @@
 //! `report` compares once and starts the estates that are affected. Its response still names a run
 //! for each estate that may be affected: see [`run_store::announced`].
 
+use super::plan_command::{PlanCommand, Refusal};
 use super::previews::{ProposedOrder, enlist};
 use super::{PARALLELISM, ReconcileRequest};
 use crate::effects;
 use crate::examining::Examiner;
-use crate::notify::{expect_estates, pass_unaffected, record_expected};
+use crate::notify::{can_write, expect_estates, pass_unaffected, record_expected, store_reply};
 use engine_model::environment::identifiers::RunId;
 use futures::stream::{StreamExt, TryStreamExt, iter};
 use run_model::author::Author;
@@ -61,7 +62,16 @@ pub struct RunsRequest {
     pub repetition: usize,
 }
 
-impl Document for RunsRequest {}
+/// The work that a webhook leaves to an execution. Earlier releases stored the first kind without
+/// a tag.
+#[derive(Clone, PartialEq, Serialize, Deserialize)]
+#[serde(untagged)]
+enum DeferredRequest {
+    Runs(RunsRequest),
+    Command { command: PlanCommand },
+}
+
+impl Document for DeferredRequest {}
 
 /// A comment that asks for new plans of its pull request's latest commit.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -169,24 +179,90 @@ impl Starter<'_> {
         E: From<RunStateError> + From<ExecutionError>,
     {
         let missed = self.record_push(request).await?;
-        let mut estates = self.touched(request, None, MAX_ESTATES_READ).await;
-        estates.retain(|estate| request.may_start(estate));
+        let estates = self.candidates(request).await;
         let max_started =
             if request.files.is_some() { MAX_STARTED_RUNS } else { MAX_UNCOMPARED_RUNS };
         if estates.len() <= max_started {
-            self.expect::<E>(request, &estates).await?;
-            let begun = self.start::<E>(request, &estates, missed).await?;
-            let runs = begun.into_iter().map(|state| (state.id, state.estate)).collect();
-            return Ok(Received { runs, is_deferred: false });
+            return self.start_now(request, &estates, missed).await;
         }
+        let (id, runs) = self.announce(request, estates).await?;
+        self.defer(&id, DeferredRequest::Runs(request.clone()), runs).await
+    }
+
+    /// Like [`Starter::receive`], for a comment. Its response names only runs for the target branch
+    /// that a webhook has named.
+    ///
+    /// # Errors
+    /// As [`Starter::receive`].
+    pub async fn receive_command<E>(&self, command: PlanCommand) -> Result<Received, E>
+    where
+        E: From<RunStateError> + From<ExecutionError>,
+    {
+        if let Some(commit) = &command.delivered {
+            let request = command.request_at(commit.clone());
+            let estates = self.candidates(&request).await;
+            if estates.len() <= MAX_UNCOMPARED_RUNS && command.has_known_target(self.deployment) {
+                return self.start_now(&request, &estates, None).await;
+            }
+            if !estates.is_empty() {
+                let (id, runs) = self.announce(&request, estates).await?;
+                return self.defer(&id, DeferredRequest::Command { command }, runs).await;
+            }
+        }
+        let comment = command.comment.id.to_string();
+        let now = self.states.clock().seconds().to_string();
+        let id = derived_id(&[&command.repository, "comment", &comment, &now]);
+        self.defer(&id, DeferredRequest::Command { command }, Vec::new()).await
+    }
+
+    /// The estates that a request may affect, as far as that is known without the host.
+    async fn candidates(&self, request: &RunsRequest) -> Vec<EstateReference> {
+        let mut estates = self.touched(request, None, MAX_ESTATES_READ).await;
+        estates.retain(|estate| request.may_start(estate));
+        estates
+    }
+
+    async fn start_now<E>(
+        &self,
+        request: &RunsRequest,
+        estates: &[EstateReference],
+        missed: Option<ReconcileRequest>,
+    ) -> Result<Received, E>
+    where
+        E: From<RunStateError> + From<ExecutionError>,
+    {
+        self.expect::<E>(request, estates).await?;
+        let begun = self.start::<E>(request, estates, missed).await?;
+        let runs = begun.into_iter().map(|state| (state.id, state.estate)).collect();
+        Ok(Received { runs, is_deferred: false })
+    }
+
+    /// Names a run for each of the estates, of which there must be at least one. Also returns an ID
+    /// for the execution. It includes the time, so that delivering the webhook again helps if that
+    /// execution has failed.
+    async fn announce(
+        &self,
+        request: &RunsRequest,
+        estates: Vec<EstateReference>,
+    ) -> Result<(RunId, Vec<(RunId, EstateReference)>), RunStateError> {
         let mut origin = self.states.new_origin(&request.new_run(&estates[0]));
         origin.title.clone_from(&request.title);
         let runs: Vec<_> =
             estates.into_iter().map(|estate| (request.run_of(&estate), estate)).collect();
-        // The ID names the execution. It includes the time, so that delivering the webhook again
-        // helps if that execution has failed.
         let id = self.states.announce_runs(origin, runs.iter().cloned().collect()).await?;
-        let key = keys::runs_request(&id).map_err(RunStateError::from)?;
+        Ok((id, runs))
+    }
+
+    async fn defer<E>(
+        &self,
+        id: &RunId,
+        request: DeferredRequest,
+        runs: Vec<(RunId, EstateReference)>,
+    ) -> Result<Received, E>
+    where
+        E: From<RunStateError> + From<ExecutionError>,
+    {
+        let key = keys::runs_request(id).map_err(RunStateError::from)?;
         self.states.change_document(&key, |stored| *stored = Some(request.clone())).await?;
         self.executions.start(id.as_str(), &json!({"start_runs": id})).await?;
         Ok(Received { runs, is_deferred: true })
@@ -202,8 +278,16 @@ impl Starter<'_> {
         StartInvocation { start_runs: id, .. }: &StartInvocation,
     ) -> Result<(), StepError> {
         let key = keys::runs_request(id).map_err(RunStateError::from)?;
-        let request: Option<RunsRequest> = self.states.document(&key).await?;
-        let mut request = request.ok_or(StepError::MissingReference { what: "webhook" })?;
+        let stored: Option<DeferredRequest> = self.states.document(&key).await?;
+        let mut request = match stored.ok_or(StepError::MissingReference { what: "webhook" })? {
+            DeferredRequest::Runs(request) => request,
+            DeferredRequest::Command { command } => {
+                match Box::pin(command.look_up(repositories, self.deployment)).await? {
+                    Ok(request) => request,
+                    Err(refusal) => return self.refuse(id, &command, &refusal).await,
+                }
+            }
+        };
         let missed = self.record_push(&request).await?;
         let mut moves = None;
         if request.mode == Mode::Deploy {
@@ -252,6 +336,22 @@ impl Starter<'_> {
         self.states.settle_announced_runs(id).await?;
         if let Some(statuses) = statuses {
             statuses.start(self.executions).await?;
+        }
+        Ok(())
+    }
+
+    /// Replies to a comment that plans nothing.
+    async fn refuse(
+        &self,
+        id: &RunId,
+        command: &PlanCommand,
+        refusal: &Refusal,
+    ) -> Result<(), StepError> {
+        self.states.settle_announced_runs(id).await?;
+        if can_write(self.deployment, &command.repository) {
+            let to = (command.pull_request, command.comment.id);
+            let reply = store_reply(self.states, &command.repository, to, refusal.to_string());
+            reply.await?.start(self.executions).await?;
         }
         Ok(())
     }
@@ -377,24 +477,12 @@ impl Starter<'_> {
     }
 }
 
-/// Sets the request's files, if the git host lists them all. For a comment, it first looks up the
-/// pull request's latest commit.
+/// Sets the request's files, if the git host lists them all.
 async fn compare(
     repositories: &dyn Repositories,
     request: &mut RunsRequest,
 ) -> Result<(), RepositoryError> {
     let repository = repositories.open(&request.commit.repository).await?;
-    if request.comment.is_some()
-        && let Some(number) = request.commit.pull_request
-    {
-        match repository.pull_request_head(number).await {
-            Err(error) if error.is_retryable() => return Err(error.into()),
-            Ok(Some(head)) => request.commit.sha = head,
-            // The token may lack access to pull requests. The last commit from a webhook is planned
-            // in that case.
-            Ok(None) | Err(_) => {}
-        }
-    }
     request.files = proposed_files(&*repository, &request.commit).await?;
     Ok(())
 }

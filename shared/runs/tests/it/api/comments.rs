@@ -141,8 +141,6 @@ async fn no_other_comment_starts_a_run() {
         comment_with("/action", json!("deleted")),
         comment_with("/issue/state", json!("closed")),
         comment_with("/issue/pull_request", Value::Null),
-        // A pull request that was never planned.
-        comment_with("/issue/number", json!(8)),
     ] {
         let response = commented(&scene, &payload).await;
         assert_eq!(response.status, 200, "{payload}: {response:?}");
@@ -157,7 +155,7 @@ async fn a_forks_pull_request_is_planned_by_no_comment() {
     github(&scene, "pull_request", &pull_request("eve/infra")).await;
     let response = commented(&scene, &comment(1, "ada", "plumb plan")).await;
     assert!(runs(&response).is_empty(), "{response:?}");
-    assert!(scene.take_requests().is_empty());
+    assert_eq!(scene.take_requests().len(), 1, "only the pull request is looked up");
 }
 
 #[tokio::test]
@@ -249,7 +247,6 @@ async fn gitlab_likewise() {
         ("/merge_request/state", json!("merged")),
         ("/merge_request/source_project_id", json!(2)),
         ("/merge_request/source_project_id", Value::Null),
-        ("/merge_request/iid", json!(4)),
     ] {
         let mut other = note.clone();
         *other.pointer_mut(path).unwrap() = value;

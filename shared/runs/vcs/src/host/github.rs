@@ -6,7 +6,9 @@ use super::reviews::{MergedPullRequest, github};
 use super::{RepositoryHost, github_compare, github_tree, pull_request_head, test_merge};
 use crate::commits::{CommitMessage, Description, HistoryCommit};
 use crate::markers::MarkedComment;
-use crate::repository::{Additions, CommitState, Comparison, RefKind, Repository, TestMerge};
+use crate::repository::{
+    Additions, CommitState, Comparison, PullRequestHead, RefKind, Repository, TestMerge,
+};
 use async_trait::async_trait;
 use bytes::Bytes;
 use http::Method;
@@ -176,7 +178,7 @@ impl Repository for GitHub {
         Ok(self.api.get::<CommitMessage>(&path).await?.into())
     }
 
-    async fn pull_request_head(&self, number: u64) -> Result<Option<String>, HostError> {
+    async fn pull_request_head(&self, number: u64) -> Result<Option<PullRequestHead>, HostError> {
         pull_request_head::at_github(&self.api, &self.repository, number).await
     }
 

@@ -8,7 +8,9 @@ use super::reviews::{MergedPullRequest, gitlab};
 use super::{RepositoryHost, pull_request_head, test_merge};
 use crate::commits::{CommitMessage, Description, HistoryCommit};
 use crate::markers::MarkedComment;
-use crate::repository::{Additions, CommitState, Comparison, RefKind, Repository, TestMerge};
+use crate::repository::{
+    Additions, CommitState, Comparison, PullRequestHead, RefKind, Repository, TestMerge,
+};
 use async_trait::async_trait;
 use bytes::Bytes;
 use http::header::LINK;
@@ -167,7 +169,7 @@ impl Repository for GitLab {
         Ok(self.api.get::<CommitMessage>(&path).await?.into())
     }
 
-    async fn pull_request_head(&self, number: u64) -> Result<Option<String>, HostError> {
+    async fn pull_request_head(&self, number: u64) -> Result<Option<PullRequestHead>, HostError> {
         pull_request_head::at_gitlab(&self.api, &self.project, number).await
     }
 

@@ -171,7 +171,6 @@ async fn help_and_unknown_commands_are_answered_once_and_only_for_principals() {
 #[tokio::test]
 async fn plan_takes_the_names_of_estates() {
     let team = team().await;
-    assert!(team.reply("ada", "plumb plan network", "open").await.contains("no earlier plan"));
     team.send(&signed("pull_request", &pull_request("acme/infra"))).await;
     let (response, reply) =
         team.send(&team.comment("ada", "plumb plan network service", "open")).await;

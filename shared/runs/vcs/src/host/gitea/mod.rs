@@ -12,7 +12,7 @@ use super::reviews::merge::{Discussion, Merge, producer_of};
 use super::{MergedPullRequest, RepositoryHost};
 use crate::commits::{Description, HistoryCommit};
 use crate::markers::MarkedComment;
-use crate::repository::{Additions, CommitState, Comparison, RefKind, Repository};
+use crate::repository::{Additions, CommitState, Comparison, PullRequestHead, RefKind, Repository};
 use async_trait::async_trait;
 use bytes::Bytes;
 use modules::bundle::TreeEntry;
@@ -122,7 +122,7 @@ impl Repository for Gitea {
         Ok(self.commit(sha).await?.into())
     }
 
-    async fn pull_request_head(&self, number: u64) -> Result<Option<String>, HostError> {
+    async fn pull_request_head(&self, number: u64) -> Result<Option<PullRequestHead>, HostError> {
         self.common.pull_request_head(number).await
     }
 

@@ -177,7 +177,8 @@ async fn reports_a_pull_request(server: &impl Server) -> u64 {
         assert_eq!(proposal.commit, server.commit(&sha, Some(number)));
         assert_eq!(proposal.mode, Mode::Plan);
         assert_eq!(&*proposal.login, "ada");
-        assert_eq!(host.pull_request_head(number).await.unwrap(), Some(sha.clone()));
+        let head = host.pull_request_head(number).await.unwrap().unwrap();
+        assert_eq!((&head.sha, head.target.as_deref()), (&sha, Some("main")));
         assert_eq!(host.pull_request_of(&proposal.commit).await.unwrap(), None);
         // Test merges are optional.
         match host.test_merge(number).await {
