@@ -193,7 +193,7 @@ async fn what_a_request_brought_to_its_branch_is_told_in_the_requests_comment() 
     HostNotifier(Arc::new(gitlab)).notify(&report).await.unwrap();
     let root = "https://gitlab.com/api/v4/projects/acme%2Finfra";
     let requests = host.requests();
-    assert_eq!(requests[2], format!("GET {root}/repository/commits/1a2b3c/merge_requests"));
+    assert_eq!(requests[3], format!("GET {root}/repository/commits/1a2b3c/merge_requests"));
     assert_eq!(requests.last(), Some(&format!("POST {root}/merge_requests/9/notes")));
 }
 
