@@ -1,10 +1,11 @@
 //! Requests to a host's REST API.
 
-use super::rate_limit::{PacedWrite, is_rate_limited};
+use super::rate_limit::PacedWrite;
 use async_trait::async_trait;
 use bytes::Bytes;
 use http::header::{CONTENT_TYPE, LOCATION, USER_AGENT};
 use http::{HeaderName, HeaderValue, Method, Request, Response, StatusCode};
+use modules::rate_limit::is_rate_limited;
 use project_settings::secrets::Secret;
 use providers::https::Https;
 use run_model::host_error::HostError;
@@ -33,6 +34,9 @@ pub(super) struct Dialect {
 pub(super) enum Paging {
     /// Every page but the last has the size `per_page`.
     BySize,
+    /// The header `X-Next-Page` is empty on the last page. Any page may be short, because the
+    /// server hides items after it has divided the list.
+    ByNextPage,
     /// The header `X-Total-Count` has the length. The server may lower or ignore `limit`, and may
     /// count items that it hides.
     ByTotal,

@@ -8,7 +8,9 @@ use super::reviews::{MergedPullRequest, gitlab};
 use super::{RepositoryHost, pull_request_head, test_merge};
 use crate::commits::{CommitMessage, Description, HistoryCommit};
 use crate::markers::MarkedComment;
-use crate::repository::{Additions, CommitState, Comparison, RefKind, Repository, TestMerge};
+use crate::repository::{
+    Additions, CommitState, Comparison, PullRequestHead, RefKind, Repository, TestMerge,
+};
 use async_trait::async_trait;
 use bytes::Bytes;
 use http::header::LINK;
@@ -27,7 +29,7 @@ use values::quote::percent_encoded;
 /// The most pages of a tree that are read, at 100 entries each.
 const TREE_PAGES: usize = 1_000;
 const DIALECT: Dialect =
-    Dialect { headers: &[("accept", "*/*")], paging: Paging::BySize, paces_writes: false };
+    Dialect { headers: &[("accept", "*/*")], paging: Paging::ByNextPage, paces_writes: false };
 
 /// A project at GitLab.
 pub struct GitLab {
@@ -167,7 +169,7 @@ impl Repository for GitLab {
         Ok(self.api.get::<CommitMessage>(&path).await?.into())
     }
 
-    async fn pull_request_head(&self, number: u64) -> Result<Option<String>, HostError> {
+    async fn pull_request_head(&self, number: u64) -> Result<Option<PullRequestHead>, HostError> {
         pull_request_head::at_gitlab(&self.api, &self.project, number).await
     }
 
