@@ -245,6 +245,8 @@ class Listed:
             return "a failure holds back more of the related changes"
         if aspect == "recorded objects" and self.forgets_later():
             return "a failure can hold back the forgetting of an object"
+        if aspect == "recorded objects" and not only_plumb and self.forgets_in_modules():
+            return "a destroy forgets objects in modules without evaluating their arguments"
         return None
 
     def leaves_out_removed(self, aspect: str) -> bool:
@@ -458,6 +460,20 @@ class Listed:
         unfinished = {call.address for call in self.held_back() | set(failed_calls(self.now.ours))}
         forgetting = {it["resource"]["addr"] for it in self.now.ours.changes if it["action"] in ("remove", "replace")}
         return theirs < ours and {fact.split()[0] for fact in ours - theirs} <= unfinished & forgetting
+
+    def forgets_in_modules(self) -> bool:
+        """Whether OpenTofu's destroy keeps records in modules whose arguments name deleted objects."""
+        theirs, ours = self.now
+        their_objects, our_objects = ({address for address, _ in seen.objects()} for seen in self.masked())
+        left = their_objects - our_objects
+        forgotten = {it["resource"]["addr"] for it in ours.changes if it["action"] == "remove"}
+        return (
+            settings.reference().is_opentofu
+            and "-destroy" in self.step.flags
+            and "Invalid index" in theirs.errors
+            and bool(left)
+            and all(address in forgotten and address.startswith("module.") for address in left)
+        )
 
     def held_back(self) -> set[Call]:
         """The calls that plumb has not made, and that may wait for its failures."""
