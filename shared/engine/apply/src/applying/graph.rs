@@ -17,6 +17,7 @@ use engine_model::plan::{Plan, PlanMode};
 use engine_model::target::Target;
 use engine_plan::planner::leading_instance;
 use engine_transaction::transaction::Progress;
+use language::Dialect;
 use language::diagnostics::Diagnostic;
 use language::module::Configuration;
 use std::collections::BTreeSet;
@@ -364,6 +365,10 @@ fn add_change<'a>(
     let deletion = edges.graph.add(Vertex::Destroy(address.clone(), object));
     let provider = edges.add_provider(&change.provider);
     edges.graph.connect(deletion, provider);
+    // Only Terraform orders forgetting like a deletion.
+    if change.action == Action::Forget && edges.configuration.dialect() == Dialect::OpenTofu {
+        return;
+    }
     let work = match change.action {
         Action::CreateThenDelete => Work::DeleteLast,
         Action::Delete if change.create_before_destroy => Work::DeleteLast,

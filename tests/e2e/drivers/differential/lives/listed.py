@@ -587,8 +587,8 @@ def failed_calls(seen: Observation) -> list[Call]:
 
 
 def planned_calls(seen: Observation) -> Iterator[Call]:
-    """The planned calls. Forgetting an object counts as a deletion, because it is ordered like one."""
-    calls = {"replace": ["delete", "create"], "remove": ["delete"]}
+    """The planned calls. In Terraform's dialect, forgetting an object is ordered like a deletion."""
+    calls = {"replace": ["delete", "create"], "remove": [] if settings.reference().is_opentofu else ["delete"]}
     for change in seen.changes:
         actions = calls.get(change["action"], [change["action"]])
         yield from (Call(change["resource"]["addr"], action) for action in actions)
