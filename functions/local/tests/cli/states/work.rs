@@ -31,11 +31,16 @@ impl Story {
         ));
         self.last_output = format!("{stdout}{stderr}");
         self.cloud.judge(self.current)?;
-        // A new estate is never offered the records of another.
-        let is_offered = self.estate().phase == Phase::New && self.said("-from-estate=");
-        require(!is_offered, Fault::WrongMessage)?;
+        require(!self.is_offered_other_records(), Fault::WrongMessage)?;
         require(matches!(code, 0 | 1) && !stderr.contains("panicked"), Fault::Crash)?;
         Ok(CommandOutput { code, stdout, stderr })
+    }
+
+    /// Whether a new estate with a key of its own was just told to take another estate's records.
+    fn is_offered_other_records(&self) -> bool {
+        let estate = self.estate();
+        let has_own_key = self.estates[..self.current].iter().all(|other| other.key != estate.key);
+        estate.phase == Phase::New && has_own_key && self.said("-from-estate=")
     }
 
     /// Runs a command that may fail. Names the estate if estates can share a directory.

@@ -30,11 +30,9 @@ mod waiting;
 pub use catch_up::{ReconcileInvocation, ReconcileRequest};
 pub(crate) use graph::record_declared;
 pub use graph::{Dependencies, Dependency, Graph};
-pub use plan_command::PlanCommand;
+pub use plan_command::{PlanCommand, PlanComment};
 pub use previews::enlist;
-pub use starting::{
-    MAX_UNCOMPARED_RUNS, PlanComment, Received, RunsRequest, StartInvocation, Starter,
-};
+pub use starting::{MAX_UNCOMPARED_RUNS, Received, RunsRequest, StartInvocation, Starter};
 
 use crate::effects;
 use crate::window::Windows;

@@ -3,15 +3,22 @@
 //! A comment's webhook does not say what its pull request contains, and the pull request's own
 //! webhooks may have been lost. Only `report` can ask the host.
 
-use super::starting::{PlanComment, RunsRequest};
 use run_model::deployment::Deployment;
 use run_model::host_error::RepositoryError;
-use run_model::reference::{EstateReference, Mode};
+use run_model::reference::EstateReference;
 use run_model::source::Commit;
 use run_model::title::Title;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use vcs::repository::{PullRequestHead, Repositories};
+
+/// A comment that asks for new plans of its pull request's latest commit.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct PlanComment {
+    pub id: u64,
+    /// The estates that it may plan.
+    pub estates: BTreeSet<EstateReference>,
+}
 
 /// A `plumb plan` comment of a person who may plan.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -43,21 +50,6 @@ pub(super) enum Refusal {
 }
 
 impl PlanCommand {
-    pub(super) fn request_at(&self, commit: Commit) -> RunsRequest {
-        RunsRequest {
-            commit,
-            mode: Mode::Plan,
-            before: None,
-            files: None,
-            login: self.login.clone(),
-            // This plan is never applied, so it needs no authors.
-            authors: BTreeSet::new(),
-            title: self.title.clone(),
-            repetition: 0,
-            comment: Some(self.comment.clone()),
-        }
-    }
-
     /// Whether all its estates follow the target that the last webhook has named. If that has
     /// changed since, it cannot have become the branch of any of them.
     pub(super) fn has_known_target(&self, deployment: &Deployment) -> bool {
@@ -66,12 +58,12 @@ impl PlanCommand {
         })
     }
 
-    /// The request for the pull request as it is now. The outer error is one that a retry may fix.
+    /// The pull request's present commit and target. The outer error is one that a retry may fix.
     pub(super) async fn look_up(
         &self,
         repositories: &dyn Repositories,
         deployment: &Deployment,
-    ) -> Result<Result<RunsRequest, Refusal>, RepositoryError> {
+    ) -> Result<Result<Commit, Refusal>, RepositoryError> {
         let commit = match self.head(repositories).await {
             Ok(Some(head)) => self.commit_at(head).ok_or(Refusal::Unreadable),
             // A clone has no pull requests, and a token may lack access to them.
@@ -84,7 +76,7 @@ impl PlanCommand {
         };
         Ok(commit.and_then(|commit| {
             if self.comment.estates.iter().any(|estate| follows(deployment, estate, &commit)) {
-                Ok(self.request_at(commit))
+                Ok(commit)
             } else {
                 Err(Refusal::OtherBranch)
             }

@@ -5,7 +5,7 @@
 //! `report` compares once and starts the estates that are affected. Its response still names a run
 //! for each estate that may be affected: see [`run_store::announced`].
 
-use super::plan_command::{PlanCommand, Refusal};
+use super::plan_command::{PlanCommand, PlanComment, Refusal};
 use super::previews::{ProposedOrder, enlist};
 use super::{PARALLELISM, ReconcileRequest};
 use crate::effects;
@@ -73,14 +73,6 @@ enum DeferredRequest {
 
 impl Document for DeferredRequest {}
 
-/// A comment that asks for new plans of its pull request's latest commit.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct PlanComment {
-    pub id: u64,
-    /// The estates that it may plan.
-    pub estates: BTreeSet<EstateReference>,
-}
-
 /// The payload with which the state machine asks the `report` Lambda function to start the runs of
 /// a stored request.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
@@ -111,6 +103,21 @@ impl From<Trigger> for RunsRequest {
 }
 
 impl RunsRequest {
+    fn from_command(command: &PlanCommand, commit: Commit) -> RunsRequest {
+        RunsRequest {
+            commit,
+            mode: Mode::Plan,
+            before: None,
+            files: None,
+            login: command.login.clone(),
+            // This plan is never applied, so it needs no authors.
+            authors: BTreeSet::new(),
+            title: command.title.clone(),
+            repetition: 0,
+            comment: Some(command.comment.clone()),
+        }
+    }
+
     /// The ID of an estate's run. It is the same if the webhook is delivered again.
     pub fn run_of(&self, estate: &EstateReference) -> RunId {
         let RunsRequest { commit, mode, before, .. } = self;
@@ -199,7 +206,7 @@ impl Starter<'_> {
         E: From<RunStateError> + From<ExecutionError>,
     {
         if let Some(commit) = &command.delivered {
-            let request = command.request_at(commit.clone());
+            let request = RunsRequest::from_command(&command, commit.clone());
             let estates = self.candidates(&request).await;
             if estates.len() <= MAX_UNCOMPARED_RUNS && command.has_known_target(self.deployment) {
                 return self.start_now(&request, &estates, None).await;
@@ -283,7 +290,7 @@ impl Starter<'_> {
             DeferredRequest::Runs(request) => request,
             DeferredRequest::Command { command } => {
                 match Box::pin(command.look_up(repositories, self.deployment)).await? {
-                    Ok(request) => request,
+                    Ok(commit) => RunsRequest::from_command(&command, commit),
                     Err(refusal) => return self.refuse(id, &command, &refusal).await,
                 }
             }
