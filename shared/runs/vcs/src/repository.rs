@@ -76,12 +76,11 @@ pub trait Repository: Send + Sync {
         Ok(Description::default())
     }
 
-    /// The latest commit and the target of a pull request. `None` if it comes from a fork, or the repository has
-    /// no pull requests.
+    /// The latest commit and the target of a pull request. `None` if it comes from a fork, or the
+    /// repository has no pull requests.
     ///
     /// # Errors
     /// If the request fails.
-    #[doc(hidden)]
     async fn pull_request_head(&self, _number: u64) -> Result<Option<PullRequestHead>, HostError> {
         Ok(None)
     }
