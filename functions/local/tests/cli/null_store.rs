@@ -110,3 +110,16 @@ output "names" { value = join(" ", keys(var.whole)) }
     assert_eq!(scene.succeed(&["output", "-raw", "o"]).stdout, OLD_NAMES);
     assert!(!scene.succeed(&["state", "pull"]).stdout.contains("store"));
 }
+
+#[test]
+fn validation_accepts_either_form() {
+    let old = "{ id = \"\", input = 1, output = 1, triggers_replace = 1 }";
+    for other in ["terraform_data.stored", old] {
+        let main = format!(
+            "resource \"terraform_data\" \"plain\" {{}}\n\
+             resource \"terraform_data\" \"stored\" {{\nstore {{ input = 1 }}\n}}\n\
+             output \"o\" {{ value = length(tolist([terraform_data.plain, {other}])) }}\n"
+        );
+        Scene::new(&[("main.tf", &main)]).succeed(&["validate"]);
+    }
+}

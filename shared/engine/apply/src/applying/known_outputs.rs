@@ -17,9 +17,10 @@ use engine_model::plan::{Plan, PlanMode};
 use engine_model::value_paths::changed_paths;
 use engine_plan::planner::PlannedValues;
 use language::functions::has_assumption;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use values::Value;
-use values::address::ResourceMode;
+use values::address::{ConfigResource, ResourceMode};
 
 /// The outputs that the apply does not evaluate again.
 pub(super) async fn planned(
@@ -85,16 +86,22 @@ fn checks_assumption(context: &EvalContext, vertex: &Vertex) -> bool {
     output.is_some_and(|output| has_assumption(&output.expression))
 }
 
-/// Whether a kept output may disagree with the records, because a result contradicts its plan.
-pub(super) fn may_be_outdated(walk: &ApplyWalk) -> bool {
-    let mut changes = walk.plan.effective_changes().filter(|change| !change.after.is_null());
-    !walk.context.kept_outputs.is_empty()
-        && changes.any(|change| {
-            let Some(result) = walk.context.working.instance(&change.address) else { return false };
-            let [planned, result] = [&change.after, &result].map(Value::unmark_deep);
-            let paths = changed_paths(None, &planned, &result);
-            paths.iter().any(|path| path.get(&planned).is_none_or(|part| part.is_known()))
-        })
+/// The resources with a result that contradicts its plan, so that a kept output may disagree with
+/// the records. Empty if no output is kept.
+pub(super) fn contradicted(walk: &ApplyWalk) -> BTreeSet<ConfigResource> {
+    let mut resources = BTreeSet::new();
+    if walk.context.kept_outputs.is_empty() {
+        return resources;
+    }
+    for change in walk.plan.effective_changes().filter(|change| !change.after.is_null()) {
+        let Some(result) = walk.context.working.instance(&change.address) else { continue };
+        let [planned, result] = [&change.after, &result].map(Value::unmark_deep);
+        let paths = changed_paths(None, &planned, &result);
+        if paths.iter().any(|path| path.get(&planned).is_none_or(|part| part.is_known())) {
+            resources.insert(change.address.config());
+        }
+    }
+    resources
 }
 
 /// A walk in which expressions have the values that they had in the plan.

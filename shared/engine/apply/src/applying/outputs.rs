@@ -46,11 +46,12 @@ pub(super) async fn write(
     parents: &[(ResourceInstance, Value)],
 ) -> Option<Outputs> {
     let mut own_outputs = collect(walk, &walk.context.working, ending)?;
-    let is_outdated = !parents.is_empty() || known_outputs::may_be_outdated(walk);
-    if is_outdated && ending == Ending::Done && !walk.context.diagnostics.has_errors() {
-        update_from_results(walk, parents, &mut own_outputs).await;
+    let mut unplanned = known_outputs::contradicted(walk);
+    unplanned.extend(parents.iter().map(|(address, _)| address.config()));
+    if !unplanned.is_empty() && ending == Ending::Done && !walk.context.diagnostics.has_errors() {
+        update_from_results(walk, parents, &unplanned, &mut own_outputs).await;
     }
-    match derive_and_write(walk, &own_outputs, ending, parents).await {
+    match derive_and_write(walk, &own_outputs, ending, parents, &unplanned).await {
         Ok(outputs) => Some(outputs),
         Err(e) => {
             walk.context.report([Diagnostic::error(e.summary, e.detail)]);
@@ -59,11 +60,12 @@ pub(super) async fn write(
     }
 }
 
-/// Evaluates the outputs with the new values of parents, and without keeping planned outputs.
+/// Evaluates the outputs with the new values of parents, and the results that contradict the plan.
 /// An output that then fails keeps its value, and the next plan reports why.
 async fn update_from_results(
     walk: &Arc<ApplyWalk>,
     parents: &[(ResourceInstance, Value)],
+    unplanned: &BTreeSet<ConfigResource>,
     outputs: &mut Outputs,
 ) {
     if walk.plan.mode == PlanMode::Destroy {
@@ -72,7 +74,7 @@ async fn update_from_results(
     for (address, value) in parents {
         walk.context.working.set_instance(address, value.clone());
     }
-    let again = evaluate(walk, Moved::default()).await;
+    let again = evaluate(walk, Moved::default(), unplanned).await;
     for name in walk.plan.changes.outputs.keys() {
         let Some(value) = again
             .named(&ModuleInstance::root(), Named::Output(name.clone()))
@@ -93,6 +95,7 @@ async fn derive_and_write(
     own_outputs: &Outputs,
     ending: Ending,
     parents: &[(ResourceInstance, Value)],
+    unplanned: &BTreeSet<ConfigResource>,
 ) -> Result<Outputs, RecordError> {
     let mut lost = LostResults::default();
     for _ in 0..ROUNDS {
@@ -104,7 +107,7 @@ async fn derive_and_write(
         let derived = if moved.is_empty() || walk.plan.mode == PlanMode::Destroy {
             None
         } else {
-            Some(evaluate(walk, moved).await)
+            Some(evaluate(walk, moved, unplanned).await)
         };
         let Merged { outputs, unwritten, outdated } =
             merge(walk, own_outputs, derived.as_ref(), &now.state, ending, parents);
@@ -371,10 +374,18 @@ fn moved(walk: &ApplyWalk, now: &State) -> Moved {
 
 /// Evaluates the outputs again, with other runs' changes in place of the plan's values. Errors are
 /// dropped: they were either reported already, or concern work that another run has yet to do.
-async fn evaluate(apply: &Arc<ApplyWalk>, moved: Moved) -> Working {
-    let context = apply.context.without_results();
-    let again = Arc::new(Again { context, moved, walk: apply.clone() });
+/// An output that the plan knew keeps its value, unless it depends on those changes or on an
+/// `unplanned` result.
+async fn evaluate(
+    apply: &Arc<ApplyWalk>,
+    moved: Moved,
+    unplanned: &BTreeSet<ConfigResource>,
+) -> Working {
     let graph = graph(apply);
+    let mut context = apply.context.without_results();
+    let differs = |resource: &_| moved.contains_key(resource) || unplanned.contains(resource);
+    context.kept_outputs = apply.context.kept_outputs.unaffected(&graph, differs);
+    let again = Arc::new(Again { context, moved, walk: apply.clone() });
     walk(graph, &again, again.context.width(), Again::visit, Vertex::role).await;
     match Arc::try_unwrap(again) {
         Ok(again) => again.context.working,

@@ -7,6 +7,7 @@ use crate::operation_graph::OperationGraph;
 use engine_evaluate::evaluation::Operation;
 use engine_evaluate::provider::pool::ProviderPool;
 use engine_evaluate::provisioning;
+use engine_model::object::terraform_data::{self, NullStore};
 use engine_model::plan::query::{Listing, QueryOptions};
 use engine_model::plan::{Plan, PlanMode};
 use engine_model::state::State;
@@ -214,11 +215,15 @@ impl Context {
             }
         }
         diagnostics.extend(planner::impossible_imports(configuration));
-        let context =
-            self.evaluation(configuration, Operation::Validate, Variables::new(), None, pool);
-        let options = PlanOptions::default();
-        let (_, plan_diagnostics) =
-            planner::plan(context, options, Arc::default(), Rehearsed::default(), None).await;
+        // Validation has no records, so it accepts whole `terraform_data` objects in either form.
+        let mut plan_diagnostics =
+            self.walk_to_check(configuration, pool, NullStore::Omitted).await;
+        if plan_diagnostics.has_errors() && has_terraform_data(configuration) {
+            let with_store = self.walk_to_check(configuration, pool, NullStore::Present).await;
+            if !with_store.has_errors() {
+                plan_diagnostics = with_store;
+            }
+        }
         diagnostics.extend(in_declaration_order(configuration, plan_diagnostics));
         // The walk does not evaluate every expression, so check all references too. Skip that after
         // an error, to avoid reporting its consequences.
@@ -227,4 +232,23 @@ impl Context {
         }
         without_repetitions(diagnostics)
     }
+
+    async fn walk_to_check(
+        &self,
+        configuration: &Arc<Configuration>,
+        pool: &Arc<ProviderPool>,
+        null_store: NullStore,
+    ) -> Diagnostics {
+        let mut context =
+            self.evaluation(configuration, Operation::Validate, Variables::new(), None, pool);
+        context.working.null_store = null_store;
+        let options = PlanOptions::default();
+        let walk = planner::plan(context, options, Arc::default(), Rehearsed::default(), None);
+        Box::pin(walk).await.1
+    }
+}
+
+fn has_terraform_data(configuration: &Configuration) -> bool {
+    let mut resources = configuration.modules().flat_map(|node| node.module.resources.keys());
+    resources.any(|resource| &*resource.ty == terraform_data::TYPE)
 }

@@ -7,7 +7,9 @@ use super::working::Named;
 use super::{deprecations, provider_functions};
 use crate::graph::references::written_key;
 use crate::provider::schemas::resource_schema;
-use engine_model::object::terraform_data::{NullStore, has_all_attributes, without_null_store};
+use engine_model::object::terraform_data::{
+    NullStore, has_all_attributes, without_null_store, without_store,
+};
 use language::diagnostics::{Diagnostic, Diagnostics};
 use language::evaluate::{Memo, follow};
 use language::files::FileSystem;
@@ -157,14 +159,14 @@ impl<'a> ModuleScope<'a> {
         withheld::mark(this.clone())
     }
 
-    /// The value of a resource in validation. That has no records, so it cannot know whether a
-    /// whole `terraform_data` has the attribute `store`.
+    /// The value of a resource in validation.
     fn validated_resource(&self, reference: &Reference, resource: &Resource) -> Value {
+        let Some(object) = self.unplanned_resource(resource) else { return Value::dynamic() };
         let is_whole = reference.remaining().is_empty();
         if is_whole && self.context.working.hides_store(&resource.absolute(self.module)) {
-            return Value::dynamic();
+            return without_store(&object);
         }
-        self.unplanned_resource(resource).unwrap_or_else(Value::dynamic)
+        object
     }
 
     /// The attributes of a resource before planning. As in Terraform, not even the type of a

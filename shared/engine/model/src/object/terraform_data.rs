@@ -57,14 +57,14 @@ pub fn configures_store(resource: &ResourceBlock) -> bool {
 
 /// The object without `store`, if that is null.
 pub fn without_null_store(object: &Value) -> Value {
-    match object.as_map() {
-        Some(members) if members.get(STORE).is_some_and(Value::is_null) => {
-            let mut members = members.clone();
-            members.remove(STORE);
-            Value::object(members).with_marks(object.marks())
-        }
-        _ => object.clone(),
-    }
+    let store = object.as_map().and_then(|members| members.get(STORE));
+    if store.is_some_and(Value::is_null) { without_store(object) } else { object.clone() }
+}
+
+pub fn without_store(object: &Value) -> Value {
+    let Some(mut members) = object.as_map().cloned() else { return object.clone() };
+    members.remove(STORE);
+    Value::object(members).with_marks(object.marks())
 }
 
 /// The type with which an object of any schema is recorded.

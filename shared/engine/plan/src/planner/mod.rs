@@ -346,7 +346,9 @@ async fn walked(
     context.conditions_warn = rehearsed.is_under_way
         || mode == PlanMode::RefreshOnly
             && options.conditions == UnmetConditions::WarnWhereNothingChanges;
-    context.working.null_store = null_store(&previous);
+    if context.operation != Operation::Validate {
+        context.working.null_store = null_store(&previous);
+    }
     context.deferrals.permission = options.deferral;
     context.provider_fingerprints = clean.is_some().then(Default::default);
     let (plan_graph, mut graph) = graph::build(&context, &options, &prior, &rehearsed);

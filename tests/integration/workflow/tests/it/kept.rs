@@ -296,3 +296,21 @@ fn the_apply_log_has_both_steps_of_a_kept_replacement() {
     }
     assert!(logs.contains(&json!([["forget"], ["create"]])), "{logs:?}");
 }
+
+#[test]
+fn a_protection_outlasts_another_runs_refresh() {
+    for lifecycle in [KEEP, "lifecycle { prevent_destroy = true }"] {
+        let estate = opentofu(&thing("one", ""));
+        estate.succeed(APPLY);
+        estate.configure(&thing("one", lifecycle));
+        estate.succeed(&["plan", "-out=plan.bin"]);
+        estate.configure(&thing("one", ""));
+        estate.drift("one", "tags", json!({"team": "search"}));
+        estate.succeed(&["apply", "-refresh-only", "-auto-approve"]);
+        estate.succeed(&["apply", "plan.bin"]);
+
+        estate.configure("");
+        estate.run(APPLY);
+        assert_eq!(estate.names(), ["one"], "{lifecycle}");
+    }
+}

@@ -299,7 +299,8 @@ impl Recorder for EstateRecorder {
         address: &ResourceInstance,
         state: &InstanceState,
     ) -> Result<(), RecordError> {
-        self.put(address, state, Kind::Refresh).await
+        let guarded = self.with_new_guard(address, state);
+        self.put(address, guarded.as_ref().unwrap_or(state), Kind::Refresh).await
     }
 
     async fn records_now(&self) -> Result<RecordsNow, RecordError> {

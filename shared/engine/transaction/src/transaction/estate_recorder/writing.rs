@@ -6,6 +6,7 @@ use crate::estate::{EstateError, RecordFacts, Swapped, swap, swap_instance};
 use crate::recorder::RecordError;
 use bytes::Bytes;
 use engine_model::environment::identifiers::{RunId, WriteId, hexadecimal};
+use engine_model::object::kept::Guard;
 use engine_model::record_format::body::fields::{LAST_REVISION, SAVED_FOR, SavedFor};
 use engine_model::record_format::body::{
     Claim, ClaimState, ClaimedAction, DoubtDetails, FORMAT, InstanceBody, JournalOutcome,
@@ -176,6 +177,29 @@ impl EstateRecorder {
                 Err(self.spilled(address, &key, &content, error))
             }
         }
+    }
+
+    /// Refreshed values yield to a record that has changed since the plan, but a protection must
+    /// not. Returns that record with the protection of `planned`, if it has none.
+    pub(super) fn with_new_guard(
+        &self,
+        address: &ResourceInstance,
+        planned: &InstanceState,
+    ) -> Option<InstanceState> {
+        let wanted = planned.current.as_ref()?;
+        Guard::from_object(wanted)?;
+        let slot = self.slot(address);
+        if *planned.version.as_ref()? == slot.version || self.own_claim(&slot).is_some() {
+            return None;
+        }
+        let mut object = slot.state.current.clone()?;
+        if Guard::from_object(&object).is_some() {
+            return None;
+        }
+        object.prevent_destroy = wanted.prevent_destroy;
+        object.set_kept(wanted.is_kept());
+        let version = Some(slot.version.clone());
+        Some(InstanceState { current: Some(object), version, ..(*slot.state).clone() })
     }
 
     /// Whether another transaction has yet to write the record.

@@ -90,6 +90,23 @@ output "files" {{
 }
 
 #[test]
+fn known_outputs_outlast_another_runs_change() {
+    let blocks = r#"
+resource "test_thing" "other" { name = "other" }
+output "code" { value = try(file("app.py"), "none") }
+output "size" { value = test_thing.other.size }
+"#;
+    let estate = planned_with("echo built > app.py", blocks, "tf");
+    let only_other = ["apply", "-auto-approve", "-target=test_thing.other"];
+    estate.succeed(&only_other);
+    estate.succeed(&["plan", "-out=plan.bin"]);
+    estate.drift("other", "size", serde_json::json!(2));
+    estate.succeed(&[&only_other[..], &["-refresh-only"]].concat());
+    estate.succeed(APPLY);
+    assert_eq!(estate.succeed(&["output", "-json", "code"]).json(), "");
+}
+
+#[test]
 fn other_files_in_the_directory_may_change() {
     let estate = planned(": > build.log", LISTED, "tf");
     estate.succeed(APPLY);
