@@ -18,7 +18,7 @@ use run_api::ApiRequest;
 use run_model::deployment::HostKind;
 use run_model::source::Commit;
 use serde_json::{Value, json};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::sync::{Arc, Mutex, MutexGuard};
 
@@ -82,6 +82,8 @@ pub(super) enum Event {
     },
     /// A pull request was opened, or has got a commit.
     PullRequest(usize),
+    /// GitHub's merge queue asks for the checks of a commit that is not on the branch yet.
+    MergeGroup(usize),
     Comment(Command),
 }
 
@@ -102,8 +104,10 @@ pub(super) struct Hosted {
     pub(super) comments: Vec<Comment>,
     /// The commit and the context of each successful status that has not been checked yet.
     pub(super) green: Vec<(usize, String)>,
-    /// The hash and the context of each status whose latest state is a success.
-    successes: BTreeSet<(String, String)>,
+    /// Whether the latest state of each status is a success, by its hash and context.
+    pub(super) statuses: BTreeMap<(String, String), bool>,
+    /// The commits that the merge queue has checked.
+    pub(super) queued: BTreeSet<usize>,
     /// The times of the last minute's writes, if GitHub enforces its limit on them.
     pub(super) recent_writes: Option<Vec<i64>>,
     /// Whether GitHub redirects writes to the repository's ID.
@@ -125,6 +129,11 @@ pub(super) struct Host {
 
 pub(super) fn address(person: Person) -> String {
     format!("{person}@example.com")
+}
+
+/// The first line of a commit's message. No title is a part of another.
+pub(super) fn title(commit: usize) -> String {
+    format!("Edit {commit}.")
 }
 
 pub(super) fn repository(kind: HostKind) -> &'static str {
@@ -180,7 +189,8 @@ impl Host {
             pull_requests,
             comments,
             green,
-            successes: BTreeSet::new(),
+            statuses: BTreeMap::new(),
+            queued: BTreeSet::new(),
             recent_writes: None,
             is_renamed: false,
             requests: 0,
@@ -223,10 +233,10 @@ impl Hosted {
             (HostKind::GitLab, Some(_)) => gitlab::merged_result(position(&commit.sha)),
             _ => commit.sha.clone(),
         };
-        self.successes
+        self.statuses
             .iter()
-            .filter(|(commit, _)| *commit == sha)
-            .map(|(_, context)| context.clone())
+            .filter(|((commit, _), is_green)| *commit == sha && **is_green)
+            .map(|((_, context), _)| context.clone())
             .collect()
     }
 
@@ -245,7 +255,7 @@ impl Hosted {
         let co_author = self.git.commits[commit].co_author;
         let trailer =
             co_author.map(|person| format!("Co-authored-by: {person} <{}>", address(person)));
-        format!("Edit\n\n{}", trailer.unwrap_or_default())
+        format!("{}\n\n{}", title(commit), trailer.unwrap_or_default())
     }
 
     /// The pull request whose merge has created a commit, once the host has linked the two.
@@ -266,10 +276,8 @@ impl Hosted {
         let key = (commit.to_owned(), context.as_str().unwrap().to_owned());
         if state == "success" {
             self.green.push((position(commit), key.1.clone()));
-            self.successes.insert(key);
-        } else {
-            self.successes.remove(&key);
         }
+        self.statuses.insert(key, state == "success");
         status(201)
     }
 

@@ -1,11 +1,12 @@
 //! Takes the team's steps, and reports to the oracle what each has done.
 
-use super::Team;
 use super::executions::Failure;
 use super::git::sha;
 use super::machine::{Next, Stage};
 use super::oracle::{Oracle, Run};
+use super::{Team, process};
 use engine_model::environment::clock::Clock;
+use run_api::responses::RunView;
 use run_model::reference::{Mode, Outcome, RunReference};
 
 fn has_plan(outcome: Outcome) -> bool {
@@ -69,6 +70,9 @@ impl Team {
                 if has_plan(*outcome) && self.is_of_branch(run) {
                     self.observe(run, Oracle::reported);
                 }
+                if *following == Stage::WaitingForApproval && self.is_deployed(run) {
+                    self.check_title(run);
+                }
                 let has_failed =
                     matches!(outcome, Outcome::Failed | Outcome::Declined | Outcome::Cancelled);
                 if has_failed && self.is_of_branch(run) {
@@ -92,6 +96,20 @@ impl Team {
             let run = self.describe(run);
             event(&mut self.oracle, &run);
         }
+    }
+
+    fn check_title(&mut self, run: &RunReference) {
+        if !self.is_of_branch(run) {
+            return;
+        }
+        let waiting = self.describe(run);
+        // A request to the API could start other runs.
+        let request = process::run(async {
+            let states = self.scene.environment.run_states().await.unwrap();
+            states.read_run(&run.estate, &run.run).await.unwrap()
+        });
+        let shown = RunView::from(&request).headline.unwrap();
+        self.oracle.check_title(&waiting, &shown.what);
     }
 
     fn check_applied(&mut self, run: &RunReference) {

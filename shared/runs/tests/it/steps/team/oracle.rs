@@ -3,23 +3,25 @@
 //!
 //! It reads no ledger, authorship or approval of the deployment. From a run it takes only the
 //! subject: see [`Run`]. Further rules are in [`contents`], [`earlier`], [`holds`] and
-//! [`unrelated`].
+//! [`unrelated`]. [`statuses`] and [`titles`] check what people are told.
 
 mod contents;
 mod earlier;
 mod holds;
+mod statuses;
+mod titles;
 mod unrelated;
 
 pub(super) use contents::Upstream;
 
-use super::files::estate_named;
-use super::git::{ESTATES, Git, Person, REVIEWED, sha};
+use super::git::{ESTATES, Person, REVIEWED, sha};
 use super::host::{Command, Host, Hosted, Review, Verdict};
 use super::{APPROVER, MERGER, PLANNER, Setup};
 use contents::Contents;
 use earlier::{Problem, Setbacks};
 use holds::Holds;
 use serde_json::Value;
+use statuses::Endings;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use unrelated::Knowledge;
@@ -113,6 +115,7 @@ struct EstateHistory {
     holds: Holds,
     knowledge: Knowledge,
     setbacks: Setbacks,
+    endings: Endings,
 }
 
 pub(super) struct Oracle {
@@ -234,6 +237,7 @@ impl Oracle {
         history.contents.renamed();
         history.holds = Holds::default();
         history.setbacks = Setbacks::default();
+        history.endings.is_uncertain = true;
         self.left_branch(estate);
         self.allow_later_holds(estate, Problem::Declined);
     }
@@ -605,6 +609,7 @@ impl Oracle {
                 self.rolled_back(run);
             }
             self.record_apply(run, is_rollback);
+            self.succeeded(run, true);
             let estate = &mut self.estates[run.estate];
             estate.applied = run.commit;
             estate.is_submitted = run.is_requested;
@@ -650,47 +655,12 @@ impl Oracle {
             self.rolled_back(run);
         }
         self.record_inputs(run);
+        self.succeeded(run, false);
         let estate = &mut self.estates[run.estate];
         estate.settled.insert(run.commit);
         estate.stopped.clear();
         if is_rollback || !is_older {
             estate.applied = run.commit;
-        }
-    }
-
-    /// Whether a commit leaves an estate's inputs as they were, or as a settled commit has them.
-    fn has_arrived(&self, git: &Git, commit: usize, estate: usize) -> bool {
-        self.estates[estate]
-            .settled
-            .iter()
-            .copied()
-            .chain([git.parent(commit)])
-            .any(|other| git.tree(other)[estate] == git.tree(commit)[estate])
-    }
-
-    /// Asserts that no commit of the branch gets a successful status unless it was applied.
-    pub(super) fn check_statuses(&self) {
-        let mut hosted = self.host.lock();
-        for (commit, context) in std::mem::take(&mut hosted.green) {
-            let is_proposed =
-                hosted.pull_requests.iter().any(|request| request.commits.contains(&commit));
-            let is_applied = match context.strip_prefix("plumbline/").map(estate_named) {
-                _ if context.ends_with("/operation") => true,
-                // A frozen estate only has to be planned.
-                Some(estate) if !self.setup.estates.contains(&estate) => true,
-                Some(estate) => {
-                    self.estates[estate].settled.contains(&commit)
-                        || !hosted.git.changes(commit, estate)
-                }
-                // The combined status stands for every estate that the commit changes.
-                None => {
-                    (0..ESTATES.len()).all(|estate| self.has_arrived(&hosted.git, commit, estate))
-                }
-            };
-            assert!(
-                is_proposed || is_applied,
-                "{context} is green, but commit {commit} was not applied"
-            );
         }
     }
 

@@ -134,6 +134,13 @@ impl Team {
         self.announce_push(by, before)
     }
 
+    /// Puts a commit into the merge queue.
+    pub(super) fn enqueue(&mut self, commit: usize) -> usize {
+        self.clock.advance(1);
+        self.host.lock().queued.insert(commit);
+        self.emit(Event::MergeGroup(commit))
+    }
+
     pub(super) fn comment(&mut self, pull_request: usize, by: Person, text: &str) -> usize {
         self.clock.advance(1);
         let text = text.to_owned();

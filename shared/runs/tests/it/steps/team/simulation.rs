@@ -6,6 +6,7 @@ mod actions;
 mod decisions;
 mod monorepo;
 mod openings;
+mod readers;
 
 use super::files::{InputLocation, Layout};
 use super::git::{Commit, ESTATES, GUARDED, OPEN, REVIEWED};
@@ -43,19 +44,25 @@ const REQUIRED: &[&str] = &[
     "behind: broken",
     "behind: rolled back",
     "cancellations",
+    "commits that a later run has applied",
     "destroys",
     "force pushes that are undone",
     "held runs that are approved",
+    "holds that are shown",
     "no required approvals",
     "overrides",
+    "pull requests of a held estate",
     "pushes of many commits",
     "pushes of many files",
     "pushes outside a root module",
     "pushes to a lagging host",
+    "queued commits that are not applied",
     "rejections",
     "retries",
     "steps that outlast their retries",
     "stopped applies",
+    "titles of earlier changes",
+    "titles of rollbacks",
     "unrelated edits of plumb.toml",
 ];
 
@@ -145,6 +152,8 @@ impl Team {
             self.check_converged(estate);
         }
         self.oracle.check_comments();
+        self.oracle.check_final_statuses(self.waiting().is_empty());
+        self.read_estate_pages();
         self.oracle.rested();
     }
 
@@ -189,6 +198,11 @@ impl Team {
             self.pass_time(self.pick(20));
         }
         self.come_to_rest();
+        self.propose_to_held_estate();
+        if self.oracle.setup.host == HostKind::GitHub && seed % 3 == 1 {
+            self.land_queue();
+            self.come_to_rest();
+        }
         self.check_recovers();
     }
 }

@@ -163,7 +163,7 @@ async fn serves_files(server: &impl Server) {
     }
     assert_eq!(read_file(&*host, &sha, "absent").await.unwrap(), None);
     let described = host.describe(&sha).await.unwrap();
-    assert_eq!(described.message.trim(), "Edit");
+    assert!(described.message.starts_with("Edit"), "{described:?}");
     assert_eq!(described.author, address("ada"));
 }
 

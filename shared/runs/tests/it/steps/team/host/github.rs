@@ -209,6 +209,10 @@ pub(super) fn webhook(hosted: &Hosted, event: &Event, id: usize) -> ApiRequest {
             });
             ("pull_request", payload)
         }
+        Event::MergeGroup(commit) => {
+            let group = json!({"head_sha": sha(*commit), "base_ref": "refs/heads/main"});
+            ("merge_group", json!({"action": "checks_requested", "merge_group": group}))
+        }
         Event::Comment(command) => {
             let number = command.pull_request;
             let payload = json!({

@@ -208,6 +208,7 @@ pub(super) fn webhook(hosted: &Hosted, event: &Event, id: usize) -> ApiRequest {
             let user = json!({"username": request.opener});
             ("Merge Request Hook", json!({"user": user, "object_attributes": attributes}))
         }
+        Event::MergeGroup(_) => panic!("only GitHub has merge groups"),
         Event::Comment(command) => {
             let payload = json!({
                 "user": {"username": command.by},

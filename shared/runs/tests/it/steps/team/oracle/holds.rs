@@ -53,6 +53,23 @@ impl Oracle {
         self.estates[estate].holds.inherited_since.is_some()
     }
 
+    /// Asserts, when all is quiet, that a text about an estate mentions a hold if the estate is
+    /// sure to have one, and only if it may.
+    pub(in super::super) fn check_hold_shown(&mut self, estate: usize, place: &str, text: &str) {
+        let is_shown = text.to_lowercase().contains("on hold");
+        if let Some(Decision { verb, .. }) = self.estates[estate].holds.decision {
+            assert!(is_shown, "{place} hides the hold of estate {estate}, which was {verb}");
+            assert!(text.contains("submit -apply main"), "{place} has no exit of a hold: {text}");
+            self.count("holds that are shown");
+        } else if !self.may_be_held(estate) && !self.may_inherit_hold(estate) {
+            assert!(!is_shown, "{place} shows a hold of estate {estate} without a cause: {text}");
+        }
+    }
+
+    pub(in super::super) fn is_held(&self, estate: usize) -> bool {
+        self.estates[estate].holds.decision.is_some()
+    }
+
     /// Whether another run has caused one of the commit that its estate already has.
     pub(super) fn is_at_applied_commit(&self, run: &Run) -> bool {
         run.has_cause && run.commit == self.estates[run.estate].applied

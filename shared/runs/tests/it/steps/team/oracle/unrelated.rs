@@ -60,6 +60,7 @@ impl Oracle {
 
     /// A run has ended without success.
     pub(in super::super) fn failed(&mut self, run: &Run, outcome: Outcome, code: Option<&str>) {
+        self.ended_without_success(run, outcome, code);
         match outcome {
             Outcome::Failed if matches!(code, Some(BLOCKED | SUPERSEDED)) => {}
             Outcome::Failed => self.set_back(run, Problem::Failed),

@@ -1,0 +1,155 @@
+//! A commit of the branch is green only if it was applied, and does not stay red if it was.
+
+use super::super::files::estate_named;
+use super::super::git::{ESTATES, Git, position};
+use super::{Oracle, Run};
+use run_model::codes::{BLOCKED, SUPERSEDED};
+use run_model::reference::Outcome;
+use std::collections::BTreeSet;
+
+/// How an estate's full runs have ended, by their commits.
+#[derive(Default)]
+pub(super) struct Endings {
+    /// Whether the estate was renamed, so that its runs had two ledgers.
+    pub(super) is_uncertain: bool,
+    /// A run was superseded or blocked.
+    passed_over: BTreeSet<usize>,
+    /// A run has failed, or a person has ended it.
+    unsuccessful: BTreeSet<usize>,
+    /// The newest commit at which that has happened to a run that another has caused. Such a run
+    /// counts for earlier commits too.
+    unsuccessful_follow_up: usize,
+    /// The commits that an apply of a later commit has brought.
+    applied_later: BTreeSet<usize>,
+}
+
+impl Oracle {
+    pub(super) fn ended_without_success(
+        &mut self,
+        run: &Run,
+        outcome: Outcome,
+        code: Option<&str>,
+    ) {
+        let endings = &mut self.estates[run.estate].endings;
+        let is_passed_over =
+            outcome == Outcome::Superseded || matches!(code, Some(BLOCKED | SUPERSEDED));
+        if is_passed_over {
+            endings.passed_over.insert(run.commit);
+        } else {
+            endings.unsuccessful.insert(run.commit);
+            if run.has_cause {
+                endings.unsuccessful_follow_up = endings.unsuccessful_follow_up.max(run.commit);
+            }
+        }
+    }
+
+    /// Call it before the run's commit becomes the applied one.
+    pub(super) fn succeeded(&mut self, run: &Run, has_changes: bool) {
+        let git = &self.host.lock().git;
+        let history = &mut self.estates[run.estate];
+        for commit in git.added(history.applied, run.commit) {
+            if has_changes || git.edits(run.estate, commit, run.commit).is_empty() {
+                history.endings.applied_later.insert(commit);
+            }
+        }
+    }
+
+    /// Whether a person has rejected or cancelled the only run of a commit.
+    fn is_rejected(&self, commit: usize, estate: usize) -> bool {
+        let history = &self.estates[estate];
+        let is_sure = |run: &&Run| {
+            let events = &self.runs[&run.id];
+            run.is_full && (events.is_rejected || events.is_cancelled)
+        };
+        history.rejected.iter().filter(is_sure).any(|run| run.commit == commit)
+    }
+
+    /// Whether an estate has had a commit's inputs, or a later commit that no person's decision
+    /// against this one has preceded.
+    fn has_arrived(&self, git: &Git, commit: usize, estate: usize) -> bool {
+        let settled = &self.estates[estate].settled;
+        let has_inputs = |other: usize| git.tree(other)[estate] == git.tree(commit)[estate];
+        let is_included = settled.iter().any(|later| git.contains(*later, commit));
+        has_inputs(git.parent(commit))
+            || settled.iter().copied().any(has_inputs)
+            || (is_included && !self.is_rejected(commit, estate))
+    }
+
+    /// The estates that a status stands for.
+    fn estates_of_status(&self, context: &str) -> Vec<usize> {
+        match context.strip_prefix("plumbline/") {
+            Some(name) if name.contains('/') => Vec::new(),
+            // A frozen estate only has to be planned.
+            Some(name) if !self.setup.estates.contains(&estate_named(name)) => Vec::new(),
+            Some(name) => vec![estate_named(name)],
+            None => (0..ESTATES.len()).collect(),
+        }
+    }
+
+    /// Asserts that no commit of the branch gets a successful status unless it was applied.
+    pub(in super::super) fn check_statuses(&self) {
+        let mut hosted = self.host.lock();
+        for (commit, context) in std::mem::take(&mut hosted.green) {
+            let git = &hosted.git;
+            let is_queued = hosted.queued.contains(&commit) && !git.contains(git.head, commit);
+            let is_proposed = is_queued
+                || hosted.pull_requests.iter().any(|request| request.commits.contains(&commit));
+            for estate in self.estates_of_status(&context) {
+                assert!(
+                    is_proposed || self.has_arrived(git, commit, estate),
+                    "{context} is green, but commit {commit} was not applied"
+                );
+                let stays_red = context != "plumbline"
+                    && git.changes(commit, estate)
+                    && self.is_rejected(commit, estate)
+                    && !self.estates[estate].settled.contains(&commit);
+                assert!(!stays_red, "{context} is green, but commit {commit} was rejected");
+            }
+        }
+    }
+
+    /// Whether nothing that has happened in an estate explains a commit's red status any more.
+    fn owes_green(&self, commit: usize, estate: usize) -> bool {
+        let history = &self.estates[estate];
+        let endings = &history.endings;
+        !endings.is_uncertain
+            && !history.has_left_branch
+            && !endings.unsuccessful.contains(&commit)
+            && endings.unsuccessful_follow_up < commit
+            && endings.applied_later.contains(&commit)
+    }
+
+    /// Asserts, when all is quiet, that the statuses on the branch say what has become of their
+    /// commits. `is_settled` says that no run waits for an approval.
+    pub(in super::super) fn check_final_statuses(&mut self, is_settled: bool) {
+        let host = self.host.clone();
+        let hosted = host.lock();
+        let git = &hosted.git;
+        for ((sha, context), is_green) in &hosted.statuses {
+            let commit = position(sha);
+            if !is_settled || *sha != super::sha(commit) || !git.contains(git.head, commit) {
+                continue;
+            }
+            let mut estates = self.estates_of_status(context);
+            let has_arrived = estates.iter().all(|estate| self.has_arrived(git, commit, *estate));
+            if hosted.queued.contains(&commit) && !has_arrived {
+                assert!(!is_green, "{context} of the unapplied commit {commit} is the queue's");
+                self.count("queued commits that are not applied");
+            }
+            estates.retain(|estate| {
+                let endings = &self.estates[*estate].endings;
+                git.changes(commit, *estate)
+                    || endings.passed_over.last() >= Some(&commit)
+                    || endings.unsuccessful.last() >= Some(&commit)
+            });
+            let was_passed_over =
+                |estate: &usize| self.estates[*estate].endings.passed_over.contains(&commit);
+            if estates.iter().any(was_passed_over)
+                && estates.iter().all(|estate| self.owes_green(commit, *estate))
+            {
+                assert!(is_green, "{context} is not green, but a later run has applied {commit}");
+                self.count("commits that a later run has applied");
+            }
+        }
+    }
+}

@@ -1,0 +1,55 @@
+//! People read pages, comments and statuses, and the oracle compares those with what has happened.
+
+use super::super::files::estate_named;
+use super::super::git::{BROKEN, Commit, ESTATES, GUARDED, OPEN, REVIEWED};
+use super::super::{APPROVER, MERGER, Team};
+
+impl Team {
+    pub(super) fn read_estate_pages(&mut self) {
+        for estate in 0..ESTATES.len() {
+            let page = self.page(APPROVER, &format!("/estates/{}", self.names.for_estate(estate)));
+            self.oracle.check_hold_shown(estate, "the estate's page", &page);
+        }
+    }
+
+    /// A colleague opens a pull request for an estate that is held, if there is one.
+    pub(super) fn propose_to_held_estate(&mut self) {
+        let can_plan = !self.tree().as_flattened().contains(&BROKEN)
+            && (0..ESTATES.len()).all(|estate| self.oracle.has_records(estate));
+        let held = (0..ESTATES.len()).find(|estate| self.oracle.is_held(*estate));
+        let Some(estate) = held.filter(|_| can_plan) else { return };
+        let commit = Commit::new(self.head(), self.with_new_input(estate, 0), "bob");
+        let (number, event) = self.open("bob", commit);
+        self.deliver(event);
+        self.work();
+        let hosted = self.host.lock();
+        let comment = hosted.comments.iter().find(|comment| comment.pull_request == number);
+        let text = comment.unwrap().body.clone();
+        drop(hosted);
+        self.oracle.count("pull requests of a held estate");
+        self.oracle.check_hold_shown(estate, "the pull request's comment", &text);
+    }
+
+    /// A merge queue previews two commits, and lands them in one push. The run for the first is
+    /// often rejected.
+    pub(super) fn land_queue(&mut self) {
+        let first = self.one_of(&[GUARDED, REVIEWED]);
+        let mut commit = self.head();
+        let mut tree = self.tree();
+        for estate in [first, OPEN] {
+            self.layout().set(&mut tree, estate, 0, self.new_input());
+            commit = self.commit(Commit::new(commit, tree, "ada"));
+            let event = self.enqueue(commit);
+            self.deliver(event);
+            self.work();
+        }
+        let push = self.move_branch(MERGER, commit);
+        self.deliver(push);
+        self.work();
+        let mut waiting = self.waiting();
+        waiting.retain(|run| estate_named(run.estate.0.as_str()) == first);
+        if let Some(run) = waiting.pop().filter(|_| self.pick(3) > 0) {
+            self.reject(&run, APPROVER);
+        }
+    }
+}
