@@ -523,6 +523,7 @@ paths:
       summary: List the estates that you may read
       parameters:
         - {name: pacing, in: query, required: false, description: Also return `runs_at_once`, schema: {type: string, enum: ["true"]}}
+        - {name: status, in: query, required: false, description: Also return each estate's `status`, schema: {type: string, enum: ["true"]}}
       security:
         - sigv4: []
       responses:

@@ -13,6 +13,7 @@ mod commands;
 mod deciding;
 mod drift;
 mod error;
+mod estate_status;
 mod estates;
 mod events;
 mod finishing;

@@ -1,6 +1,7 @@
 //! Reads runs and estates.
 
 use super::error::ApiError;
+use super::estate_status::EstateFacts;
 use super::finishing::RecoveryAge;
 use super::names::named;
 use super::{Api, ApiRequest, ApiResponse, response_size};
@@ -8,11 +9,14 @@ use crate::responses::{EstateFindings, EstateList, EstateView, RunDetails, RunLi
 use engine_model::environment::identifiers::RunId;
 use run_control::run_log::run_log;
 use run_model::deployment::Action;
+use run_model::hold_notice::HoldNotice;
 use run_model::reference::EstateReference;
 use run_model::run::Run;
 use run_store::drift::FindingsRecord;
+use run_store::ledger::standing::LedgerView;
 use run_store::states::RunStateError;
-use run_store::summary::RunSummary;
+use run_store::summary::{ReadBudget, RunSummary};
+use std::collections::BTreeMap;
 
 /// The most runs in a list.
 pub(super) const LISTED: usize = 50;
@@ -25,12 +29,13 @@ impl Api<'_> {
         // A failure here must not hide the list. The next request retries the work.
         let _ = self.finish_of(&states, RecoveryAge::AFTER_TIMEOUT).await;
         let states = self.states.with_event_checks(&estate, states, LISTED).await?;
-        let standing = self.states.standing(&estate).await?;
+        let LedgerView { standing, hold, .. } = self.states.ledger_view(&estate).await?;
+        let hold = HoldNotice::new(&hold, &self.deployment, &estate);
         let runs = states.iter().map(|state| RunView {
             rolled_back: standing.has_undone(&RunSummary::from_run(state)),
             ..RunView::from(state)
         });
-        let body = RunList { runs: runs.collect(), standing };
+        let body = RunList { runs: runs.collect(), standing, hold };
         Ok(ApiResponse::json(200, &body))
     }
 
@@ -133,7 +138,24 @@ impl Api<'_> {
 
     pub(super) async fn list_estates(&self, request: &ApiRequest) -> Result<ApiResponse, ApiError> {
         let mut estates = Vec::new();
-        for (estate, standing) in self.states.standings(&self.readable_estates(request)?).await? {
+        let readable = self.readable_estates(request)?;
+        let mut summaries = BTreeMap::new();
+        if request.query.contains_key("status") {
+            let budget = ReadBudget::for_request(&*self.environment.clock);
+            let mut overview = self.states.overview(&readable, &budget).await?;
+            if overview.loading > 0 {
+                let estates = readable.len();
+                return Err(ApiError::Loading { loading: overview.loading, estates });
+            }
+            self.states.verify_unfinished(&mut overview, &*self.environment.random).await?;
+            summaries = overview.estates;
+        }
+        let now = self.environment.clock.seconds();
+        for (estate, ledger) in self.states.ledger_views(&readable).await? {
+            let status = summaries.get(&estate).map(|runs| {
+                let deployment = &self.deployment;
+                EstateFacts { deployment, estate: &estate, ledger: &ledger, runs }.status(now)
+            });
             let Ok(settings) = self.deployment.estate(&estate.0) else { continue };
             let repository = settings.repository.clone();
             let branch = settings.branch.clone();
@@ -143,7 +165,8 @@ impl Api<'_> {
                 repository,
                 branch,
                 stage_position,
-                standing,
+                standing: ledger.standing,
+                status,
             });
         }
         let runs_at_once =

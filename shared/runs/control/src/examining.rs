@@ -224,6 +224,8 @@ impl Examiner<'_> {
     ) -> Result<Move, StepError> {
         let mut step = Move { removed: removed_by(&range), ..Move::unknown(base, head) };
         if let Some(added) = range.added {
+            let last = added.iter().find(|commit| commit.sha == head);
+            step.title = last.and_then(|commit| commit.title.clone());
             let logged = |RangeCommit { sha, authors, is_merge, .. }| LoggedCommit {
                 sha,
                 authors,

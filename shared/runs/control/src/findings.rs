@@ -49,7 +49,7 @@ async fn record_check(
     let estate = &state.estate;
     let now = states.clock().seconds();
     if check.findings.iter().any(|finding| finding.kind == FindingKind::Pending) {
-        check.overlaps_run = states.overlaps_run_of_branch(estate, &check).await?;
+        check.expects_pending = states.expects_pending_changes(estate, &check).await?;
     }
     let calls = Calls::for_check(states, &state.reference(), &check).await?;
     let recorded = states.change_findings(estate, |record| {

@@ -22,6 +22,7 @@ mod origin;
 pub mod render;
 pub mod report;
 mod review;
+mod run_changes;
 pub mod run_log;
 pub mod run_output;
 pub mod selection;

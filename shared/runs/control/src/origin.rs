@@ -41,14 +41,7 @@ pub(crate) async fn record_rollback(
     // An earlier attempt may have recorded the rollback in the `Origin` and crashed before it wrote
     // the run's state.
     let Some(undone) = step.origin()?.rollback.clone().or(undone) else { return Ok(()) };
-    let title = match step.origin()?.rollback_title.clone() {
-        None => step.states.title_of(&step.run.estate, &undone).await?,
-        title => title,
-    };
-    let label = |origin: &mut Origin| {
-        origin.rollback = Some(undone.clone());
-        origin.rollback_title = title.clone();
-    };
+    let label = |origin: &mut Origin| origin.rollback = Some(undone.clone());
     step.change_origin(label).await?;
     step.note(StepOutput::default(), |state| label(state.request_copy_mut())).await
 }
@@ -89,6 +82,16 @@ pub(crate) async fn record_hold(step: &mut Step<'_>, ledger: &Ledger) -> Result<
         origin.overruled_hold = overruled.clone();
     })
     .await
+}
+
+/// Copies the estate's hold into the origin of a preview that has changes, because its plan may
+/// undo what a person has decided.
+pub(crate) async fn record_hold_on_preview(step: &mut Step<'_>) -> Result<(), StepError> {
+    let hold = step.states.shown_ledger(&step.run.estate).await?.hold_on_head();
+    if hold == step.origin()?.overruled_hold {
+        return Ok(());
+    }
+    step.change_origin(|origin| origin.overruled_hold = hold.clone()).await
 }
 
 /// Adds what the estates before the run's hold against its plan.

@@ -13,7 +13,7 @@ pub(crate) use early_plan::{is_wanted as wants_early_plan, render_early};
 
 use crate::order::previews;
 use crate::review::{Contributions, RenderedPlan};
-use crate::{origin, usage};
+use crate::{origin, run_changes, usage};
 use backends::RunError;
 use early_approval::FinalPlan;
 use engine_model::saved_plan::{PlanVerifier, SavedPlan, UnverifiedPlan};
@@ -127,6 +127,7 @@ async fn render_signed(
     if step.state.kind().plans_and_applies() {
         Box::pin(origin::record_objections(step, deployment)).await?;
     }
+    Box::pin(run_changes::record(step, &ledger, None)).await?;
     let policy = deployment.approvals(&step.run.estate.0);
     // A run that applies an earlier run's plan (`Mode::Apply`) needs no approval: requesting it was
     // the approval.
@@ -213,6 +214,9 @@ async fn render_preview(step: &mut Step<'_>, response: &Value) -> Result<Answer,
             rendering.has_changes |= !planned_after.is_empty();
             if ending != Ending::Planned || !plan.plan.complete {
                 rendering.change_digest = None;
+            }
+            if rendering.has_changes {
+                origin::record_hold_on_preview(step).await?;
             }
             summary = Some(record(step, rendering).await?);
             if ending == Ending::Planned {

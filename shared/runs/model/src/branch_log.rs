@@ -6,6 +6,7 @@
 
 use crate::changed_paths::ChangedPaths;
 use crate::settings_change::SettingsChange;
+use crate::title::Title;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
@@ -36,6 +37,9 @@ pub struct Move {
     pub after: String,
     /// The last commit of its push. Pushes that were found together without webhooks count as one.
     pub push: String,
+    /// The title of the commit `after`, if the move adds it. Earlier releases stored none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub title: Option<Title>,
     /// The commits that it adds, oldest first.
     pub added: Vec<LoggedCommit>,
     /// The commits that a force push removes. `None` if the host cannot say.
@@ -87,6 +91,7 @@ impl Move {
             before: before.to_owned(),
             after: after.to_owned(),
             push: after.to_owned(),
+            title: None,
             added: vec![last],
             removed: None,
             files: ChangedPaths::everything(),

@@ -4,38 +4,93 @@ use crate::author::{Author, short_name};
 use crate::order::Reason;
 use crate::origin::Origin;
 use crate::reference::Mode;
+use crate::run_changes::ChangeList;
 use crate::source::{RevisionName, RunSource};
 use crate::trigger::DriftTrigger;
+use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use views::headline::Headline;
 use views::product::{NAME, SHORT_TITLE, plain_line};
 
 /// The most characters of either part.
-const MAX_PART_LENGTH: usize = 160;
+const MAX_PART_LENGTH: usize = 220;
 /// The most people that a headline names.
 const NAMED: usize = 3;
 
-/// The headline of a run. An operation replaces the commit's title, which describes another change.
-pub fn headline(origin: &Origin) -> Headline {
-    let what = match (rollback(origin), operation(origin)) {
-        (Some(rollback), Some(operation)) => format!("{rollback}: {operation}"),
-        (rollback, operation) => rollback.or(operation).unwrap_or_else(|| source(origin)),
+/// The kind of work that a run is named after. A rollout prefers the first for its own name.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Subject {
+    #[default]
+    OwnCommit,
+    EarlierChanges,
+    /// It only follows the outputs of an upstream estate.
+    Outputs,
+    /// It brings nothing that the estate lacks.
+    NoChange,
+    Rollback,
+}
+
+pub fn subject(origin: &Origin) -> Subject {
+    let is_after_outputs = origin.mode != Mode::Plan
+        && origin.cause.as_ref().is_some_and(|cause| cause.reason == Reason::OutputsChanged);
+    let own = origin.commit.as_ref().map(|commit| &commit.sha);
+    let Some(changes) = &origin.changes else {
+        return match (&origin.rollback, is_after_outputs) {
+            (Some(_), _) => Subject::Rollback,
+            (None, true) => Subject::Outputs,
+            (None, false) => Subject::OwnCommit,
+        };
     };
+    match changes.applies.listed.first() {
+        _ if origin.rollback.is_some() => Subject::Rollback,
+        Some(newest) if Some(&newest.commit) == own => Subject::OwnCommit,
+        Some(_) => Subject::EarlierChanges,
+        None if is_after_outputs || changes.follows_outputs => Subject::Outputs,
+        None => Subject::NoChange,
+    }
+}
+
+/// The headline of a run: its operation, and the changes that it applies to its estate. The title
+/// of its commit may describe a change of another estate, so that is only the last resort.
+pub fn headline(origin: &Origin) -> Headline {
+    let mut parts = Vec::from_iter(rollback(origin));
+    parts.extend(operation(origin));
+    let mut applied = applied_changes(origin).cloned().unwrap_or_default();
+    if origin.rollback.is_some() {
+        // A reset of the branch adds no commit, and so has no title.
+        applied.listed.retain(|change| change.title.is_some());
+    }
+    parts.extend(applied.line());
+    if parts.is_empty() {
+        parts.push(source(origin));
+    }
     let prefix = if origin.mode == Mode::Plan { "Preview: " } else { "" };
     Headline {
-        what: plain_line(&format!("{prefix}{what}"), MAX_PART_LENGTH),
+        what: plain_line(&format!("{prefix}{}", parts.join(": ")), MAX_PART_LENGTH),
         who: plain_line(&who(origin), MAX_PART_LENGTH),
         caution: caution(origin).map(str::to_owned),
     }
 }
 
+fn applied_changes(origin: &Origin) -> Option<&ChangeList> {
+    origin.changes.as_ref().map(|changes| &changes.applies)
+}
+
 fn rollback(origin: &Origin) -> Option<String> {
-    let from = origin.rollback.as_ref()?;
+    let mut from = origin.rollback.as_ref()?;
+    let mut titles =
+        origin.rollback_title.as_ref().map(|title| plain_line(title.as_str(), SHORT_TITLE));
+    if let Some(changes) = &origin.changes
+        && let Some(newest) = changes.undoes.listed.first()
+    {
+        from = &newest.commit;
+        titles = changes.undoes.short_line();
+    }
+    let titles = titles.map(|titles| format!(" ({titles})")).unwrap_or_default();
     let to =
         origin.commit.as_ref().map(|commit| format!(" to {:.7}", commit.sha)).unwrap_or_default();
-    let title = origin.rollback_title.as_ref().map(|title| plain_line(title.as_str(), SHORT_TITLE));
-    let title = title.map(|title| format!(" ({title})")).unwrap_or_default();
-    Some(format!("Rollback from {from:.7}{title}{to}"))
+    Some(format!("Rollback from {from:.7}{titles}{to}"))
 }
 
 /// What the run does, unless it simply plans its source. The values of variables are left out,
@@ -62,7 +117,7 @@ fn operation(origin: &Origin) -> Option<String> {
         format!("Apply the configuration of {scope}")
     } else if let Some(names) = listed(options.variables.keys(), 1) {
         format!("Set the variable {names}")
-    } else if origin.cause.as_ref()?.reason == Reason::OutputsChanged && origin.mode != Mode::Plan {
+    } else if subject(origin) == Subject::Outputs {
         "Follow a changed upstream output".to_owned()
     } else {
         return None;
@@ -70,7 +125,9 @@ fn operation(origin: &Origin) -> Option<String> {
 }
 
 fn source(origin: &Origin) -> String {
-    if let Some(title) = &origin.title {
+    if let Some(title) = &origin.title
+        && subject(origin) != Subject::NoChange
+    {
         return title.to_string();
     }
     match (&origin.commit, &origin.source) {
@@ -96,9 +153,11 @@ fn caution(origin: &Origin) -> Option<&'static str> {
 }
 
 fn who(origin: &Origin) -> String {
+    let authors = applied_changes(origin).map(ChangeList::authors).unwrap_or_default();
     let people: BTreeSet<&str> = match &origin.author {
         _ if origin.trigger.is_some() => BTreeSet::new(),
         Author::Principal(principal) => [short_name(principal.as_str())].into(),
+        _ if !authors.is_empty() => authors,
         Author::Login(_) => origin.logins().collect(),
         Author::Schedule if origin.mode == Mode::Drift => BTreeSet::new(),
         // The schedule has only found a push whose webhook was lost.

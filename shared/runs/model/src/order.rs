@@ -5,6 +5,7 @@ use crate::plain_status::PlainStatus;
 use crate::preview_basis::PreviewBasis;
 use crate::promotion::Promotion;
 use crate::reference::EstateReference;
+use crate::run_changes::RunChanges;
 use crate::source::Commit;
 use crate::status::Status;
 use crate::title::Title;
@@ -34,6 +35,9 @@ pub struct RunOrder {
     /// A copy of that commit's title.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) rollback_title: Option<Title>,
+    /// A copy of the changes that it applies or undoes.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) changes: Option<RunChanges>,
     /// For a pull request that is behind its branch, whether its head or its merge was planned.
     /// Copied from the run's [`Origin`](crate::origin::Origin).
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -14,6 +14,7 @@ use crate::order::{Cause, Reason, Rollout};
 use crate::preview_basis::PreviewBasis;
 use crate::promotion::Promotion;
 use crate::reference::{EstateReference, Mode, PlanReference, RunReference};
+use crate::run_changes::RunChanges;
 use crate::run_facts::{RunFacts, Scope, Trigger};
 use crate::source::{Commit, RunSource};
 use crate::state::{NewRun, previous_commit};
@@ -56,6 +57,9 @@ pub struct Origin {
     /// The other unapplied commits that its plan includes.
     #[serde(default, skip_serializing_if = "EarlierCommits::is_empty")]
     pub earlier_commits: EarlierCommits,
+    /// The changes that it applies or undoes. `None` if its commit says all that is known.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub changes: Option<RunChanges>,
     /// When it was requested, in seconds since the epoch.
     pub requested: i64,
     /// The plan to apply, if an earlier run made it.
@@ -98,13 +102,14 @@ pub struct Origin {
     /// For a rollback, the newer commit whose changes it undoes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rollback: Option<String>,
-    /// The title of that commit, if it is known.
+    /// The title of that commit. Only earlier releases wrote it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rollback_title: Option<Title>,
     /// The hold under which its plan was rendered, or that of the run that it repeats.
     #[serde(default, alias = "unconfirmed", skip_serializing_if = "HoldReasons::is_empty")]
     pub hold: HoldReasons,
-    /// The hold in spite of which a person has requested it. It is only for display.
+    /// The hold in spite of which a person has requested it, or under which a preview was made. It
+    /// is only for display.
     #[serde(default, skip_serializing_if = "HoldReasons::is_empty")]
     pub overruled_hold: HoldReasons,
     /// Whether an earlier estate has raised an objection since its plan was shown. The next
@@ -188,6 +193,7 @@ impl Origin {
             request_id: None,
             commit_author: None,
             earlier_commits: EarlierCommits::default(),
+            changes: None,
             requested,
             plan: new.plan.clone(),
             commit: match &new.source {

@@ -10,7 +10,7 @@ mod stored;
 pub use stored::{RequestCopy, StoredRun};
 
 use crate::author::Author;
-use crate::codes::OVERTAKEN;
+use crate::codes::{BLOCKED, OVERTAKEN, UNAVAILABLE};
 use crate::kind::RunKind;
 use crate::options::RunOptions;
 use crate::order::Rollout;
@@ -22,6 +22,7 @@ use crate::source::Commit;
 use crate::state::previous_commit;
 use crate::status::Status;
 use engine_model::environment::identifiers::{Principal, RunId, WriteId};
+use engine_model::verdict::RejectCode;
 use std::collections::BTreeSet;
 
 /// A run whose request can be trusted. Its status and progress cannot: every step writes them.
@@ -65,6 +66,18 @@ impl<R> Run<R> {
     /// The newer run that replaced it.
     pub fn superseded_by(&self) -> Option<&RunId> {
         self.superseded_by.as_ref()
+    }
+
+    /// Whether it has ended without its turn, although neither a person nor its commit is the
+    /// reason. A later run can then still apply that commit.
+    pub fn was_passed_over(&self) -> bool {
+        let code = self.progress.code.as_deref();
+        match self.status {
+            Status::Superseded | Status::TimedOut => true,
+            Status::Failed => matches!(code, Some(BLOCKED | OVERTAKEN | UNAVAILABLE)),
+            Status::Rejected => code == Some(RejectCode::Stale.as_str()),
+            _ => false,
+        }
     }
 
     /// Whether it was cancelled or superseded. No further step starts, but it may not have ended

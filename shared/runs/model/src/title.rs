@@ -12,7 +12,7 @@ const MERGE_SUBJECTS: [&str; 2] = ["Merge pull request #", "Merge branch '"];
 
 /// A commit's subject or a pull request's title: one short line without invisible characters. Its
 /// author chose the text, so it must still be escaped wherever it is shown.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(from = "String")]
 pub struct Title(String);
 

@@ -1,5 +1,6 @@
 //! A commit with its authors.
 
+use run_model::title::Title;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
@@ -51,6 +52,8 @@ pub struct RangeCommit {
     pub is_merge: bool,
     /// Its first parent, if the host names it.
     pub parent: Option<String>,
+    #[serde(default)]
+    pub title: Option<Title>,
 }
 
 /// A commit with all its parents.
@@ -72,7 +75,8 @@ impl HistoryCommit {
             .filter(|author| !author.is_empty())
             .collect();
         let parent = parents.first().filter(|parent| !parent.is_empty()).cloned();
-        let commit = RangeCommit { sha, authors, is_merge: parents.len() > 1, parent };
+        let title = Title::from_message(message);
+        let commit = RangeCommit { sha, authors, is_merge: parents.len() > 1, parent, title };
         HistoryCommit { commit, parents }
     }
 }

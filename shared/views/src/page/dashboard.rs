@@ -2,6 +2,7 @@
 //! run and drift.
 
 use super::document::Sends;
+use super::hold::ShownHold;
 use super::html::{Budget, pill, section};
 use super::rollout_list::{RolloutRow, Turn};
 use super::run_list::{RunRow, table};
@@ -31,6 +32,8 @@ pub struct HomePage {
     pub estates: Vec<EstateRow>,
     /// A description of the applied commit of each estate, by name.
     pub applied: BTreeMap<String, String>,
+    /// The holds, by the name of their estate.
+    pub holds: BTreeMap<String, ShownHold>,
 }
 
 /// One estate on the dashboard.
@@ -61,7 +64,7 @@ impl EstateRow {
 }
 
 impl Site {
-    /// The dashboard. Estates with a failed run or drift come first.
+    /// The dashboard. Estates with a hold, a failed run or drift come first.
     pub fn dashboard(&self, dashboard: &Dashboard) -> ServedPage {
         let own_rollouts =
             dashboard.waiting_for_user.iter().map(|run| RolloutRow::for_run(run, Turn::User));
@@ -69,12 +72,13 @@ impl Site {
             dashboard.waiting_for_others.iter().map(|run| RolloutRow::for_run(run, Turn::Others));
         let rollouts = own_rollouts.chain(others).collect();
         let estates = dashboard.estates.clone();
-        self.home_page(&HomePage { rollouts, estates, applied: BTreeMap::new() })
+        self.home_page(&HomePage { rollouts, estates, ..HomePage::default() })
     }
 
     /// Like [`Site::dashboard`], with the runs of each commit together.
     #[doc(hidden)]
-    pub fn home_page(&self, HomePage { rollouts, estates, applied }: &HomePage) -> ServedPage {
+    pub fn home_page(&self, page: &HomePage) -> ServedPage {
+        let HomePage { rollouts, estates, holds, .. } = page;
         let [waiting_for_user, waiting_for_others, recent] =
             [Turn::User, Turn::Others, Turn::Nobody]
                 .map(|turn| Vec::from_iter(rollouts.iter().filter(|row| row.turn == turn)));
@@ -82,7 +86,7 @@ impl Site {
         let content = html! {
             header {
                 div class="title" { h1 { "Rollouts" } }
-                p class="sum" { (summary_line(estates)) }
+                p class="sum" { (summary_line(estates, holds.len())) }
             }
             main id="main" {
                 (self.notice())
@@ -100,7 +104,7 @@ impl Site {
                     (section("others", "Waiting for others", self.rollouts(&waiting_for_others, &mut budget)))
                 }
                 @if !recent.is_empty() { (section("recent", "Recent", self.rollouts(&recent, &mut budget))) }
-                (section("estates", "All estates", self.estates(estates, applied, &mut budget)))
+                (section("estates", "All estates", self.estates(page, &mut budget)))
                 @if !estates.is_empty() { (self.search_form("")) }
             }
         };
@@ -111,12 +115,8 @@ impl Site {
         self.page(&title, Sends::Form, &content)
     }
 
-    fn estates(
-        &self,
-        estates: &[EstateRow],
-        applied: &BTreeMap<String, String>,
-        budget: &mut Budget,
-    ) -> Markup {
+    fn estates(&self, page: &HomePage, budget: &mut Budget) -> Markup {
+        let HomePage { estates, applied, holds, .. } = page;
         if estates.is_empty() && self.loading == 0 {
             return html! {
                 p class="empty" {
@@ -126,18 +126,23 @@ impl Site {
             };
         }
         let mut estates: Vec<&EstateRow> = estates.iter().collect();
-        estates.sort_by_key(|estate| !estate.needs_attention());
+        estates
+            .sort_by_key(|estate| !estate.needs_attention() && !holds.contains_key(&estate.name));
         let columns = ["Estate", "Last run", "Status", "Drift", "Applied commit"];
         table("estates", &columns, &estates, budget, |estate| {
             html! {
                 tr {
                     th scope="row" { (self.link(&Link::estate(&estate.name, &estate.name))) }
-                    @if let Some(run) = &estate.last_run {
-                        td { (run.kind) }
-                        td { (self.status(run)) }
-                    } @else {
-                        td { span class="y" { "no runs yet" } }
-                        td {}
+                    td {
+                        @if let Some(run) = &estate.last_run { (run.kind) }
+                        @else { span class="y" { "no runs yet" } }
+                    }
+                    td {
+                        @if let Some(hold) = holds.get(&estate.name) {
+                            (ShownHold::badge()) span class="y" { " (" (hold.cause) ")" }
+                        } @else if let Some(run) = &estate.last_run {
+                            (self.status(run))
+                        }
                     }
                     td { (self.drift_status(&estate.name, estate.has_drifted, estate.last_check.as_ref())) }
                     td {
@@ -176,13 +181,14 @@ impl Site {
 }
 
 /// For example `12 estates, 1 with a failed run, 2 drifted`.
-fn summary_line(estates: &[EstateRow]) -> String {
+fn summary_line(estates: &[EstateRow], held: usize) -> String {
     let count = |is: &dyn Fn(&EstateRow) -> bool| estates.iter().filter(|row| is(row)).count();
     let mut line = match estates.len() {
         1 => "1 estate".to_owned(),
         count => format!("{count} estates"),
     };
     for (number, label) in [
+        (held, "on hold"),
         (count(&EstateRow::has_failed), "with a failed run"),
         (count(&|row| row.has_drifted), "drifted"),
         (count(&EstateRow::check_has_failed), "with a failed drift check"),

@@ -5,6 +5,7 @@
 
 use super::document::Sends;
 use super::forms::OperationForm;
+use super::hold::ShownHold;
 use super::html::{Budget, omitted, section, time};
 use super::rollout_list::{RolloutRow, Turn};
 use super::run_list::{RunRow, table};
@@ -74,6 +75,12 @@ pub struct ResourceRow {
 impl Site {
     /// The page of an estate.
     pub fn estate_page(&self, estate: &EstatePage) -> ServedPage {
+        self.estate_page_with(estate, None)
+    }
+
+    /// Like [`Site::estate_page`], for an estate that may be on hold.
+    #[doc(hidden)]
+    pub fn estate_page_with(&self, estate: &EstatePage, hold: Option<&ShownHold>) -> ServedPage {
         let mut budget = Budget(self.options.room);
         let waiting: Vec<_> =
             estate.waiting.iter().map(|run| RolloutRow::for_run(run, Turn::User)).collect();
@@ -81,6 +88,7 @@ impl Site {
             header {
                 div class="title" {
                     h1 { (estate.name) }
+                    @if hold.is_some() { (ShownHold::badge()) }
                     @if estate.has_drifted || estate.last_check.is_some() {
                         (self.drift_status(&estate.name, estate.has_drifted, estate.last_check.as_ref()))
                     }
@@ -88,6 +96,7 @@ impl Site {
                 (self.links(&estate.links))
             }
             main id="main" {
+                @if let Some(hold) = hold { (hold.section()) }
                 @if !estate.waiting.is_empty() {
                     section class="next" aria-labelledby="h-waiting" {
                         h2 id="h-waiting" { "Waiting for approval" }

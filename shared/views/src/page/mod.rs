@@ -14,6 +14,7 @@ mod estate;
 mod findings;
 mod forms;
 mod graph;
+mod hold;
 mod html;
 mod layers;
 mod overview;
@@ -39,6 +40,8 @@ pub use drift::write_drift_page;
 pub use estate::{EstatePage, Inventory, Listing, ResourceRow};
 pub use findings::{FindingActions, FindingForms};
 pub use forms::{FieldKind, FormField, OperationForm};
+#[doc(hidden)]
+pub use hold::ShownHold;
 pub use refusal::write_refusal_page;
 #[doc(hidden)]
 pub use resource::{HistoryRow, ResourcePage};

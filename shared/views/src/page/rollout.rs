@@ -27,6 +27,8 @@ pub struct RolloutPage {
     /// The full commit hash.
     pub commit: String,
     pub headline: Option<Headline>,
+    /// A line for each other change that its runs apply.
+    pub other_changes: Vec<String>,
     pub status: String,
     pub tone: Tone,
     pub links: Vec<Link>,
@@ -69,6 +71,7 @@ impl Site {
                     @if let Some(headline) = &page.headline { "By " strong { (headline.who) } " · " }
                     "Commit " code { (hash) } " in " (count(page.estates.len() + page.hidden, "estate"))
                 }
+                @for other in &page.other_changes { p class="sum" { (other) } }
                 (self.links(&links))
             }
             main id="main" {

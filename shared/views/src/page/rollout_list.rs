@@ -23,6 +23,8 @@ pub enum Turn {
 #[allow(missing_docs, reason = "some names need no comment")]
 pub struct RolloutRow {
     pub headline: Headline,
+    /// A line for each other change that its runs apply.
+    pub other_changes: Vec<String>,
     /// `None` for a run that stands alone.
     pub commit: Option<String>,
     pub turn: Turn,
@@ -33,7 +35,8 @@ pub struct RolloutRow {
 impl RolloutRow {
     pub(super) fn for_run(run: &RunRow, turn: Turn) -> RolloutRow {
         let headline = Headline { what: run.kind.clone(), who: run.author.clone(), caution: None };
-        RolloutRow { headline, commit: None, turn, runs: vec![run.clone()] }
+        let runs = vec![run.clone()];
+        RolloutRow { headline, other_changes: Vec::new(), commit: None, turn, runs }
     }
 }
 
@@ -43,7 +46,8 @@ impl Site {
         html! { ul class="rollouts" { (items) } (omitted(left_out)) }
     }
 
-    fn rollout_item(&self, RolloutRow { headline, commit, turn, runs }: &RolloutRow) -> Markup {
+    fn rollout_item(&self, row: &RolloutRow) -> Markup {
+        let RolloutRow { headline, other_changes, commit, turn, runs } = row;
         let Some(first) = runs.first() else { return Markup::default() };
         let url = match commit {
             Some(commit) => self.rollout_url(commit),
@@ -57,6 +61,7 @@ impl Site {
                         "By " (headline.who) " · " (time(first.requested))
                         @if let Some(commit) = commit { " · " code { (format!("{commit:.7}")) } }
                     }
+                    @for other in other_changes { p class="y" { (other) } }
                     @for alike in runs.chunk_by(|a, b| a.status == b.status) {
                         (self.estates_with_status(alike, *turn))
                     }

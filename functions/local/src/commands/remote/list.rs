@@ -1,5 +1,6 @@
 //! The runs of an estate on a deployment, for `plumb runs list`.
 
+use super::inspect::line;
 use super::output::{headline, parse, show};
 use super::{api, estate, refused};
 use crate::failure::Failure;
@@ -18,6 +19,7 @@ use views::run_table::{ListedRun, write_table};
 pub(in crate::commands) struct DeployedRuns {
     runs: Vec<ListedRun>,
     applied: Option<String>,
+    hold: Option<String>,
 }
 
 impl DeployedRuns {
@@ -25,6 +27,7 @@ impl DeployedRuns {
         DeployedRuns {
             runs: list.runs.iter().rev().map(listed).collect(),
             applied: list.standing.line(),
+            hold: list.hold.as_ref().map(|hold| line(&hold.to_string())),
         }
     }
 
@@ -37,7 +40,8 @@ impl DeployedRuns {
         // Writing to memory does not fail.
         let _ = write_table(recorded, &mut table);
         let applied = self.applied.map(|line| format!("Applied commit: {line}\n"));
-        format!("{}{}", String::from_utf8_lossy(&table), applied.unwrap_or_default())
+        let hold = self.hold.unwrap_or_default();
+        format!("{}{hold}{}", String::from_utf8_lossy(&table), applied.unwrap_or_default())
     }
 }
 

@@ -90,7 +90,9 @@ fn table(rollout: &RolloutView) -> String {
         }
     };
     let widths: Vec<usize> = (0..6).map(width).collect();
-    let mut text = line(&title) + "\n";
+    let mut text = line(&title);
+    text.extend(rollout.other_changes.iter().map(|other| line(other)));
+    text.push('\n');
     if !rollout.estates.is_empty() {
         for row in &rows {
             let cells: Vec<String> = row

@@ -6,6 +6,7 @@ use super::rollout_list::{ListedRun, rollout_rows};
 use super::rows::run_row;
 use super::version_of;
 use crate::error::ApiError;
+use crate::estate_status::shown_hold;
 use crate::{Api, ApiRequest, ApiResponse};
 use engine_model::environment::identifiers::RunId;
 use futures::future::try_join_all;
@@ -13,7 +14,7 @@ use run_model::author::Author;
 use run_model::deployment::Action;
 use run_model::reference::EstateReference;
 use run_store::drift::is_outside_change_since;
-use run_store::ledger::standing::Standing;
+use run_store::ledger::standing::LedgerView;
 use run_store::states::RunStateError;
 use run_store::summary::overview::Overview;
 use run_store::summary::{ReadBudget, RunSummary};
@@ -27,7 +28,7 @@ const COMPARED: usize = 10;
 /// What the page's lists of runs are built from.
 struct Sources<'a> {
     overview: &'a Overview,
-    standings: BTreeMap<EstateReference, Standing>,
+    ledgers: BTreeMap<EstateReference, LedgerView>,
     /// See [`Api::outdated_runs`].
     outdated: BTreeSet<&'a RunId>,
     displaced: DisplacedRuns,
@@ -44,9 +45,9 @@ impl Api<'_> {
         self.states.verify_unfinished(&mut overview, &*self.environment.random).await?;
         let findings = self.states.findings_of_all(&estates, &budget).await?;
         let outdated = self.outdated_runs(&overview, &findings).await?;
-        let standings = self.states.standings(&estates).await?;
+        let ledgers = self.states.ledger_views(&estates).await?;
         let mut sources =
-            Sources { overview: &overview, standings, outdated, displaced: DisplacedRuns::new() };
+            Sources { overview: &overview, ledgers, outdated, displaced: DisplacedRuns::new() };
         let mut dashboard = self.dashboard(request, &sources, findings);
         let mut site = self.site(request)?;
         site.loading = overview.loading;
@@ -107,10 +108,12 @@ impl Api<'_> {
             });
         }
         dashboard.rollouts = self.listed_rollouts(request, sources);
-        let standings = sources.standings.iter();
-        dashboard.applied = standings
-            .filter_map(|(estate, standing)| Some((estate.0.to_string(), standing.line()?)))
-            .collect();
+        for (estate, ledger) in &sources.ledgers {
+            let name = estate.0.to_string();
+            dashboard.applied.extend(ledger.standing.line().map(|line| (name.clone(), line)));
+            let hold = shown_hold(&self.deployment, estate, ledger);
+            dashboard.holds.extend(hold.map(|hold| (name, hold)));
+        }
         dashboard
     }
 
@@ -118,8 +121,13 @@ impl Api<'_> {
         let mut runs = Vec::new();
         for (estate, summary) in &sources.overview.estates {
             let displaced = sources.displaced.get(estate).into_iter().flatten();
-            let estate_runs = summary.recent_runs().chain(displaced);
-            runs.extend(estate_runs.map(|run| self.listed_run(request, sources, estate, run)));
+            for run in summary.recent_runs().chain(displaced) {
+                // The run stays in its rollout, with the result of the one that has applied it.
+                let shown = summary.run_in_place_of(run).unwrap_or(run);
+                let listed = self.listed_run(request, sources, estate, shown);
+                let row = RunRow { requested: run.requested, ..listed.row };
+                runs.push(ListedRun { summary: run, row, ..listed });
+            }
         }
         rollout_rows(runs)
     }
@@ -132,7 +140,7 @@ impl Api<'_> {
         run: &'r RunSummary,
     ) -> ListedRun<'r> {
         let is_undone =
-            sources.standings.get(estate).is_some_and(|standing| standing.has_undone(run));
+            sources.ledgers.get(estate).is_some_and(|ledger| ledger.standing.has_undone(run));
         let status = run.plain_status().rolled_back_if(is_undone);
         let row = RunRow {
             drifted_since_plan: sources.outdated.contains(&run.run),

@@ -3,6 +3,7 @@
 use super::rows::{repository_links, run_row};
 use super::version_of;
 use crate::error::ApiError;
+use crate::estate_status::shown_hold;
 use crate::names::named;
 use crate::reading::LISTED;
 use crate::{Api, ApiRequest, ApiResponse};
@@ -33,7 +34,9 @@ impl Api<'_> {
         let summary = self.states.summary_with(&estate, &states).await?;
         site.live_version = Some(version_of(&summary));
 
-        let standing = self.states.standing(&estate).await?;
+        let view = self.states.ledger_view(&estate).await?;
+        let hold = shown_hold(&self.deployment, &estate, &view);
+        let standing = view.standing;
         let row = |run: &RunSummary| {
             let status = run.plain_status().rolled_back_if(standing.has_undone(run));
             run_row(&self.deployment, &estate, run, &status)
@@ -75,7 +78,7 @@ impl Api<'_> {
                 .map(|forms| forms.all(earlier, inventory.as_ref()))
                 .unwrap_or_default(),
         };
-        Ok(ApiResponse::served(site.estate_page(&page)))
+        Ok(ApiResponse::served(site.estate_page_with(&page, hold.as_ref())))
     }
 }
 

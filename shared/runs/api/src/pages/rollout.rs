@@ -3,7 +3,7 @@
 use super::rows::{Label, links_with_pull_requests, run_row};
 use super::version_of;
 use crate::error::ApiError;
-use crate::rollouts::{AT_ONCE, Member, Offer, Rollout, rollout_headline};
+use crate::rollouts::{AT_ONCE, Member, Offer, Rollout, rollout_name};
 use crate::{Api, ApiRequest, ApiResponse};
 use engine_model::verdict::Outcome;
 use futures::stream::{StreamExt, TryStreamExt, iter};
@@ -45,9 +45,11 @@ impl Api<'_> {
             .map(|(member, fits)| self.rollout_estate(request, member, fits || is_filtered));
         let estates = iter(parts.collect::<Vec<_>>()).buffered(AT_ONCE).try_collect().await?;
         let status = status(rollout, &members);
+        let (headline, other_changes) = rollout_name(&members);
         let page = RolloutPage {
             commit: rollout.commit.sha.clone(),
-            headline: rollout_headline(&members),
+            headline,
+            other_changes,
             status: status.text().to_owned(),
             tone: status.tone(),
             links: links_with_pull_requests(

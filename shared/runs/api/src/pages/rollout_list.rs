@@ -1,7 +1,7 @@
 //! Groups the runs of all estates into the rollouts of the home page.
 
 use run_model::plain_status::StatusLabel;
-use run_store::summary::RunSummary;
+use run_store::summary::{RolloutName, RunSummary};
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use views::page::{RolloutRow, RunRow, Turn};
@@ -40,9 +40,7 @@ pub(super) fn rollout_rows(runs: Vec<ListedRun<'_>>) -> Vec<RolloutRow> {
 }
 
 fn rollout_row(mut runs: Vec<ListedRun<'_>>) -> Option<RolloutRow> {
-    let first = runs.iter().min_by_key(|run| run.row.requested)?;
-    let headline = first.summary.headline();
-    let commit = first.commit();
+    let commit = runs.first()?.commit();
     // Each estate is shown once. As on the rollout's page, a cancelled run does not hide another.
     runs.sort_by_key(|run| {
         (run.turn, run.label == StatusLabel::Cancelled, Reverse(run.row.requested))
@@ -51,5 +49,8 @@ fn rollout_row(mut runs: Vec<ListedRun<'_>>) -> Option<RolloutRow> {
     let mut estates = BTreeSet::new();
     runs.retain(|run| estates.insert(run.row.estate.clone()));
     runs.sort_by_cached_key(|run| (run.label, run.row.status.clone(), run.row.estate.clone()));
-    Some(RolloutRow { headline, commit, turn, runs: runs.into_iter().map(|run| run.row).collect() })
+    let named: Vec<_> = runs.iter().map(|run| (run.row.estate.as_str(), run.summary)).collect();
+    let RolloutName { headline, other_changes } = RolloutName::from_runs(&named)?;
+    let runs = runs.into_iter().map(|run| run.row).collect();
+    Some(RolloutRow { headline, other_changes, commit, turn, runs })
 }

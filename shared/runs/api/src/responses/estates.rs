@@ -1,13 +1,16 @@
 //! The responses about estates.
 
 use super::runs::RunView;
+use super::tolerant::Open;
 use run_control::order::Dependency;
+use run_model::hold_notice::HoldNotice;
 use run_store::inventory::{OutputSummary, ResourceSummary};
 use run_store::journal::JournalEntry;
 use run_store::ledger::standing::Standing;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use views::findings::{Acknowledgement, Finding};
+use views::headline::Headline;
 
 /// The estates that the caller may read, by name.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
@@ -29,6 +32,55 @@ pub struct EstateView {
     pub stage_position: Option<usize>,
     #[serde(flatten)]
     pub standing: Standing,
+    /// With the parameter `status`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub status: Option<EstateStatus>,
+}
+
+/// An estate's state, and what it needs from a person.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+pub struct EstateStatus {
+    #[schemars(with = "EstateState")]
+    pub state: Open<EstateState>,
+    /// The state with its reason, as text for people.
+    pub text: String,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub hold: Option<HoldNotice>,
+    /// The runs that wait for an approval, newest first.
+    pub waiting: Vec<WaitingRun>,
+    /// The command that a person would run next. A hold has its own advice.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub next_command: Option<String>,
+}
+
+/// The first of these that is true of an estate.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum EstateState {
+    /// No run applies without a person.
+    OnHold,
+    /// A run waits for an approval.
+    WaitingForApproval,
+    /// A run is queued, plans or applies.
+    Running,
+    /// Its last run did not plan, because a run of an earlier estate did not succeed.
+    Blocked,
+    /// Its last run has failed.
+    Failed,
+    /// It is in `deployment.toml`, but has neither records nor an entry in `plumb.toml`.
+    NotEnabled,
+    /// It lacks changes of its branch that a run has seen.
+    Behind,
+    /// It has applied every change that a run has seen.
+    UpToDate,
+    /// It has no applied commit.
+    NothingApplied,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+pub struct WaitingRun {
+    pub run: String,
+    pub headline: Headline,
 }
 
 /// An estate's drift findings, most urgent first.

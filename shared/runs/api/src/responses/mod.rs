@@ -15,7 +15,7 @@ mod trial;
 
 pub use estates::{
     Acknowledged, EstateDependencies, EstateFindings, EstateJournal, EstateList, EstateOutputs,
-    EstateResources, EstateView,
+    EstateResources, EstateState, EstateStatus, EstateView, WaitingRun,
 };
 pub use resources::{ResourceChange, ResourceDetails, ResourceNames, SearchResults};
 pub use rollouts::{

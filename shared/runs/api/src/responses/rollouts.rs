@@ -18,6 +18,9 @@ pub struct RolloutView {
     pub title: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "optional")]
     pub headline: Option<Headline>,
+    /// A line for each other change that its runs apply, as text for people.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub other_changes: Vec<String>,
     /// Whether these runs only plan, because the commit is not on the branch.
     pub is_preview: bool,
     /// Whether all runs have ended, including those of the hidden estates.

@@ -4,6 +4,7 @@ use super::tolerant::{Open, optional};
 use run_model::counts::{ChangeCounts, PlanCounts, RecordChanges};
 use run_model::explanation::awaited;
 use run_model::headline::headline;
+use run_model::hold_notice::HoldNotice;
 use run_model::kind::RunKind;
 use run_model::options::RunOptions;
 use run_model::order::{Blocker, Reason, UpstreamRun};
@@ -201,6 +202,9 @@ pub struct RunDetails {
 pub struct RunList {
     #[serde(flatten)]
     pub standing: Standing,
+    /// Set while the estate is on hold.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub hold: Option<HoldNotice>,
     pub runs: Vec<RunView>,
 }
 

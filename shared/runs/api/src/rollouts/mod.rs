@@ -10,11 +10,8 @@ use crate::{Api, ApiRequest};
 use engine_model::environment::identifiers::{Principal, RunId};
 use futures::stream::{StreamExt, TryStreamExt, iter};
 use run_control::order::Graph;
-use run_model::author::Author;
 use run_model::deployment::Action;
 use run_model::explanation::{awaited, plain_status};
-use run_model::headline::headline;
-use run_model::order::Reason;
 use run_model::plain_status::PlainStatus;
 use run_model::promotion::Promotion;
 use run_model::reference::{EstateReference, Mode};
@@ -26,7 +23,7 @@ use run_store::early_plan::{EarlyApproval, EarlyPlan, unreached_stage};
 use run_store::joint_approval;
 use run_store::ledger::standing::Standing;
 use run_store::states::RunStateError;
-use run_store::summary::RunSummary;
+use run_store::summary::{RolloutName, RunSummary};
 use run_store::tally::{Phase, Tally, TallyId};
 use std::collections::{BTreeMap, BTreeSet};
 use views::headline::Headline;
@@ -115,12 +112,14 @@ impl Api<'_> {
             .filter(|(.., phase)| *phase == Phase::Succeeded)
             .map(|(estate, ..)| estate.clone())
             .collect();
-        let mut rollbacks = if succeeded.is_empty() {
-            BTreeMap::new()
-        } else {
-            self.states.standings(&succeeded).await?
-        };
-        rollbacks.retain(|_, standing| !standing.rolled_back_commits.is_empty());
+        let mut rollbacks = BTreeMap::new();
+        if !succeeded.is_empty() {
+            for (estate, ledger) in self.states.ledger_views(&succeeded).await? {
+                if !ledger.standing.rolled_back_commits.is_empty() {
+                    rollbacks.insert(estate, ledger.standing);
+                }
+            }
+        }
         Ok(Rollout { commit, tally, estates, unaffected, hidden, rollbacks })
     }
 
@@ -305,22 +304,13 @@ impl Member {
     }
 }
 
-/// The headline of a rollout: that of its first run. A rollback to the commit joins its rollout,
-/// and takes precedence unless the commit is still on its way to other estates.
-pub(crate) fn rollout_headline(members: &[Member]) -> Option<Headline> {
-    let runs = || members.iter().filter_map(|member| member.run.as_ref());
-    let is_advancing = runs().any(|run| {
-        let follows_output =
-            run.request.cause.as_ref().is_some_and(|cause| cause.reason == Reason::OutputsChanged);
-        !run.status().is_final() && run.request.rollback.is_none() && !follows_output
-    });
-    runs()
-        .map(|run| &run.request)
-        .min_by_key(|request| {
-            // The check of the branch can start a run just before the webhook names the pusher.
-            let is_anonymous = request.author == Author::Schedule;
-            let is_rollback = request.rollback.is_some();
-            (is_rollback == is_advancing, request.cause.is_some(), is_anonymous, request.requested)
-        })
-        .map(headline)
+/// The headline of a rollout, and the other changes that its runs apply.
+pub(crate) fn rollout_name(members: &[Member]) -> (Option<Headline>, Vec<String>) {
+    let runs = members.iter().filter_map(|member| member.run.as_ref());
+    let summaries: Vec<_> = runs.map(|run| (&run.estate, RunSummary::from_run(run))).collect();
+    let named: Vec<_> = summaries.iter().map(|(estate, run)| (estate.0.as_str(), run)).collect();
+    match RolloutName::from_runs(&named) {
+        Some(RolloutName { headline, other_changes }) => (Some(headline), other_changes),
+        None => (None, Vec::new()),
+    }
 }

@@ -1,6 +1,6 @@
 //! `GET /rollouts/{commit}` as JSON.
 
-use super::{Member, Offer, rollout_headline};
+use super::{Member, Offer, rollout_name};
 use crate::error::ApiError;
 use crate::responses::{Approvable, EarlyPlanView, RolloutEstate, RolloutView, RunView};
 use crate::{Api, ApiRequest, ApiResponse};
@@ -29,8 +29,10 @@ impl Api<'_> {
             }
             estates.push(self.estate_view(member, text));
         }
+        let (headline, other_changes) = rollout_name(&members);
         let body = RolloutView {
-            headline: rollout_headline(&members),
+            headline,
+            other_changes,
             title: rollout.title(&members),
             is_preview: rollout.tally.id.is_preview,
             has_ended: rollout.tally.has_ended(),

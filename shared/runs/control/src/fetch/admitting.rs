@@ -2,7 +2,7 @@
 
 use super::changes::unless_permanent_failure;
 use crate::examining::Examiner;
-use crate::origin;
+use crate::{origin, run_changes};
 use run_model::author::Author;
 use run_model::branch_log::{BranchLog, CommitPosition, Delivery, Move};
 use run_model::codes::{SOURCE, SUPERSEDED, UNTOUCHED};
@@ -38,7 +38,7 @@ pub(super) async fn admit(
     repository: &dyn Repository,
     commit: &Commit,
 ) -> Result<Option<Answer>, StepError> {
-    let (ledger, decision) = decide(step, repository, commit).await?;
+    let (ledger, log, decision) = decide(step, repository, commit).await?;
     step.states.supersede_obsolete(&step.run.estate, &ledger).await?;
     let again = format!("{} -apply {}", Remedy::Submit, shell_word(&commit.branch));
     let (code, text) = match decision {
@@ -52,6 +52,7 @@ pub(super) async fn admit(
             let earlier = EarlierCommits::from_commits(included, &commit.sha);
             origin::record_earlier_commits(step, earlier).await?;
             origin::record_rollback(step, rollback).await?;
+            run_changes::record(step, &ledger, Some(&log)).await?;
             return Ok(None);
         }
         Ok(Effect::Skip(Skip::Untouched)) => {
@@ -94,7 +95,7 @@ async fn decide(
     step: &Step<'_>,
     repository: &dyn Repository,
     commit: &Commit,
-) -> Result<(Ledger, Result<Effect, Unplaced>), StepError> {
+) -> Result<(Ledger, BranchLog, Result<Effect, Unplaced>), StepError> {
     let Step { states, state: run, .. } = step;
     let deployment = step.environment.deployment().await?;
     let branch = &Branch::from_commit(commit);
@@ -149,7 +150,7 @@ async fn decide(
             }
         };
         if let (ledger, Some(decision)) = states.change_ledger(run, decide).await? {
-            return Ok((ledger, decision));
+            return Ok((ledger, log, decision));
         }
     }
     Err(RunStateError::Contended { run: run.id.clone() }.into())

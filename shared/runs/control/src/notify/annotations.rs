@@ -4,6 +4,8 @@
 use engine_model::verdict::RejectCode;
 use run_model::advice::audience;
 use run_model::explanation::obstacle;
+use run_model::hold_notice::HoldNotice;
+use run_model::kind::RunKind;
 use run_model::order::{Cause, Reason};
 use run_model::run::Run;
 use run_model::status::Status;
@@ -95,8 +97,23 @@ pub(crate) fn rollback_warning(state: &Run) -> Option<String> {
     })
 }
 
+/// The hold under which a run's plan was shown.
+pub(crate) fn hold_notice(state: &Run) -> Option<HoldNotice> {
+    let origin = state.origin()?;
+    let reasons = origin.hold.iter().chain(origin.overruled_hold.iter()).cloned().collect();
+    HoldNotice::for_branch(&reasons, &state.estate, origin.source.branch())
+}
+
 fn hold_warning(state: &Run) -> Option<String> {
     let origin = state.origin()?;
+    if state.kind() == RunKind::Preview {
+        return hold_notice(state).map(|HoldNotice { cause, exit }| {
+            format!(
+                "Warning: the estate is on hold: {cause}. This plan may undo that. While the hold \
+                 lasts, a merge needs an approval, even after a review. {exit}"
+            )
+        });
+    }
     let mut warnings = Vec::new();
     if !origin.hold.is_empty() {
         let branch = if origin.rollback.is_some() { None } else { origin.source.branch() };

@@ -80,7 +80,12 @@ fn facts(state: &Run, approval: Option<&Approval>) -> Vec<Fact> {
         }
         RunSource::Bundle(bundle) => facts.push(Fact::code("Source archive", &bundle.digest)),
     }
-    facts.extend(state.request.title.as_ref().map(|title| Fact::new("Title", title.as_str())));
+    if let Some(changes) = &state.request.changes {
+        facts.extend(changes.applies.lines().into_iter().map(|line| Fact::new("Applies", line)));
+        facts.extend(changes.undoes.lines().into_iter().map(|line| Fact::new("Undoes", line)));
+    } else if let Some(title) = &state.request.title {
+        facts.push(Fact::new("Title", title.as_str()));
+    }
     if let Some(approval) = approval {
         let name = match approval.decision {
             Decision::Approved => "Approved by",

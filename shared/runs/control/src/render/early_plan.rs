@@ -119,6 +119,7 @@ async fn render_result(
     let mut digest = None;
     let mut problem = None;
     let ledger = step.states.ledger(&step.state).await?;
+    Box::pin(crate::run_changes::record(step, &ledger, None)).await?;
     let hold = lasting_hold(step, &hosts.deployment, &ledger).await?;
     let overruled = overruled_hold(step.origin()?, &ledger);
     let hold_warning = (!hold.is_empty()).then(|| hold.warning(None));

@@ -82,12 +82,15 @@ pub(crate) async fn prepare_comment(
     let Some(details) = details else { return Ok(()) };
     let store = ShownStore { states, estate: &state.estate };
     let Some(shown) = store.for_run(&state.id).await? else { return Ok(()) };
-    let sentence = format!(
+    let mut sentence = format!(
         "An approving review of this commit, given after this comment, approves exactly these \
-         changes (digest `{}`). If the plan after the merge has the same changes, it is applied \
-         without another approval.",
+         changes (digest `{}`).",
         shown.changes.digest()
     );
+    if state.request.overruled_hold.is_empty() {
+        sentence += " If the plan after the merge has the same changes, it is applied without \
+                     another approval.";
+    }
     details.next = Some(NextStep { sentence, commands: Vec::new() });
     Ok(store.add_comment(&comment(report), &state.id).await?)
 }

@@ -17,6 +17,9 @@ impl Ledger {
             open.was_at_head = run.commit == self.position;
             self.confirm_push(run, open.reach);
             if let Some(skip) = self.reason_to_skip(&open, place) {
+                if skip == Skip::Outdated {
+                    self.note_outdated(run);
+                }
                 return Effect::Skip(skip);
             }
             open.rollback = open.rollback.take().or_else(|| self.undone_at(&open, place));
@@ -54,7 +57,7 @@ impl Ledger {
         }
     }
 
-    fn reach_at(&self, CommitPosition { later, within }: &CommitPosition) -> Reach {
+    pub(super) fn reach_at(&self, CommitPosition { later, within }: &CommitPosition) -> Reach {
         let part = self.changes.iter().rfind(|change| Some(&change.commit) == within.as_ref());
         let is_contained =
             |change: &Change| change.removed_by.is_none() && !later.contains(&change.commit);
@@ -185,7 +188,7 @@ impl Ledger {
         None
     }
 
-    fn is_lacked(&self, change: &Change, reach: Reach) -> bool {
+    pub(super) fn is_lacked(&self, change: &Change, reach: Reach) -> bool {
         // A branch that is restored after a force push has the removed commits again.
         let is_restored = reach.has_lost(change)
             && reach.contained(&self.changes).any(|own_change| own_change.has(&change.commit));

@@ -3,6 +3,7 @@
 use crate::branch_log::LoggedCommit;
 use crate::changed_paths::ChangedPaths;
 use crate::hold::Push;
+use crate::title::Title;
 use engine_model::environment::identifiers::RunId;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
@@ -64,6 +65,8 @@ pub(super) struct Change {
     pub(super) commit: String,
     /// The last commit of its push. `None` for the commit at which the ledger begins.
     pub(super) push: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) title: Option<Title>,
     pub(super) impact: Impact,
     pub(super) state: State,
     /// Whether it was pushed while the estate followed the branch with the same `paths`. Otherwise

@@ -151,6 +151,7 @@ impl Ledger {
         let mut change = Change {
             commit: step.after.clone(),
             push: Some(step.push.clone()),
+            title: step.title.clone(),
             impact,
             other_files: changed.without(&files),
             files,

@@ -40,6 +40,19 @@ impl Ledger {
         self.hold.as_ref().map(|hold| hold.reasons.clone()).unwrap_or_default()
     }
 
+    /// Why a run of the head would need a person: the estate's own hold, and that of the estates
+    /// before it. A failure there counts only once it no longer blocks the estate.
+    pub fn hold_on_head(&self) -> HoldReasons {
+        let unapplied = self.unapplied_pushes();
+        let holds = |earlier: &&EarlierProblem| {
+            let is_block = self.blocked_by.is_some() && earlier.problem == Problem::Failed;
+            unapplied.contains(&earlier.push) && !is_block
+        };
+        let mut hold = self.hold();
+        hold.extend(self.earlier_problems.iter().filter(holds).cloned().map(HoldReason::Earlier));
+        hold
+    }
+
     /// The problems of its unapplied pushes in the estates before it, as last seen.
     pub fn earlier_problems(&self) -> &[EarlierProblem] {
         &self.earlier_problems
@@ -49,7 +62,7 @@ impl Ledger {
         self.hold().contains(&HoldReason::Destroyed)
     }
 
-    pub(super) fn is_rolled_back_now(&self) -> bool {
+    pub fn is_rolled_back_now(&self) -> bool {
         self.hold().iter().any(|reason| matches!(reason, HoldReason::RolledBack { .. }))
     }
 

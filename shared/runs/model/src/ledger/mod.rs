@@ -12,6 +12,7 @@ mod event;
 mod follow_ups;
 mod following;
 mod holding;
+mod naming;
 mod open_run;
 mod overtaking;
 mod progress;
@@ -93,6 +94,9 @@ pub struct Ledger {
     overtaken: Vec<RunId>,
     /// Commits beyond `position` whose runs have ended for good before they were admitted.
     abandoned: Vec<String>,
+    /// The last commits whose runs were skipped as outdated. Only their statuses depend on this.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    outdated: Vec<String>,
     /// The estate that has blocked the last run.
     blocked_by: Option<EstateReference>,
     /// Whether that was a run of the applied commit, while the estate is rolled back.

@@ -118,6 +118,10 @@ impl OpenRun {
         self.scope == Scope::Full && !self.is_behind && self.is_live()
     }
 
+    pub fn is_live_rollback(&self) -> bool {
+        self.is_live() && self.rollback.is_some()
+    }
+
     /// Whether it may still apply a commit to the whole estate.
     pub fn is_live(&self) -> bool {
         self.scope.is_full()

@@ -47,17 +47,21 @@ impl RunStates {
         Ok(self.findings_record(estate).await?.transitions(run))
     }
 
-    /// Whether a run that applies the estate's branch is in flight, or has ended during a check.
-    pub async fn overlaps_run_of_branch(
+    /// Whether people already know why the estate lacks changes of its branch: it is rolled back,
+    /// or a run that applies the branch is in flight or has ended during the check.
+    pub async fn expects_pending_changes(
         &self,
         estate: &EstateReference,
         check: &Check,
     ) -> Result<bool, RunStateError> {
         let Some(ledger) = self.stored_ledger(estate).await? else { return Ok(false) };
+        if ledger.is_rolled_back_now() {
+            return Ok(true);
+        }
         let runs: Vec<&RunId> = ledger
             .runs()
             .iter()
-            .filter(|open| open.applies_branch())
+            .filter(|open| open.applies_branch() || open.is_live_rollback())
             .map(|open| &open.run)
             .chain(ledger.applied().map(|applied| &applied.run))
             .collect();

@@ -30,10 +30,10 @@ pub struct Check {
     /// Whether errors kept the check from covering all requested addresses.
     #[serde(default)]
     pub is_incomplete: bool,
-    /// Whether a run was about to apply the branch. That run reports the unapplied changes, so the
-    /// check adds and announces no pending finding. Only `report` sets this.
+    /// Whether a run or a rollback explains the unapplied changes. The check then adds and
+    /// announces no pending finding. Only `report` sets this.
     #[serde(skip)]
-    pub overlaps_run: bool,
+    pub expects_pending: bool,
 }
 
 impl Check {
@@ -41,7 +41,7 @@ impl Check {
     pub fn new(at: i64, mut findings: Vec<Finding>, scope: Option<BTreeSet<String>>) -> Check {
         findings.truncate(MAX_FINDINGS);
         limit_rows(&mut findings, ROWS_ROOM);
-        Check { at, began: None, findings, scope, is_incomplete: false, overlaps_run: false }
+        Check { at, began: None, findings, scope, is_incomplete: false, expects_pending: false }
     }
 
     pub(crate) fn began(&self) -> i64 {
@@ -179,8 +179,8 @@ impl FindingsRecord {
             .map(|resolved| (&resolved.id, &resolved.fingerprint))
             .collect();
         for new_finding in &check.findings {
-            let is_left_to_run = check.overlaps_run && new_finding.kind == FindingKind::Pending;
-            if is_left_to_run && !earlier.get(&new_finding.id).is_some_and(Entry::is_open) {
+            let is_expected = check.expects_pending && new_finding.kind == FindingKind::Pending;
+            if is_expected && !earlier.get(&new_finding.id).is_some_and(Entry::is_open) {
                 continue;
             }
             // Reset these fields: the plan function cannot know them, and must not be able to forge
@@ -191,8 +191,7 @@ impl FindingsRecord {
                 automatic_revert: None,
                 ..new_finding.clone()
             };
-            let mut entry =
-                Entry { finding, seen: began, announced: is_left_to_run, reverted: None };
+            let mut entry = Entry { finding, seen: began, announced: is_expected, reverted: None };
             match earlier.remove(&new_finding.id) {
                 Some(newer) if newer.seen > began => entry = newer,
                 Some(previous_entry)

@@ -189,7 +189,7 @@ table! {
         fn ledgers_cache() -> Key = "~ledger/caches/ledgers-4.json";
         /// The turn to update the cached ledgers of one list of estates.
         fn ledgers_cache_turn(id: &str) -> Key = "~ledger/caches/turns/{id}.json";
-        fn standings_cache() -> Key = "~ledger/caches/estates.json";
+        fn ledger_views_cache() -> Key = "~ledger/caches/views.json";
         fn used_paths_cache() -> Key = "~ledger/caches/paths.json";
     }
 

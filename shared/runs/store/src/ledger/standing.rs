@@ -1,10 +1,12 @@
-//! An estate's applied commit and how far that is behind, as the API and the pages show them.
+//! An estate's applied commit, how far that is behind, and its hold, as the API and the pages show
+//! them.
 
 use crate::cache::{self, Source};
 use crate::keys;
 use crate::states::{RunStateError, RunStates};
 use crate::summary::RunSummary;
 use engine_model::environment::identifiers::RunId;
+use run_model::hold::HoldReasons;
 use run_model::ledger::Ledger;
 use run_model::reference::EstateReference;
 use run_model::run::Run;
@@ -33,6 +35,15 @@ pub struct Standing {
     pub rolled_back_commits: Vec<String>,
 }
 
+/// All that people are shown of an estate's ledger.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct LedgerView {
+    pub standing: Standing,
+    /// See [`Ledger::hold_on_head`].
+    pub hold: HoldReasons,
+    pub is_not_enabled: bool,
+}
+
 impl Standing {
     /// Whether a rollback has undone a run of the estate.
     pub fn has_undone(&self, run: &RunSummary) -> bool {
@@ -48,7 +59,7 @@ impl Standing {
 
 impl RunStates {
     /// One damaged ledger must not take down the pages, so it counts as empty.
-    async fn shown_ledger(&self, estate: &EstateReference) -> Result<Ledger, RunStateError> {
+    pub async fn shown_ledger(&self, estate: &EstateReference) -> Result<Ledger, RunStateError> {
         match self.stored_ledger(estate).await {
             Err(RunStateError::Unreadable { .. }) => Ok(Ledger::default()),
             ledger => Ok(ledger?.unwrap_or_default()),
@@ -62,43 +73,43 @@ impl RunStates {
         Ok(self.shown_ledger(&run.estate).await?.is_rolled_back(commit))
     }
 
-    /// The title of a commit that has recently had a run of the estate.
+    /// The title of a commit that has recently had a run of the estate with this ledger.
     pub async fn title_of(
         &self,
         estate: &EstateReference,
+        ledger: &Ledger,
         commit: &str,
-    ) -> Result<Option<Title>, RunStateError> {
-        let ledger = self.shown_ledger(estate).await?;
-        let applied =
-            ledger.applied().filter(|applied| applied.commit == commit).map(|applied| &applied.run);
-        let Some(run) = applied.or(ledger.run_of(commit)) else { return Ok(None) };
-        Ok(self.origin(estate, run).await.ok().flatten().and_then(|origin| origin.title))
+    ) -> Option<Title> {
+        let applied = ledger.applied().filter(|applied| applied.commit == commit);
+        let run = applied.map(|applied| &applied.run).or(ledger.run_of(commit))?;
+        self.origin(estate, run).await.ok()??.title
     }
 
-    pub async fn standing(&self, estate: &EstateReference) -> Result<Standing, RunStateError> {
+    pub async fn ledger_view(&self, estate: &EstateReference) -> Result<LedgerView, RunStateError> {
         let ledger = self.shown_ledger(estate).await?;
-        let rolled_back_commits = ledger.rolled_back().map(str::to_owned).collect();
-        let behind = ledger.behind();
-        let (applied_commit, applied_run) =
-            ledger.applied().cloned().map(|applied| (applied.commit, applied.run)).unzip();
-        let applied_title = match &applied_run {
-            Some(run) => {
-                self.origin(estate, run).await.ok().flatten().and_then(|origin| origin.title)
-            }
-            None => None,
+        let mut standing = Standing {
+            behind: ledger.behind(),
+            rolled_back_commits: ledger.rolled_back().map(str::to_owned).collect(),
+            ..Standing::default()
         };
-        Ok(Standing { applied_commit, applied_title, applied_run, behind, rolled_back_commits })
+        if let Some(applied) = ledger.applied() {
+            standing.applied_commit = Some(applied.commit.clone());
+            standing.applied_run = Some(applied.run.clone());
+            standing.applied_title = self.title_of(estate, &ledger, &applied.commit).await;
+        }
+        let is_not_enabled = ledger.is_not_enabled();
+        Ok(LedgerView { standing, hold: ledger.hold_on_head(), is_not_enabled })
     }
 
-    pub async fn standings(
+    pub async fn ledger_views(
         &self,
         estates: &[EstateReference],
-    ) -> Result<BTreeMap<EstateReference, Standing>, RunStateError> {
+    ) -> Result<BTreeMap<EstateReference, LedgerView>, RunStateError> {
         let read = |estate, exists| async move {
-            if exists { self.standing(estate).await } else { Ok(Standing::default()) }
+            if exists { self.ledger_view(estate).await } else { Ok(LedgerView::default()) }
         };
-        let source =
-            Source { cache: keys::standings_cache()?, prefix: keys::ledgers(), key: keys::ledger };
+        let cache = keys::ledger_views_cache()?;
+        let source = Source { cache, prefix: keys::ledgers(), key: keys::ledger };
         cache::read_all(self, source, estates, read).await
     }
 }

@@ -11,18 +11,21 @@ mod estate_records;
 mod findings;
 pub mod overview;
 mod recovery;
+mod rollout_name;
 mod run_index;
 mod stored;
 
 pub use budget::ReadBudget;
 pub use cache::SummaryCache;
+pub use rollout_name::RolloutName;
 
+use crate::tally::applied_earlier;
 use engine_model::environment::identifiers::RunId;
 use run_model::author::{Author, short_name};
 use run_model::codes::{NOT_ENABLED, UNTOUCHED};
 use run_model::counts::{ChangeCounts, PlanCounts, RecordChanges};
 use run_model::deployment::PlanExpiry;
-use run_model::headline::headline;
+use run_model::headline::{Subject, headline, subject};
 use run_model::kind::RunKind;
 use run_model::plain_status::{PlainStatus, StatusDetail};
 use run_model::reference::Mode;
@@ -57,6 +60,14 @@ pub struct RunSummary {
     /// Earlier releases stored none.
     #[serde(default)]
     headline: Option<Headline>,
+    #[serde(default)]
+    subject: Subject,
+    /// Whether a later run can still apply its commit, although it has ended without success.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    was_passed_over: bool,
+    /// The newest of the earlier commits that it has applied with its own.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    carried: Vec<String>,
     /// Whether lists show the run together with the other runs of its commit.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_in_rollout: bool,
@@ -93,6 +104,12 @@ impl RunSummary {
             run: state.id.clone(),
             mode: request.mode,
             headline: Some(headline(request)),
+            subject: subject(request),
+            was_passed_over: state.was_passed_over(),
+            carried: applied_earlier(state)
+                .take(EARLIER)
+                .map(|commit| commit.sha.clone())
+                .collect(),
             is_in_rollout: request.kind().applies()
                 && request.options.is_empty()
                 && request.rollback.is_none(),
@@ -197,6 +214,20 @@ impl EstateSummary {
             .chain(&self.finished)
             .chain(&self.earlier)
             .filter(|run| run.mode != Mode::Plan && run.code.as_deref() != Some(NOT_ENABLED))
+    }
+
+    /// The later run that has applied the commit of a run that was passed over.
+    pub fn run_in_place_of(&self, run: &RunSummary) -> Option<&RunSummary> {
+        if !run.was_passed_over {
+            return None;
+        }
+        let commit = run.commit.as_ref()?;
+        self.recent_runs().find(|later| later.carried.contains(&commit.sha))
+    }
+
+    /// The last run that has ended and was meant to apply.
+    pub fn last_ended(&self) -> Option<&RunSummary> {
+        self.recent_runs().find(|run| run.status.is_final())
     }
 
     /// Whether newer runs may have displaced others from [`Self::recent_runs`].

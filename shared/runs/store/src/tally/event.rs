@@ -9,6 +9,8 @@ use serde::{Deserialize, Serialize};
 
 /// The characters of a digest in a key.
 const DIGEST: usize = 12;
+/// The detail of the end of a run that [was passed over](Run::was_passed_over).
+const PASSED_OVER: &str = "passed";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -36,6 +38,8 @@ pub enum EventKind {
     Closed,
     /// The run's section of a pull request's comment is stored.
     Commented,
+    /// The run is for a later commit, has included this one, and has ended.
+    Carried,
 }
 
 impl EventKind {
@@ -64,7 +68,7 @@ pub struct Event {
     pub estate: String,
     pub run: RunId,
     pub kind: EventKind,
-    pub(super) requested: i64,
+    pub requested: i64,
     pub(super) is_follow_up: bool,
     /// Distinguishes a run's events of one kind. It has no dot.
     pub(super) detail: String,
@@ -77,6 +81,9 @@ impl Event {
                 state.progress.waiting_for.as_ref().map(|upstream| short(upstream.run.as_str()))
             }
             EventKind::Waiting => state.progress.plan.as_ref().map(|plan| short(&plan.plan_digest)),
+            EventKind::Failed | EventKind::Stopped if state.was_passed_over() => {
+                Some(PASSED_OVER.to_owned())
+            }
             _ => None,
         };
         Event {
@@ -89,6 +96,16 @@ impl Event {
         }
     }
 
+    /// Whether its run has ended without success.
+    pub fn is_failure(&self) -> bool {
+        matches!(self.kind, EventKind::Failed | EventKind::Stopped)
+    }
+
+    /// Whether that is no reason for the commit to stay red once a later run has applied it.
+    pub fn is_passed_over(&self) -> bool {
+        self.is_failure() && self.detail == PASSED_OVER
+    }
+
     /// A new event, which records that this event is described in a pull request's comment.
     #[must_use]
     pub fn commented(&self, pull_request: u64) -> Event {
@@ -97,7 +114,7 @@ impl Event {
     }
 
     /// The pull request and the kind of the event that was passed to [`Event::commented`].
-    pub(super) fn comment(&self) -> Option<(u64, EventKind)> {
+    pub fn comment(&self) -> Option<(u64, EventKind)> {
         if self.kind != EventKind::Commented {
             return None;
         }

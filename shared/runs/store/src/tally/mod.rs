@@ -4,17 +4,20 @@
 //! The estates are stored before any of their runs. After that, objects are only added, so runs
 //! that end at the same time do not contend, and the last one to add its event sees all the others.
 
+mod carried;
 mod event;
 mod phase;
 
+pub use carried::{applied_earlier, applied_later, carried_events};
 pub use event::{Event, EventKind};
-pub use phase::{Phase, Standing};
+pub use phase::{Phase, Standing, standing_of};
 
 use crate::document::Document;
 use crate::keys;
 use crate::states::{RunStateError, RunStates};
 use bytes::Bytes;
 use engine_model::environment::identifiers::RunId;
+use engine_model::record_format::key::encode;
 use records::Entry;
 use run_model::ids::derived_id;
 use run_model::order::Rollout;
@@ -249,6 +252,14 @@ impl RunStates {
             return Ok(None);
         }
         self.tally_of(id, &entries).await.map(Some)
+    }
+
+    /// The events of one estate, with one listing.
+    pub async fn events_of(&self, id: &TallyId, estate: &str) -> Result<Vec<Event>, RunStateError> {
+        let prefix = keys::tally_entries(id.as_str());
+        let entries = self.store().list(&format!("{prefix}{}/", encode(estate))).await?;
+        let names = entries.iter().filter_map(|entry| entry.key.as_str().strip_prefix(&prefix));
+        Ok(names.filter_map(Event::parse).collect())
     }
 
     async fn tally_of(&self, id: &TallyId, entries: &[Entry]) -> Result<Tally, RunStateError> {

@@ -1,5 +1,6 @@
 //! How far each estate has come with a commit.
 
+use super::carried::later_run;
 use super::event::{Event, EventKind, decoded, short};
 use super::{Expected, Members};
 use engine_model::environment::identifiers::RunId;
@@ -48,13 +49,53 @@ pub(super) fn estate_standings(
     events: &[Event],
     is_preview: bool,
 ) -> BTreeMap<String, Standing> {
+    let mut standings = own_standings(members, events, is_preview);
+    let mut by_estate = BTreeMap::<&str, Vec<&Event>>::new();
+    for event in events {
+        by_estate.entry(&event.estate).or_default().push(event);
+    }
+    for (estate, events) in by_estate {
+        let own = standings.get(estate).map(|(_, phase)| *phase);
+        if let Some(standing) = replacement(own, &events) {
+            standings.insert(estate.to_owned(), standing);
+        }
+    }
+    standings
+}
+
+/// The standing of an estate, from its `events` alone.
+pub fn standing_of(events: &[Event]) -> Option<Standing> {
+    estate_standings(None, events, false).into_values().next()
+}
+
+/// The standing that the run of a later commit gives an estate, if it replaces `own`. `events` are
+/// those of that estate.
+fn replacement(own: Option<Phase>, events: &[&Event]) -> Option<Standing> {
+    let (run, is_applied) = later_run(events)?;
+    let was_only_passed_over =
+        events.iter().all(|event| !event.is_failure() || event.is_passed_over());
+    let replaces = match own {
+        None | Some(Phase::Untouched | Phase::Unknown) => true,
+        Some(Phase::Failed) => is_applied && was_only_passed_over,
+        Some(_) => false,
+    };
+    let phase = if is_applied { Phase::Succeeded } else { Phase::Failed };
+    replaces.then(|| (Some(run.clone()), phase))
+}
+
+/// The standings that follow from the commit's own runs.
+fn own_standings(
+    members: Option<&Members>,
+    events: &[Event],
+    is_preview: bool,
+) -> BTreeMap<String, Standing> {
     let ended: BTreeSet<String> = events
         .iter()
         .filter(|event| event.kind.is_end())
         .map(|event| short(event.run.as_str()))
         .collect();
     let mut runs: BTreeMap<&RunId, Vec<&Event>> = BTreeMap::new();
-    for event in events {
+    for event in events.iter().filter(|event| event.kind != EventKind::Carried) {
         runs.entry(&event.run).or_default().push(event);
     }
     let mut candidates = Vec::new();

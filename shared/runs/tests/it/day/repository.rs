@@ -118,10 +118,14 @@ impl Repository {
         for (number, PullRequest { commits, merge, .. }) in self.pull_requests.iter().enumerate() {
             for &commit in commits.iter().chain(merge) {
                 let is_skipped = *merge == Some(commit) && skipped.contains(&sha(commit));
-                let result = if is_skipped { "failure" } else { "success" };
-                let states = self.states(commit);
-                if states != ["pending", result] && states != [result] {
-                    problems.push(format!("commit {commit} has had {states:?}, not {result}"));
+                let mut states = self.states(commit);
+                // It may be red until the run of a later commit has applied it.
+                if is_skipped && states.last() == Some(&"success") {
+                    states.retain(|state| *state != "failure");
+                    states.dedup();
+                }
+                if states != ["pending", "success"] && states != ["success"] {
+                    problems.push(format!("commit {commit} has had {states:?}, not a success"));
                 }
             }
             let comments = self.comments.iter().filter(|(on, _)| *on == number).count();

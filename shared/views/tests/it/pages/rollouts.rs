@@ -98,6 +98,7 @@ pub(super) fn home_page(title: &str) -> String {
         .collect();
     let row = |headline, commit: &str, turn, runs| RolloutRow {
         headline,
+        other_changes: Vec::new(),
         commit: Some(commit.into()),
         turn,
         runs,
@@ -109,7 +110,7 @@ pub(super) fn home_page(title: &str) -> String {
         row(headline("Create the uploader's role", "bob"), "5d6e7f8", Turn::Nobody, done.into()),
         row(headline("Add a bucket for uploads", "bob"), "9c0d1e2", Turn::Nobody, vec![failed]),
     ];
-    site("grace").home_page(&HomePage { rollouts, estates, applied }).html
+    site("grace").home_page(&HomePage { rollouts, estates, applied, ..HomePage::default() }).html
 }
 
 #[test]

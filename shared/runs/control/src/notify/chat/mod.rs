@@ -6,11 +6,13 @@
 mod payload;
 
 use super::Report;
+use super::annotations::hold_notice;
 use super::comment::subject;
 use super::shared_comment::estates;
 use run_model::deployment::ChatEvent;
 use run_model::explanation;
 use run_model::headline::headline;
+use run_model::hold_notice::HoldNotice;
 use run_model::kind::RunKind;
 use run_model::reference::Mode;
 use run_model::run::Run;
@@ -66,10 +68,16 @@ impl ChatMessage {
         lines.extend(source.iter().cloned());
         lines.extend(explanation::explanation(state));
         let waits = report.status == Status::WaitingForApproval;
+        let hold = if waits { hold_notice(state) } else { None };
+        lines.extend(hold.as_ref().map(HoldNotice::to_string));
         let label = if waits { "Review the plan" } else { "Open the run" };
         let headline = headline(&state.request);
+        let mut title = subject(report, headline.caution.as_deref());
+        if hold.is_some() {
+            title += " (on hold)";
+        }
         ChatMessage {
-            title: subject(report, headline.caution.as_deref()),
+            title,
             headline: Some(headline.to_string()),
             lines,
             source,

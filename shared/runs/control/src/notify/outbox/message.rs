@@ -1,5 +1,6 @@
 //! Messages for a repository's host or a chat channel, in a form that can be stored and sent again.
 
+use super::carried::Carried;
 use super::progress::{EstateUpdate, Progress};
 use super::pull_request::{PullRequest, adoption};
 use super::slot::{self, Position};
@@ -47,6 +48,8 @@ pub(super) enum Body {
     /// A request to update a commit's statuses and pull request comments after one of its runs has
     /// made progress.
     Progress { progress: Box<Progress>, estate: Option<Box<EstateUpdate>> },
+    /// The end of a run, for the statuses and comments of the earlier commits that it has included.
+    Carried(Box<Carried>),
     /// The chat message for an event of a run.
     Announcement(Box<Progress>),
     /// A timer that limits how long a commit's notifications are held back for slower estates. It
@@ -64,6 +67,7 @@ impl Message {
         let hosts = &*sender.outbox.hosts;
         match &self.body {
             Body::Progress { progress, estate } => progress.send(sender, estate.as_deref()).await,
+            Body::Carried(carried) => carried.send(sender).await,
             Body::Announcement(progress) => {
                 // Store the run's event before announcing it. The message for the git host normally
                 // does that, but may have timed out first.
@@ -135,6 +139,7 @@ impl Message {
             Body::Unaffected { position, .. } => format!("unaffected {}", position.run),
             Body::Reply { comment, .. } => format!("comment {comment}"),
             Body::Adoption { comment, .. } => format!("adoption {comment}"),
+            Body::Carried(carried) => format!("carried {}", carried.run),
             Body::Chat { run, .. } => format!("chat {run}"),
             Body::Progress { progress, .. } | Body::Announcement(progress) => {
                 // Include the time in the ID, because a run can have the same event twice. The ID

@@ -11,11 +11,14 @@
 //! [`pacing`] decides when to send them, and [`lease`] lets one run send each.
 
 mod announcement;
+mod carried;
+mod carried_notifier;
 mod chat;
 mod chat_webhook;
 mod combined_status;
 mod early_plan;
 pub(super) mod expecting;
+mod later_result;
 mod lease;
 mod message;
 mod pacing;
@@ -36,6 +39,7 @@ use super::sweep_report::SweepReport;
 use crate::signature::signature;
 use async_trait::async_trait;
 use aws_config::SdkConfig;
+use carried_notifier::CarriedNotifier;
 use chat::ChatNotifier;
 use engine_model::environment::clock::moment;
 use futures::future::try_join_all;
@@ -354,6 +358,9 @@ impl Outbox {
         } else {
             recipients
                 .push(Ok(Box::new(TallyNotifier { outbox: self.clone(), state: state.clone() })));
+        }
+        if let Some(carried) = CarriedNotifier::for_run(self, state) {
+            recipients.push(Ok(Box::new(carried)));
         }
         let https = self.hosts.https.clone();
         // A drift check outside a scheduled scan reports its findings to SNS and the webhook

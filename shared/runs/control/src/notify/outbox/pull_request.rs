@@ -6,9 +6,10 @@ pub(super) mod ownership;
 use super::lease::{Last, Shared};
 use super::slot::{self, Position};
 use super::{DeliveryError, Sender};
+use crate::notify::host_update::StatusUpdate;
 use crate::notify::new_estates;
 use crate::notify::review_rules::keeps_reviewed_comments;
-use crate::notify::section::Section;
+use crate::notify::section::{Section, Weight};
 use crate::notify::shared_comment::{CommentInput, SharedComment};
 use async_trait::async_trait;
 use engine_model::environment::identifiers::RunId;
@@ -151,6 +152,27 @@ impl PullRequest<'_> {
                 }
             }
             *stored = Some(new.clone());
+        };
+        self.states.change_document(&key, replace).await.map(drop)
+    }
+
+    /// Replaces an estate's result with that of a status, if it is the result of one of `runs`.
+    pub(super) async fn replace_result(
+        &self,
+        estate: &str,
+        runs: &BTreeSet<&RunId>,
+        status: &StatusUpdate,
+    ) -> Result<(), RunStateError> {
+        let key = keys::comment_section(&self.subject(), section_kind(false), estate)?;
+        let replace = |stored: &mut Option<StoredSection>| {
+            if let Some(StoredSection { section, .. }) = stored
+                && runs.contains(&section.run)
+            {
+                section.result.clone_from(&status.description);
+                section.link.clone_from(&status.link);
+                section.weight = Weight::Ordinary;
+                section.text = "The run of a later commit has applied this change.".to_owned();
+            }
         };
         self.states.change_document(&key, replace).await.map(drop)
     }

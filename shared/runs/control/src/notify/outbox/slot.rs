@@ -74,6 +74,12 @@ impl Position {
         }
     }
 
+    /// The position of a later commit's run in an earlier commit's status. `requested` is the time
+    /// of the newest run that it replaces there, or its own.
+    pub(super) fn for_later_run(run: RunId, requested: i64) -> Position {
+        Position { is_preview: Some(false), ..Position::for_unaffected(run, requested) }
+    }
+
     /// Whether this report is older than `other`, and so must not replace it. A plan-only run
     /// always counts as older than a run that applies, even if its webhook came later: its success
     /// must not mark an unapplied commit as successful. Of two other runs that were requested in

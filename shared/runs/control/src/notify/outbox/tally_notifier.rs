@@ -7,7 +7,9 @@ use super::progress::{EstateUpdate, Progress};
 use super::slot::Position;
 use super::{Outbox, Retry, combined};
 use crate::notify::Report;
+use crate::notify::annotations::hold_notice;
 use crate::notify::chat::ChatMessage;
+use crate::notify::comment::{MAX_STATUS_LENGTH, shortened};
 use crate::notify::exemption::Exemption;
 use crate::notify::host_update::{StatusKind, StatusUpdate};
 use crate::notify::notifier::{Notifier, NotifyError};
@@ -116,6 +118,13 @@ impl Notifier for TallyNotifier {
                 serde_json::to_string(&ChatMessage::for_run(report, state)).unwrap_or_default();
         }
         let mut status = StatusUpdate::from_report(report, StatusKind::Estate);
+        if let Some(status) = &mut status
+            && (report.mode == Mode::Plan || report.status == Status::WaitingForApproval)
+            && let Some(hold) = hold_notice(state)
+        {
+            let description = format!("{} (on hold: {})", status.description, hold.cause);
+            status.description = shortened(&description, MAX_STATUS_LENGTH);
+        }
         if let Some(exemption) = exemption {
             // As for any unaffected estate, a pull request gets a passing status, and a push none.
             status = match status {

@@ -20,6 +20,7 @@ mod outages;
 mod overtaking;
 mod people;
 mod process;
+mod reporting;
 mod rollout_page;
 mod rollouts;
 mod scenarios;

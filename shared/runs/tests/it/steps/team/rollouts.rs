@@ -19,7 +19,7 @@ const OWN_APPROVAL: Stages =
 
 impl Team {
     /// The rollout of a commit as a person sees it. Null if it has none.
-    fn rollout(&self, commit: usize, person: Person) -> Value {
+    pub(super) fn rollout(&self, commit: usize, person: Person) -> Value {
         let request = ApiRequest {
             method: "GET".into(),
             path: format!("/rollouts/{}", sha(commit)),

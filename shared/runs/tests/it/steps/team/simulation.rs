@@ -21,6 +21,9 @@ use std::sync::Mutex;
 const GATE: Range<u64> = 0..10;
 /// Seeds in which a newer commit is applied while a rollback waits for its approval, or plans.
 const OVERTAKEN_ROLLBACKS: [u64; 2] = [134, 189];
+/// Seeds in which an applied commit's run is superseded, a destroyed estate plans again, and the
+/// run of an unrelated commit is skipped.
+const MISLEADING_REPORTS: [u64; 3] = [1002, 1004, 1039];
 const SOAK: Range<u64> = 0..200;
 const ACTIONS: usize = 5;
 /// The most scheduled checks after the last action that may still start a run.
@@ -232,7 +235,7 @@ fn seeds() -> Vec<u64> {
             (first.parse::<u64>().unwrap()..end.parse().unwrap()).collect()
         }
         Err(_) if std::env::var_os("PLUMB_TEST_SOAK").is_some() => SOAK.collect(),
-        Err(_) => GATE.chain(OVERTAKEN_ROLLBACKS).collect(),
+        Err(_) => GATE.chain(OVERTAKEN_ROLLBACKS).chain(MISLEADING_REPORTS).collect(),
     }
 }
 

@@ -8,7 +8,7 @@ use run_model::ledger::Impact;
 use run_model::reference::{EstateReference, Mode};
 use run_model::source::Commit;
 use run_store::ledger::branch::{Branch, follower};
-use run_store::tally::{Event, EventKind, Phase, Tally, TallyId};
+use run_store::tally::{Event, EventKind, Phase, Tally, TallyId, applied_later};
 use std::collections::{BTreeMap, BTreeSet};
 use vcs::repository::CommitState;
 
@@ -46,18 +46,22 @@ impl CommitRuns<'_> {
             return Ok(false);
         }
         let ledgers = self.sender.states().ledgers(&estates).await?;
-        Ok(ledgers.values().any(|ledger| ledger.is_unapplied(&self.commit.sha)))
+        let mut applying = ledgers.values().filter(|ledger| !ledger.is_read_only());
+        Ok(applying.any(|ledger| ledger.is_unapplied(&self.commit.sha)))
     }
 
     /// The estates whose run of this commit did not succeed, and that have applied only other files
     /// in its place. That happens because the runs that follow from a rollout plan the head of the
-    /// branch.
+    /// branch. A run that was passed over does not count once a later one has applied the commit.
     async fn skipped_by(&self, events: &[Event]) -> Result<BTreeSet<String>, DeliveryError> {
         let states = self.sender.states();
         let deployment = &self.sender.outbox.hosts.deployment;
+        let applied_later = applied_later(events);
+        let is_made_up_for =
+            |event: &Event| event.is_passed_over() && applied_later.contains(event.estate.as_str());
         let mut skipped: BTreeSet<String> = events
             .iter()
-            .filter(|event| matches!(event.kind, EventKind::Failed | EventKind::Stopped))
+            .filter(|event| event.is_failure() && !is_made_up_for(event))
             .map(|event| event.estate.clone())
             .collect();
         if skipped.is_empty() {

@@ -17,7 +17,10 @@ impl Team {
         let can_plan = !self.tree().as_flattened().contains(&BROKEN)
             && (0..ESTATES.len()).all(|estate| self.oracle.has_records(estate));
         let held = (0..ESTATES.len()).find(|estate| self.oracle.is_held(*estate));
-        let Some(estate) = held.filter(|_| can_plan) else { return };
+        let Some(estate) = held else { return };
+        if !can_plan {
+            return;
+        }
         let commit = Commit::new(self.head(), self.with_new_input(estate, 0), "bob");
         let (number, event) = self.open("bob", commit);
         self.deliver(event);
@@ -48,7 +51,9 @@ impl Team {
         self.work();
         let mut waiting = self.waiting();
         waiting.retain(|run| estate_named(run.estate.0.as_str()) == first);
-        if let Some(run) = waiting.pop().filter(|_| self.pick(3) > 0) {
+        if let Some(run) = waiting.pop()
+            && self.pick(3) > 0
+        {
             self.reject(&run, APPROVER);
         }
     }

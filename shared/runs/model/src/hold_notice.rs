@@ -1,0 +1,108 @@
+//! An estate's hold as pages, comments, chat messages and the CLI show it.
+
+use crate::deployment::Deployment;
+use crate::hold::{EarlierProblem, HoldReason, HoldReasons, Problem, Push};
+use crate::reference::EstateReference;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use std::fmt;
+use views::product::{COMMAND, shell_word};
+
+/// The most causes that are named.
+const MAX_CAUSES: usize = 3;
+
+/// Why an estate is on hold, and what ends that, as text for people.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct HoldNotice {
+    /// For example `rolled back to 1a2b3c4`. Of several causes, the newest comes first.
+    pub cause: String,
+    /// The sentences that say how to end the hold.
+    pub exit: String,
+}
+
+impl HoldNotice {
+    /// `None` if the estate is not held.
+    pub fn new(
+        reasons: &HoldReasons,
+        deployment: &Deployment,
+        estate: &EstateReference,
+    ) -> Option<HoldNotice> {
+        let settings = deployment.estate(&estate.0).ok();
+        let branch =
+            settings.filter(|table| table.repository.is_some()).map(|table| &*table.branch);
+        HoldNotice::for_branch(reasons, estate, branch)
+    }
+
+    /// Like [`Self::new`]. An estate that takes only uploads has no branch.
+    pub fn for_branch(
+        reasons: &HoldReasons,
+        estate: &EstateReference,
+        branch: Option<&str>,
+    ) -> Option<HoldNotice> {
+        let mut causes: Vec<String> = reasons.iter().filter_map(cause).collect();
+        causes.dedup();
+        causes.reverse();
+        let more = causes.len().saturating_sub(MAX_CAUSES);
+        causes.truncate(MAX_CAUSES);
+        if more > 0 {
+            causes.push(format!("and {more} more"));
+        }
+        let estate = shell_word(estate.0.as_str());
+        let source = branch.map_or_else(|| "-bundle=ARCHIVE".to_owned(), shell_word);
+        let submit = format!("`{COMMAND} -estate={estate} submit -apply {source}`");
+        let is_rolled_back =
+            reasons.iter().any(|reason| matches!(reason, HoldReason::RolledBack { .. }));
+        let exit = match branch {
+            Some(branch) if is_rolled_back => format!(
+                "To end the hold, revert the change on {branch}. To apply it again, run {submit}."
+            ),
+            Some(branch) => {
+                format!("To end the hold, approve a run of {branch}, or start one with {submit}.")
+            }
+            None => format!("To end the hold, run {submit}."),
+        };
+        (!causes.is_empty()).then(|| HoldNotice { cause: causes.join("; "), exit })
+    }
+}
+
+impl fmt::Display for HoldNotice {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "The estate is on hold: {}. {}", self.cause, self.exit)
+    }
+}
+
+/// `None` for a reason that holds only one run.
+fn cause(reason: &HoldReason) -> Option<String> {
+    Some(match reason {
+        HoldReason::Declined { run } => {
+            format!("run {:.8} was rejected or cancelled", run.as_str())
+        }
+        HoldReason::ForcePushed { removed } => format!("a force push removed commit {removed:.7}"),
+        HoldReason::RolledBack { to } => format!("rolled back to {to:.7}"),
+        HoldReason::Destroyed => "destroyed".to_owned(),
+        HoldReason::Stopped { run } => format!("run {:.8} was stopped", run.as_str()),
+        HoldReason::Renamed(_) => "it may be an earlier estate under a new name".to_owned(),
+        HoldReason::ReadOnly => "it missed changes while it was read_only".to_owned(),
+        HoldReason::BlockerRemoved { estate } => {
+            format!("{} blocked it, and no longer comes before it", estate.0)
+        }
+        HoldReason::Earlier(earlier) => earlier_cause(earlier),
+        _ => return None,
+    })
+}
+
+fn earlier_cause(EarlierProblem { estate, push, problem, .. }: &EarlierProblem) -> String {
+    let push = match push {
+        Push::Commit(sha) => format!("commit {sha:.7}"),
+        Push::Outputs(_) => "a change of outputs".to_owned(),
+    };
+    let problem = match problem {
+        Problem::Declined => "was rejected or cancelled",
+        Problem::Stopped => "was stopped",
+        Problem::RolledBack => "was rolled back",
+        Problem::Failed => "failed",
+        Problem::Superseded => "was superseded",
+        Problem::Unapplied => "is not applied",
+    };
+    format!("{push} {problem} in {}", estate.0)
+}

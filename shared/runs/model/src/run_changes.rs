@@ -1,0 +1,130 @@
+//! The changes that a run applies to its estate or undoes there. They name the run, and say which
+//! other commits its result counts for. No approval depends on them.
+
+use crate::title::Title;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
+use views::product::{SHORT_TITLE, plain_line};
+
+/// The most changes that a list keeps.
+const MAX_LISTED: usize = 10;
+/// The most changes that one line names.
+const MAX_NAMED: usize = 3;
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct RunChanges {
+    pub applies: ChangeList,
+    pub undoes: ChangeList,
+    /// Whether the estate has yet to apply changed outputs of an upstream estate.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub follows_outputs: bool,
+    /// The earlier commits that the estate has not applied, newest first.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub carried: Vec<CarriedCommit>,
+}
+
+/// Changes of one estate, newest first.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ChangeList {
+    pub listed: Vec<NamedChange>,
+    /// The number of older ones.
+    pub unlisted: usize,
+}
+
+/// A commit or a merge on the branch.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct NamedChange {
+    pub commit: String,
+    pub title: Option<Title>,
+    /// Who wrote or pushed it.
+    pub authors: BTreeSet<String>,
+}
+
+/// A commit that a run applies together with its own, later one.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct CarriedCommit {
+    pub sha: String,
+    /// Whether it is known to change a file that the estate uses.
+    pub changes_estate: bool,
+    /// Whether both came in one push, as from a merge queue, so that it has no run of its own.
+    pub is_of_same_push: bool,
+    /// Whether a later commit has changed the estate again, and so may have taken it back.
+    pub is_followed_by_change: bool,
+}
+
+impl RunChanges {
+    /// Whether they say no more than the run's own commit does.
+    pub fn are_only(&self, commit: &str) -> bool {
+        let is_own = matches!(&self.applies.listed[..], [only] if only.commit == commit);
+        is_own && self.undoes.is_empty() && self.carried.is_empty()
+    }
+}
+
+impl ChangeList {
+    /// `changes` must be oldest first.
+    pub(crate) fn new(mut changes: Vec<NamedChange>) -> ChangeList {
+        let unlisted = changes.len().saturating_sub(MAX_LISTED);
+        changes.reverse();
+        changes.truncate(MAX_LISTED);
+        ChangeList { listed: changes, unlisted }
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.listed.is_empty()
+    }
+
+    /// For example `Add a queue; Add a topic`. `None` if there is no change.
+    pub fn line(&self) -> Option<String> {
+        match &self.listed[..] {
+            [] => None,
+            [only] => Some(only.name()),
+            _ => self.short_line(),
+        }
+    }
+
+    /// Like [`Self::line`], and shortens even a single title.
+    pub fn short_line(&self) -> Option<String> {
+        let named = self.listed.iter().take(MAX_NAMED);
+        let names: Vec<_> = named.map(|change| plain_line(&change.name(), SHORT_TITLE)).collect();
+        match self.listed.len() + self.unlisted - names.len() {
+            _ if names.is_empty() => None,
+            0 => Some(names.join("; ")),
+            more => Some(format!("{}; and {more} more", names.join("; "))),
+        }
+    }
+
+    /// One line for each change, such as `1a2b3c4 Add a queue, by ada`.
+    pub fn lines(&self) -> Vec<String> {
+        let mut lines: Vec<String> = self.listed.iter().map(NamedChange::line).collect();
+        if self.unlisted > 0 {
+            lines.push(format!("and {} more", self.unlisted));
+        }
+        lines
+    }
+
+    pub fn authors(&self) -> BTreeSet<&str> {
+        self.listed.iter().flat_map(|change| &change.authors).map(String::as_str).collect()
+    }
+}
+
+impl NamedChange {
+    fn name(&self) -> String {
+        match &self.title {
+            Some(title) => title.to_string(),
+            None => format!("Commit {:.7}", self.commit),
+        }
+    }
+
+    fn line(&self) -> String {
+        let mut line = format!("{:.7}", self.commit);
+        if let Some(title) = &self.title {
+            line += &format!(" {title}");
+        }
+        if !self.authors.is_empty() {
+            let authors: Vec<&str> = self.authors.iter().map(String::as_str).collect();
+            line += &format!(", by {}", plain_line(&authors.join(", "), SHORT_TITLE));
+        }
+        line
+    }
+}
