@@ -3599,6 +3599,24 @@ Resources:
       AuthorizerId: {Fn::If: [HasJwtIssuer, {Ref: JwtAuthorizer}, {Ref: AWS::NoValue}]}
       Target: {Fn::Sub: "integrations/${HttpApiIntegration}"}
 
+  ShowRollbackRoute:
+    Type: AWS::ApiGatewayV2::Route
+    Properties:
+      ApiId: {Ref: HttpApi}
+      RouteKey: "GET /rollbacks/{commit}"
+      AuthorizationType: {Fn::If: [HasJwtIssuer, JWT, AWS_IAM]}
+      AuthorizerId: {Fn::If: [HasJwtIssuer, {Ref: JwtAuthorizer}, {Ref: AWS::NoValue}]}
+      Target: {Fn::Sub: "integrations/${HttpApiIntegration}"}
+
+  SubmitRollbackRoute:
+    Type: AWS::ApiGatewayV2::Route
+    Properties:
+      ApiId: {Ref: HttpApi}
+      RouteKey: "POST /rollbacks/{commit}"
+      AuthorizationType: {Fn::If: [HasJwtIssuer, JWT, AWS_IAM]}
+      AuthorizerId: {Fn::If: [HasJwtIssuer, {Ref: JwtAuthorizer}, {Ref: AWS::NoValue}]}
+      Target: {Fn::Sub: "integrations/${HttpApiIntegration}"}
+
   ApplyPlanRoute:
     Type: AWS::ApiGatewayV2::Route
     Properties:

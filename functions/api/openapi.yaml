@@ -481,6 +481,67 @@ paths:
         "503":
           description: The deployment is temporarily unavailable
           $ref: "#/components/responses/Refused"
+  /rollbacks/{commit}:
+    get:
+      operationId: showRollback
+      summary: List the estates and changes that a rollback to a commit would undo
+      security:
+        - sigv4: []
+      parameters:
+        - {name: commit, in: path, required: true, description: The hash or a unique prefix, schema: {type: string}}
+        - {name: estate, in: query, required: false, description: Only this estate, schema: {type: string}}
+        - {name: rollout, in: query, required: false, description: Only the estates of this commit's rollout, schema: {type: string}}
+      responses:
+        "200":
+          description: Success
+          content: {application/json: {schema: {$ref: "responses.json#/$defs/RollbackView"}}}
+        "400":
+          description: Invalid request, or the commit is not a recent head of the branch
+          $ref: "#/components/responses/Refused"
+        "401":
+          description: Not authenticated
+          $ref: "#/components/responses/Refused"
+        "403":
+          description: Permission denied
+          $ref: "#/components/responses/Refused"
+        "503":
+          description: The deployment is temporarily unavailable
+          $ref: "#/components/responses/Refused"
+    post:
+      operationId: submitRollback
+      summary: Submit a commit for the named estates that have changes to undo
+      security:
+        - sigv4: []
+      parameters:
+        - {name: commit, in: path, required: true, description: The hash or a unique prefix, schema: {type: string}}
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              required: [estates]
+              properties:
+                estates: {type: array, minItems: 1, maxItems: 200, items: {type: string}}
+      responses:
+        "202":
+          description: Each estate has a new run, or keeps the one that already rolls it back to the commit
+          content: {application/json: {schema: {$ref: "responses.json#/$defs/RollbackView"}}}
+        "303":
+          description: A form is redirected to the page of the commit's runs
+        "400":
+          description: Invalid request, or the commit is not a recent head of the branch
+          $ref: "#/components/responses/Refused"
+        "401":
+          description: Not authenticated
+          $ref: "#/components/responses/Refused"
+        "403":
+          description: Permission denied
+          $ref: "#/components/responses/Refused"
+        "503":
+          description: The deployment is temporarily unavailable
+          $ref: "#/components/responses/Refused"
   /plans/{plan}/apply:
     post:
       operationId: applyPlan

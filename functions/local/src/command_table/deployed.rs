@@ -4,17 +4,15 @@ use super::entry::{Candidates, Command, FlagEntry, Prints};
 use super::terminal_flags::{DOCUMENT, NO_COLOR, NO_INPUT};
 use crate::flags::Flag;
 
+const ADDRESS: FlagEntry = FlagEntry::value(
+    "remote",
+    "URL",
+    "URL of the deployment: the Api output of its stack, or the address of \"plumb serve\". Commands that work only with a deployment default to PLUMB_REMOTE. Requests use the token in PLUMB_TOKEN if it is set, and AWS credentials otherwise.",
+    Candidates::None,
+);
+
 /// Flags of commands that send requests to a deployment.
-const REMOTE: &[FlagEntry] = &[
-    FlagEntry::value(
-        "remote",
-        "URL",
-        "URL of the deployment: the Api output of its stack, or the address of \"plumb serve\". Commands that work only with a deployment default to PLUMB_REMOTE. Requests use the token in PLUMB_TOKEN if it is set, and AWS credentials otherwise.",
-        Candidates::None,
-    ),
-    DOCUMENT,
-    NO_COLOR,
-];
+const REMOTE: &[FlagEntry] = &[ADDRESS, DOCUMENT, NO_COLOR];
 
 /// Flags of commands that can write an HTML page.
 const PAGE: &[FlagEntry] = &[
@@ -239,7 +237,7 @@ pub(super) const COMMANDS: &[Command] = &[
         prints: Prints::Messages,
         does: "Approve the plan of a run",
         usage: "[options] RUN",
-        about: "Shows the plan of a run that is waiting for approval, asks for confirmation, and approves exactly that plan.",
+        about: "Shows the plan of a run that is waiting for approval, asks for confirmation, and approves exactly that plan. If the plan is still being made, it first waits for it.",
         flags: &[REMOTE, DECISION, &[OVERRIDE]],
         arguments: &[Candidates::None],
     },
@@ -260,6 +258,34 @@ pub(super) const COMMANDS: &[Command] = &[
                 NO_INPUT,
             ],
         ],
+        arguments: &[Candidates::None],
+    },
+    Command {
+        name: "status",
+        prints: Prints::Data,
+        does: "Show each estate's state, and what waits for a person",
+        usage: "[options]",
+        about: "Lists the estates of a deployment that you may read, or only the one that -estate names. Each has its state, its applied commit and the command to run next. Plans that wait for approval and holds are listed below.",
+        flags: &[REMOTE],
+        arguments: &[],
+    },
+    Command {
+        name: "rollback",
+        prints: Prints::Messages,
+        does: "Roll estates back to an earlier commit",
+        usage: "-to=COMMIT [options] [ESTATE...]",
+        about: "Lists the estates that have applied changes since a commit, with those changes, and asks for confirmation. It then submits the commit for each of them. The runs go in the order of stages and dependencies, and each needs an approval.\n\nAn estate that the commit does not have is left out. Name estates to roll back only those.",
+        flags: &[&[
+            FlagEntry::value(
+                "to",
+                "COMMIT",
+                "The commit to go back to: a hash, a unique prefix or a Git revision such as HEAD~1.",
+                Candidates::None,
+            ),
+            ADDRESS,
+            NO_INPUT,
+            NO_COLOR,
+        ]],
         arguments: &[Candidates::None],
     },
     Command {

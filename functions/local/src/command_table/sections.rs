@@ -1,36 +1,67 @@
 //! The groups in which help and the CLI reference list the commands.
 
-use super::{Command, commands, deployed, records, setting_up};
+use super::{Command, commands};
 
 /// A titled group of commands.
 pub(crate) struct Section {
     pub(crate) title: &'static str,
+    /// Its name on the one screen of `plumb -help`.
+    pub(crate) label: &'static str,
     pub(crate) commands: Vec<&'static Command>,
 }
 
-/// The main workflow, in the order of use.
-const MAIN: [&str; 5] = ["init", "validate", "plan", "apply", "destroy"];
+/// The title, the label and the commands of each task, in the order of use. A name also stands for
+/// its subcommands.
+const TASKS: [(&str, &str, &[&str]); 7] = [
+    ("Main commands", "Main", &["init", "validate", "plan", "apply", "destroy"]),
+    (
+        "Deliver changes with a deployment",
+        "Deployment",
+        &["setup", "status", "approve", "reject", "rollout", "submit", "serve", "doctor"],
+    ),
+    ("Stop or undo a run", "Deployment", &["cancel", "stop", "retry", "rollback"]),
+    ("Look at runs and estates", "Deployment", &["runs", "logs", "drift", "inspect", "search"]),
+    (
+        "Read and edit the state",
+        "State",
+        &["show", "output", "refresh", "import", "taint", "untaint", "state", "workspace"],
+    ),
+    (
+        "Move and repair records",
+        "State",
+        &["migrate", "migrate-store", "adopt", "dismiss", "force-release", "contract"],
+    ),
+    (
+        "Write and understand a configuration",
+        "Other",
+        &[
+            "fmt",
+            "test",
+            "console",
+            "explain",
+            "graph",
+            "query",
+            "get",
+            "modules",
+            "providers",
+            "metadata",
+        ],
+    ),
+];
 
-/// Every command, each in exactly one section.
-pub(crate) fn sections() -> [Section; 4] {
-    let main = MAIN.iter().filter_map(|name| super::command(&[name])).collect();
-    let is_in = |table: &[Command], name: &str| table.iter().any(|command| command.name == name);
-    let other = commands().filter(|command| {
-        !MAIN.contains(&command.name)
-            && !is_in(records::COMMANDS, command.name)
-            && !is_in(deployed::COMMANDS, command.name)
-            && !is_in(setting_up::COMMANDS, command.name)
-    });
-    [
-        Section { title: "Main commands", commands: main },
-        sorted("State commands", records::COMMANDS.iter()),
-        sorted("Deployment commands", deployed::COMMANDS.iter().chain(setting_up::COMMANDS)),
-        sorted("Other commands", other),
-    ]
-}
-
-fn sorted(title: &'static str, commands: impl Iterator<Item = &'static Command>) -> Section {
-    let mut commands: Vec<_> = commands.collect();
-    commands.sort_by_key(|command| command.name);
-    Section { title, commands }
+/// Every command, each in exactly one section. The main commands come first.
+pub(crate) fn sections() -> Vec<Section> {
+    let mut remaining: Vec<&'static Command> = commands().collect();
+    remaining.sort_by_key(|command| command.name);
+    let mut sections = Vec::new();
+    for (title, label, names) in TASKS {
+        let mut commands = Vec::new();
+        for name in names {
+            let is_named = |command: &mut &Command| command.name.split(' ').next() == Some(name);
+            commands.extend(remaining.extract_if(.., is_named));
+        }
+        sections.push(Section { title, label, commands });
+    }
+    sections.push(Section { title: "Other commands", label: "Other", commands: remaining });
+    sections
 }

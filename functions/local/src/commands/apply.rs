@@ -63,6 +63,9 @@ pub(super) async fn run(
         }
         Ok((mut session, flags)) => {
             let name = invocation.name();
+            if kind != Kind::Refresh {
+                super::remote::note_bypass(&session, &name);
+            }
             Box::pin(session.undo_selection_by_cloud_block()).await;
             mirror::recognize_before(&session, &name).await;
             let result = apply(&session, &flags, kind).await;

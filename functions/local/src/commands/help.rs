@@ -89,23 +89,24 @@ fn overview() -> String {
         let text = wrapped(text, OVERVIEW_WIDTH - OVERVIEW_COLUMN, OVERVIEW_COLUMN);
         format!("{label:<OVERVIEW_COLUMN$}{text}\n")
     };
-    let [main, sections @ ..] = command_table::sections();
+    let sections = command_table::sections();
+    let (main, sections) = sections.split_at(1);
     let mut groups = BTreeMap::<&str, Vec<&str>>::new();
     let mut others = String::new();
-    for section in sections {
+    for alike in sections.chunk_by(|previous, next| previous.label == next.label) {
         let mut names = Vec::new();
-        for command in section.commands {
+        for command in alike.iter().flat_map(|section| &section.commands) {
             match command.name.split_once(' ') {
                 Some((group, name)) => groups.entry(group).or_default().push(name),
                 None => names.push(command.name),
             }
         }
-        others += &row(&section.title.replace(" commands", ":"), &names.join(", "));
+        others += &row(&format!("{}:", alike[0].label), &names.join(", "));
     }
     let mut text = "Usage: plumb [-chdir=DIR] [-estate=NAME] <command> [args]\n\n".to_owned();
-    text.extend(
-        main.commands.iter().map(|command| row(&format!("  {}", command.name), command.does)),
-    );
+    for command in &main[0].commands {
+        text += &row(&format!("  {}", command.name), command.does);
+    }
     text.push('\n');
     text.extend(groups.iter().map(|(group, names)| row(&format!("  {group}"), &names.join(" | "))));
     format!(

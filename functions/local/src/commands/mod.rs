@@ -149,6 +149,8 @@ pub(crate) fn run(invocation: &Invocation, environment: ProcessEnvironment) -> u
             }
             ["stop"] => remote::decide(invocation, environment, remote::RunDecision::Stop).await,
             ["rollout"] => remote::rollout(invocation, environment).await,
+            ["rollback"] => remote::rollback(invocation, environment).await,
+            ["status"] => remote::status(invocation, environment).await,
             ["retry"] => remote::retry(invocation, environment).await,
             ["runs", "list"] => runs::list(invocation, environment).await,
             ["runs", "show"] => runs::show(invocation, environment).await,

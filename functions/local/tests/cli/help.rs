@@ -8,14 +8,17 @@ fn help_lists_each_command_once_and_one_screen_names_them_all() {
     let overview = Scene::new(&[]).succeed(&["help"]).stdout;
     let groups: Vec<(&str, Vec<&str>)> = overview
         .split("\n\n")
-        .filter_map(|paragraph| paragraph.split_once(" commands:\n"))
+        .filter_map(|paragraph| paragraph.split_once(":\n"))
+        .filter(|(title, _)| !title.starts_with("Global options"))
         .map(|(title, lines)| (title, lines.lines().map(|line| line[2..26].trim()).collect()))
         .collect();
-    let titles: Vec<&str> = groups.iter().map(|(title, _)| *title).collect();
-    assert_eq!(titles, ["Main", "State", "Deployment", "Other"]);
     assert_eq!(groups[0].1, ["init", "validate", "plan", "apply", "destroy"]);
-    for (group, command) in [(1, "state mv"), (2, "approve"), (3, "fmt")] {
-        assert!(groups[group].1.contains(&command), "{overview}");
+    assert_eq!(groups[1].1[..3], ["setup", "status", "approve"]);
+    for (task, command) in
+        [("undo", "rollback"), ("the state", "state mv"), ("configuration", "fmt")]
+    {
+        let (_, commands) = groups.iter().find(|(title, _)| title.contains(task)).unwrap();
+        assert!(commands.contains(&command), "{overview}");
     }
     let all_commands: Vec<&str> = groups.into_iter().flat_map(|(_, commands)| commands).collect();
     assert_eq!(

@@ -14,6 +14,7 @@ mod kept;
 mod look_ups;
 mod programs;
 mod released;
+mod rollback;
 mod rollouts;
 mod schedules;
 mod secrets;

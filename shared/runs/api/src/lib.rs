@@ -30,6 +30,7 @@ mod resources;
 mod response_size;
 pub mod responses;
 mod retrying;
+mod rollbacks;
 mod rollouts;
 mod routes;
 mod run_request;
@@ -44,6 +45,7 @@ mod uploads;
 pub use browser::Authentication;
 pub use error::ApiError;
 pub use login_error::LoginError;
+pub use rollbacks::MAX_ROLLED_BACK_ESTATES;
 pub use routes::{ROUTES, Route};
 
 use bytes::Bytes;
@@ -51,6 +53,7 @@ use engine_model::environment::identifiers::Principal;
 use futures::future::BoxFuture;
 use project_settings::secrets::Secrets;
 use responses::Refusal;
+use rollbacks::Rollbacks;
 use run_model::deployment::{Action, Deployment};
 use run_model::reference::EstateReference;
 use run_step::environment::function::FunctionEnvironment;
@@ -228,6 +231,12 @@ impl<'a> Api<'a> {
             }
             Route::ApproveRollout { commit } => {
                 Box::pin(self.approve_rollout(request, &commit)).await
+            }
+            Route::ShowRollback { commit } => {
+                Box::pin(Rollbacks { api: self, request }.show(&commit)).await
+            }
+            Route::SubmitRollback { commit } => {
+                Box::pin(Rollbacks { api: self, request }.submit(&commit)).await
             }
             Route::ListEstates => self.list_estates(request).await,
             Route::ShowDrift { estate } => self.show_drift(request, &estate).await,

@@ -3,7 +3,7 @@
 use super::error::ApiError;
 
 /// Every method and path, as in the stack template and the OpenAPI description.
-pub const ROUTES: [(&str, &str); 31] = [
+pub const ROUTES: [(&str, &str); 33] = [
     ("POST", "/webhooks/github"),
     ("POST", "/webhooks/gitlab"),
     ("POST", "/webhooks/gitea"),
@@ -19,6 +19,8 @@ pub const ROUTES: [(&str, &str); 31] = [
     ("GET", "/rollouts/{commit}"),
     ("POST", "/rollouts/{commit}/approve"),
     ("POST", "/rollouts/{commit}/reject"),
+    ("GET", "/rollbacks/{commit}"),
+    ("POST", "/rollbacks/{commit}"),
     ("GET", "/estates"),
     ("GET", "/estates/{estate}/drift"),
     ("POST", "/estates/{estate}/drift"),
@@ -70,6 +72,10 @@ pub enum Route {
     ApproveRollout { commit: String },
     /// Reject several runs of a commit.
     RejectRollout { commit: String },
+    /// The changes that a rollback to a commit would undo.
+    ShowRollback { commit: String },
+    /// Roll several estates back to a commit.
+    SubmitRollback { commit: String },
     /// The estates.
     ListEstates,
     /// The latest drift findings of an estate.
@@ -142,6 +148,8 @@ impl Route {
             ("POST", ["rollouts", commit, "reject"]) => {
                 Route::RejectRollout { commit: owned(commit)? }
             }
+            ("GET", ["rollbacks", commit]) => Route::ShowRollback { commit: owned(commit)? },
+            ("POST", ["rollbacks", commit]) => Route::SubmitRollback { commit: owned(commit)? },
             ("GET", ["estates"]) => Route::ListEstates,
             ("GET", ["estates", estate, "drift"]) => Route::ShowDrift { estate: owned(estate)? },
             ("POST", ["estates", estate, "drift"]) => Route::CheckDrift { estate: owned(estate)? },

@@ -175,6 +175,19 @@ impl BranchLog {
         is_kept.then(|| CommitPosition { later: self.heads_after(commit), within: None })
     }
 
+    /// The positions whose hashes start with a prefix.
+    pub fn positions_with(&self, prefix: &str) -> BTreeSet<&str> {
+        let heads = self.moves.iter().map(|step| step.after.as_str());
+        heads.chain([self.start()]).filter(|sha| sha.starts_with(prefix)).collect()
+    }
+
+    /// The head before the push that ends with a commit, or else before that commit's own move.
+    pub fn head_before(&self, commit: &str) -> Option<&str> {
+        let push = self.pushes().rfind(|push| push.iter().any(|step| step.after == commit))?;
+        let first = push.iter().find(|step| step.push == commit || step.after == commit)?;
+        Some(&first.before)
+    }
+
     /// The heads of the moves that come wholly after a commit. An unknown one precedes them all.
     pub fn heads_after(&self, commit: &str) -> BTreeSet<String> {
         let moves = self.since(self.move_with(commit).unwrap_or(commit)).unwrap_or(&self.moves);

@@ -39,6 +39,7 @@ pub mod pushes;
 pub mod reference;
 mod released;
 pub mod role;
+pub mod rollback;
 pub mod run;
 pub mod run_changes;
 pub mod run_facts;

@@ -12,6 +12,9 @@ const ENVIRONMENT: &str = "{env}";
 pub struct SettingsChange {
     changed: BTreeSet<String>,
     removed: BTreeSet<String>,
+    /// Only those that are known to be new. Earlier releases stored none.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    added: BTreeSet<String>,
 }
 
 /// One version of the file, without the settings that no plan depends on.
@@ -47,7 +50,7 @@ impl SettingsChange {
     /// An edit that may change or remove any estate.
     pub fn unknown() -> SettingsChange {
         let all = BTreeSet::from([ENVIRONMENT.to_owned()]);
-        SettingsChange { changed: all.clone(), removed: all }
+        SettingsChange { changed: all.clone(), removed: all, added: BTreeSet::new() }
     }
 
     pub fn between(before: &str, after: &str) -> SettingsChange {
@@ -67,6 +70,7 @@ impl SettingsChange {
         let names = before.keys().chain(after.keys());
         self.changed.extend(names.filter(|name| before.get(*name) != after.get(*name)).cloned());
         self.removed.extend(before.keys().filter(|name| !after.contains_key(*name)).cloned());
+        self.added.extend(after.keys().filter(|name| !before.contains_key(*name)).cloned());
     }
 
     pub fn is_empty(&self) -> bool {
@@ -75,6 +79,11 @@ impl SettingsChange {
 
     pub fn affects(&self, estate: &str) -> bool {
         names(&self.changed, estate)
+    }
+
+    /// Whether the estate is new. One whose entry has only moved into a pattern is not.
+    pub fn adds(&self, estate: &str) -> bool {
+        names(&self.added, estate) && !self.removes(estate)
     }
 
     pub fn removes(&self, estate: &str) -> bool {

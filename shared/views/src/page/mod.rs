@@ -20,6 +20,7 @@ mod layers;
 mod overview;
 mod refusal;
 mod resource;
+mod rollback;
 mod rollout;
 mod rollout_list;
 mod rollout_plans;
@@ -45,6 +46,8 @@ pub use hold::ShownHold;
 pub use refusal::write_refusal_page;
 #[doc(hidden)]
 pub use resource::{HistoryRow, ResourcePage};
+#[doc(hidden)]
+pub use rollback::RollbackPage;
 #[doc(hidden)]
 pub use rollout::RolloutPage;
 #[doc(hidden)]

@@ -77,6 +77,14 @@ impl Link {
         Link { text: text.to_owned(), target: Target::Page(path) }
     }
 
+    /// A link to the page that rolls the estates of the commit `rollout` back to the commit `to`.
+    #[doc(hidden)]
+    pub fn rollback(text: &str, to: &str, rollout: &str) -> Link {
+        let path =
+            format!("rollbacks/{}?rollout={}", percent_encoded(to), percent_encoded(rollout));
+        Link { text: text.to_owned(), target: Target::Page(path) }
+    }
+
     /// A link to the rollout page of a commit, filtered to one estate.
     pub(super) fn rollout_of(text: &str, commit: &str, estate: &str) -> Link {
         let path =

@@ -26,6 +26,16 @@ pub(super) fn hash_or_prefix(session: &Session, name: &str) -> Option<String> {
     local_sha.or_else(|| is_commit_prefix(name).then(|| name.to_ascii_lowercase()))
 }
 
+/// Like [`hash_or_prefix`], with an error if the name is no commit.
+pub(super) fn known_commit(session: &Session, name: &str) -> Result<String, Failure> {
+    hash_or_prefix(session, name).ok_or_else(|| {
+        let detail = format!(
+            "{name:?} is not a commit of this repository. Run the command in a clone that has it, or give its hash."
+        );
+        Failure::error("Unknown commit", detail)
+    })
+}
+
 /// The query that limits a request to the estate that `-estate` names, if any.
 pub(super) fn estate_query(session: &Session) -> Result<String, Failure> {
     if session.names_estate() {

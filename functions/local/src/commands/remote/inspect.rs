@@ -1,6 +1,6 @@
 //! `plumb inspect`: an estate's outputs, resources, dependencies or journal, from a deployment.
 
-use super::output::show;
+use super::output::{escaped_line, show};
 use super::{api, refused};
 use crate::environment::ProcessEnvironment;
 use crate::failure::Failure;
@@ -52,13 +52,6 @@ async fn print(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     Ok(0)
 }
 
-/// A line without characters that a terminal would act on.
-pub(super) fn line(text: &str) -> String {
-    let visible =
-        |c: char| if c.is_control() { c.escape_default().collect() } else { c.to_string() };
-    text.chars().map(visible).collect::<String>() + "\n"
-}
-
 fn outputs(response: &EstateOutputs) -> String {
     if response.run.is_none() {
         return unpublished();
@@ -74,7 +67,7 @@ fn outputs(response: &EstateOutputs) -> String {
             } else {
                 output.value.to_string()
             };
-            line(&format!("{} = {value}", output.name))
+            escaped_line(&format!("{} = {value}", output.name))
         })
         .collect()
 }
@@ -99,8 +92,8 @@ fn resources(response: &Resources) -> String {
         return unpublished();
     }
     let lines = response.resources.iter().map(|resource| match resource.status.as_str() {
-        "ok" => line(&resource.address),
-        status => line(&format!("{} ({})", resource.address, status.replace('_', " "))),
+        "ok" => escaped_line(&resource.address),
+        status => escaped_line(&format!("{} ({})", resource.address, status.replace('_', " "))),
     });
     let omitted = response.total.saturating_sub(response.resources.len());
     lines.chain((omitted > 0).then(|| format!("... and {omitted} more\n"))).collect()
@@ -117,7 +110,7 @@ fn dependencies(response: &EstateDependencies) -> String {
                 (true, false) => "depends_on",
                 (false, _) => "remote state",
             };
-            line(&format!("{direction:<10}  {}  ({source})", other.estate))
+            escaped_line(&format!("{direction:<10}  {}  ({source})", other.estate))
         })
         .collect()
 }
@@ -134,7 +127,7 @@ fn journal(response: &EstateJournal) -> String {
                 entry.run.as_ref().map(ToString::to_string).unwrap_or_default(),
                 entry.options.arguments().join(" "),
             ];
-            line(columns.join("  ").trim_end())
+            escaped_line(columns.join("  ").trim_end())
         })
         .collect()
 }

@@ -1,7 +1,6 @@
 //! The runs of an estate on a deployment, for `plumb runs list`.
 
-use super::inspect::line;
-use super::output::{headline, parse, show};
+use super::output::{escaped_line, headline, parse, show};
 use super::{api, estate, refused};
 use crate::failure::Failure;
 use crate::flags::Flags;
@@ -27,7 +26,7 @@ impl DeployedRuns {
         DeployedRuns {
             runs: list.runs.iter().rev().map(listed).collect(),
             applied: list.standing.line(),
-            hold: list.hold.as_ref().map(|hold| line(&hold.to_string())),
+            hold: list.hold.as_ref().map(|hold| escaped_line(&hold.to_string())),
         }
     }
 

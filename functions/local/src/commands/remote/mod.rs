@@ -1,5 +1,5 @@
 //! The commands that call a deployment's API: `submit`, `logs`, `inspect`, `approve`, `reject`,
-//! `cancel`, `stop`, `retry`, `rollout`, `drift`, and those with `-remote`.
+//! `cancel`, `stop`, `retry`, `rollout`, `rollback`, `status`, `drift`, and those with `-remote`.
 
 mod actions_token;
 mod apply;
@@ -10,11 +10,14 @@ mod list;
 mod logs;
 mod output;
 mod pacing;
+mod planning;
 mod retry;
+mod rollback;
 mod rollout;
 mod run;
 mod run_request;
 mod search;
+mod status;
 mod submit;
 mod submit_all;
 
@@ -23,8 +26,10 @@ pub(super) use inspect::inspect;
 pub(super) use list::{DeployedRuns, deployed_runs, list};
 pub(super) use logs::logs;
 pub(super) use retry::retry;
+pub(super) use rollback::rollback;
 pub(super) use rollout::rollout;
 pub(super) use search::search;
+pub(super) use status::status;
 pub(super) use submit::submit;
 
 use crate::environment::ProcessEnvironment;
@@ -41,6 +46,7 @@ use crate::whole_file::{self, Readers};
 use backends::StoreEnvironment;
 use engine_model::record_format::key::EstateName;
 use output::{api_name, headline, line, parse, show};
+use planning::wait_for_plan;
 use project_settings::secrets::Secret;
 use providers::https::Https;
 use run::{RemoteRun, run_of};
@@ -104,6 +110,9 @@ async fn decided(
             let digest = match flags.value("digest") {
                 Some(digest) => digest.to_owned(),
                 None => {
+                    if matches!(run_decision, RunDecision::Approve) {
+                        wait_for_plan(session, &api, &run).await?;
+                    }
                     let response = api.get_run(&run.path()).await.map_err(refused)?;
                     confirm_plan(session, flags, &parse(&response)?, run_decision.word()).await?
                 }
@@ -224,6 +233,15 @@ pub(super) async fn encoded_drift(session: &Session, flags: &Flags) -> Result<u8
 /// The deployment's drift report.
 pub(super) async fn drift_report(session: &Session, flags: &Flags) -> Result<DriftReport, Failure> {
     parse(&api(session, flags).await?.get("/drift").await.map_err(refused)?)
+}
+
+/// Says that a command changes infrastructure from this machine, if the user has set a deployment.
+pub(super) fn note_bypass(session: &Session, command: &str) {
+    if session.environment.get(REMOTE_VARIABLE).is_some() {
+        to_stderr(&format!(
+            "Note: {REMOTE_VARIABLE} is set, but this {command} runs on this machine. It bypasses the deployment's approvals, stages and holds. To use those, run \"{PLUMB} submit -apply\".\n"
+        ));
+    }
 }
 
 /// Whether [`api`] would find a deployment.

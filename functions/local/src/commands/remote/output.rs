@@ -37,6 +37,30 @@ pub(super) fn show<T: DeserializeOwned>(
     Ok(())
 }
 
+/// A line without characters that a terminal would act on.
+pub(super) fn escaped_line(text: &str) -> String {
+    let visible =
+        |c: char| if c.is_control() { c.escape_default().collect() } else { c.to_string() };
+    text.chars().map(visible).collect::<String>() + "\n"
+}
+
+/// A table without the columns that are empty in every row.
+pub(super) fn columns<const N: usize>(header: [&str; N], rows: &[[String; N]]) -> String {
+    let mut widths = [0; N];
+    for row in rows {
+        for (column, cell) in row.iter().enumerate().filter(|(_, cell)| !cell.is_empty()) {
+            widths[column] = widths[column].max(cell.chars().count()).max(header[column].len());
+        }
+    }
+    let mut text = String::new();
+    for row in [header.map(str::to_owned)].iter().chain(rows) {
+        let shown = row.iter().zip(widths).filter(|(_, width)| *width > 0);
+        let cells: Vec<String> = shown.map(|(cell, width)| format!("{cell:<width$}")).collect();
+        text += &escaped_line(cells.join("  ").trim_end());
+    }
+    text
+}
+
 /// A value of an enum as the API spells it.
 pub(super) fn api_name(value: impl Serialize) -> String {
     let value = serde_json::to_value(value).unwrap_or_default();

@@ -2,9 +2,8 @@
 
 mod batches;
 
-use super::commit::{estate_query, hash_or_prefix};
-use super::inspect::line;
-use super::output::{headline, parse, show};
+use super::commit::{estate_query, known_commit};
+use super::output::{columns, escaped_line, headline, parse, show};
 use super::{RemoteRun, api, post, refused};
 use crate::environment::ProcessEnvironment;
 use crate::failure::Failure;
@@ -65,12 +64,7 @@ fn commit(session: &Session, flags: &Flags) -> Result<String, Failure> {
         [name] => name,
         _ => return Err(UsageError::other("Too many arguments", "Give at most one commit.").into()),
     };
-    hash_or_prefix(session, name).ok_or_else(|| {
-        let detail = format!(
-            "{name:?} is not a commit of this repository. Run the command in a clone that has it, or give its hash."
-        );
-        Failure::error("Unknown commit", detail)
-    })
+    known_commit(session, name)
 }
 
 fn table(rollout: &RolloutView) -> String {
@@ -79,33 +73,15 @@ fn table(rollout: &RolloutView) -> String {
         rollout.headline.as_ref().map(ToString::to_string).or_else(|| rollout.title.clone());
     let title =
         title.map_or_else(|| format!("Commit {hash}"), |title| format!("{title} (commit {hash})"));
-    let header = ["ESTATE", "STAGE", "STATUS", "CHANGES", "NOTE", "RUN"].map(str::to_owned);
-    let rows: Vec<[String; 6]> =
-        [header].into_iter().chain(rollout.estates.iter().map(row)).collect();
-    let width = |column: usize| {
-        if rows[1..].iter().all(|row| row[column].is_empty()) {
-            0
-        } else {
-            rows.iter().map(|row| row[column].chars().count()).max().unwrap_or_default()
-        }
-    };
-    let widths: Vec<usize> = (0..6).map(width).collect();
-    let mut text = line(&title);
-    text.extend(rollout.other_changes.iter().map(|other| line(other)));
+    let mut text = escaped_line(&title);
+    text.extend(rollout.other_changes.iter().map(|other| escaped_line(other)));
     text.push('\n');
     if !rollout.estates.is_empty() {
-        for row in &rows {
-            let cells: Vec<String> = row
-                .iter()
-                .zip(&widths)
-                .filter(|(_, width)| **width > 0)
-                .map(|(cell, width)| format!("{cell:<width$}"))
-                .collect();
-            text.push_str(&line(cells.join("  ").trim_end()));
-        }
+        let rows: Vec<_> = rollout.estates.iter().map(row).collect();
+        text += &columns(["ESTATE", "STAGE", "STATUS", "CHANGES", "NOTE", "RUN"], &rows);
     }
     if !rollout.unaffected.is_empty() {
-        text.push_str(&line(&format!("Not affected: {}", rollout.unaffected.join(", "))));
+        text.push_str(&escaped_line(&format!("Not affected: {}", rollout.unaffected.join(", "))));
     }
     if rollout.hidden > 0 {
         text.push_str(&format!("Estates that you may not read: {}\n", rollout.hidden));
@@ -153,8 +129,9 @@ async fn approve(
     let mut skipped = String::new();
     for estate in &rollout.estates {
         let name = &estate.estate;
-        let mut skip =
-            |reason: &str| skipped.push_str(&line(&format!("{name} is left out: {reason}.")));
+        let mut skip = |reason: &str| {
+            skipped.push_str(&escaped_line(&format!("{name} is left out: {reason}.")))
+        };
         let (Some(run), Some(Approvable { digest, needs_override })) =
             (&estate.run, &estate.approvable)
         else {
@@ -178,7 +155,7 @@ async fn approve(
             skip("its plan has just changed or cannot be read; repeat the command");
             continue;
         };
-        session.reporter.print(&format!("{}\n{text}\n", line(&format!("Estate {name}:"))));
+        session.reporter.print(&format!("{}\n{text}\n", escaped_line(&format!("Estate {name}:"))));
         plans.push(ConfirmedPlan {
             body: json!({
                 "estate": name, "run": run.id, "digest": digest, "override": needs_override,
@@ -195,7 +172,7 @@ async fn approve(
     let title = "Do you want to approve these plans?".to_owned();
     let detail = format!(
         "They are for {}. An estate that was planned early asks again if its changes differ in its turn. Only 'yes' will be accepted.",
-        line(&names.join(", ")).trim_end()
+        escaped_line(&names.join(", ")).trim_end()
     );
     if !ask(&session.stop, session.reporter.messages, title, detail)
         .await
@@ -219,12 +196,12 @@ async fn send_approvals(
         let RolloutApproved { approved, refused } = parse(&post(api, &path, &body).await?)?;
         for plan in approved {
             let early = if plan.is_early { " early" } else { "" };
-            session.reporter.print(&line(&format!("{} is approved{early}.", plan.estate)));
+            session.reporter.print(&escaped_line(&format!("{} is approved{early}.", plan.estate)));
         }
         for plan in batches.settle(refused) {
             is_any_refused = true;
             let message = format!("{} is not approved: {}.", plan.estate, plan.error);
-            to_stderr(&message.lines().map(line).collect::<String>());
+            to_stderr(&message.lines().map(escaped_line).collect::<String>());
         }
     }
     Ok(u8::from(is_any_refused))

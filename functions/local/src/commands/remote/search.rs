@@ -1,7 +1,6 @@
 //! `plumb search`: finds resources in all estates of a deployment.
 
-use super::inspect::line;
-use super::output::show;
+use super::output::{escaped_line, show};
 use super::{api, refused};
 use crate::environment::ProcessEnvironment;
 use crate::failure::Failure;
@@ -52,7 +51,7 @@ fn results(response: &SearchResults) -> String {
             format!("{}  {}  {name}{removed}", padded(estate, estates), padded(address, addresses))
         });
     let none = response.resources.is_empty().then(|| "No resource matches.".to_owned());
-    lines.chain(none).chain(response.caveats()).map(|text| line(text.trim_end())).collect()
+    lines.chain(none).chain(response.caveats()).map(|text| escaped_line(text.trim_end())).collect()
 }
 
 fn padded(text: &str, width: usize) -> String {

@@ -27,7 +27,7 @@ fn team() -> Team {
     ])
 }
 
-fn plumb(team: &Team, user: &str, arguments: &[&str], answer: &str) -> CommandOutput {
+pub(super) fn plumb(team: &Team, user: &str, arguments: &[&str], answer: &str) -> CommandOutput {
     team.laptop.scene.run_with(arguments, &[("USER", user), ("PATH", crate::search_path())], answer)
 }
 

@@ -13,9 +13,10 @@ use run_model::deployment::Action;
 use run_model::explanation::obstacle;
 use run_model::plain_status::StatusLabel;
 use run_model::status::Status;
+use run_store::ledger::branch::Branch;
 use run_store::summary::RunSummary;
 use run_store::tally::Phase;
-use views::page::{RolloutEstate, RolloutOffer, RolloutPage, RunActivity, RunPhase};
+use views::page::{Link, RolloutEstate, RolloutOffer, RolloutPage, RunActivity, RunPhase};
 use views::run_report::{Message, RunReport, Tone};
 
 /// The most changes whose plans are read for one page. More would not fit on it.
@@ -46,24 +47,50 @@ impl Api<'_> {
         let estates = iter(parts.collect::<Vec<_>>()).buffered(AT_ONCE).try_collect().await?;
         let status = status(rollout, &members);
         let (headline, other_changes) = rollout_name(&members);
+        let mut links = links_with_pull_requests(
+            &self.deployment,
+            &rollout.commit,
+            rollout.pull_requests(),
+            Label::Long,
+        );
+        links.extend(self.rollback_link(request, rollout, &members).await?);
         let page = RolloutPage {
             commit: rollout.commit.sha.clone(),
             headline,
             other_changes,
             status: status.text().to_owned(),
             tone: status.tone(),
-            links: links_with_pull_requests(
-                &self.deployment,
-                &rollout.commit,
-                rollout.pull_requests(),
-                Label::Long,
-            ),
+            links,
             estates,
             unaffected: rollout.unaffected.clone(),
             hidden: rollout.hidden,
             is_filtered,
         };
         Ok(ApiResponse::served(site.rollout_page(&page)))
+    }
+
+    /// The offer to roll the estates back to the commit before the push, if the user can.
+    async fn rollback_link(
+        &self,
+        request: &ApiRequest,
+        rollout: &Rollout,
+        members: &[Member],
+    ) -> Result<Option<Link>, ApiError> {
+        let can_be_undone = |member: &&Member| {
+            let Some(run) = &member.run else { return false };
+            matches!(run.status(), Status::Applied | Status::Failed)
+                && run.progress.plan.is_some()
+                && run.request.rollback.is_none()
+                && !member.is_rolled_back
+                && self.permitted(request, Action::Plan, &member.estate).is_ok()
+        };
+        let estate = members.iter().find(can_be_undone).map(|member| &member.estate);
+        let branch = estate.and_then(|estate| Branch::from_settings(&self.deployment, estate));
+        let Some(branch) = branch else { return Ok(None) };
+        let sha = &rollout.commit.sha;
+        let log = self.states.branch_log(&branch).await?;
+        let before = log.as_ref().and_then(|log| log.head_before(sha));
+        Ok(before.map(|before| Link::rollback("Roll back…", before, sha)))
     }
 
     /// Changes whenever the page does. It reads only the runs that have not ended.

@@ -8,6 +8,7 @@
 
 mod estates;
 mod resources;
+mod rollbacks;
 mod rollouts;
 mod runs;
 mod tolerant;
@@ -18,6 +19,7 @@ pub use estates::{
     EstateResources, EstateState, EstateStatus, EstateView, WaitingRun,
 };
 pub use resources::{ResourceChange, ResourceDetails, ResourceNames, SearchResults};
+pub use rollbacks::{LeftOutEstate, RollbackEstate, RollbackView};
 pub use rollouts::{
     Approvable, ApprovedPlan, EarlyPlanView, RefusedPlan, RejectedPlan, RolloutApproved,
     RolloutEstate, RolloutRejected, RolloutView,

@@ -10,7 +10,7 @@ use crate::{Api, ApiRequest};
 use engine_model::environment::identifiers::{Principal, RunId};
 use futures::stream::{StreamExt, TryStreamExt, iter};
 use run_control::order::Graph;
-use run_model::deployment::Action;
+use run_model::deployment::{Action, Deployment};
 use run_model::explanation::{awaited, plain_status};
 use run_model::plain_status::PlainStatus;
 use run_model::promotion::Promotion;
@@ -89,22 +89,13 @@ impl Api<'_> {
         let mut estates = Vec::new();
         let mut unaffected = Vec::new();
         let graph = Graph::read(&self.states, &self.deployment).await?;
-        let mut turns = BTreeMap::new();
-        for estate in graph.in_order(&readable) {
-            // Sort an estate by its own stage, or by the latest stage of the estates upstream.
-            let turn = graph
-                .upstream(&estate)
-                .into_iter()
-                .map(|upstream| turns.get(&upstream).copied().flatten())
-                .fold(self.deployment.stages.position(&estate), Option::max);
-            turns.insert(estate.clone(), turn);
+        for estate in in_turn(&graph, &self.deployment, &readable) {
             match tally.estates.get(estate.0.as_str()) {
                 Some((_, Phase::Untouched)) => unaffected.push(estate.into()),
                 Some((run, phase)) => estates.push((estate, run.clone(), *phase)),
                 None => {}
             }
         }
-        estates.sort_by_key(|(estate, ..)| turns.get(estate).copied());
         let affected = tally.estates.values().filter(|(_, phase)| *phase != Phase::Untouched);
         let hidden = if is_filtered { 0 } else { affected.count() - estates.len() };
         let succeeded: Vec<_> = estates
@@ -261,6 +252,27 @@ impl Api<'_> {
         }
         Ok(approval::check_author(&self.states, &self.deployment, run, principal).await?)
     }
+}
+
+/// The estates in the order in which they are applied.
+pub(crate) fn in_turn(
+    graph: &Graph,
+    deployment: &Deployment,
+    estates: &BTreeSet<EstateReference>,
+) -> Vec<EstateReference> {
+    let mut ordered = graph.in_order(estates);
+    let mut turns = BTreeMap::new();
+    for estate in &ordered {
+        // Sort an estate by its own stage, or by the latest stage of the estates upstream.
+        let turn = graph
+            .upstream(estate)
+            .into_iter()
+            .map(|upstream| turns.get(&upstream).copied().flatten())
+            .fold(deployment.stages.position(estate), Option::max);
+        turns.insert(estate.clone(), turn);
+    }
+    ordered.sort_by_key(|estate| turns.get(estate).copied());
+    ordered
 }
 
 fn is_before_final_plan(state: &Run<impl AnyRequest>) -> bool {

@@ -50,6 +50,7 @@ fn bodies() -> Vec<Body> {
         body::<Receipt>(),
         body::<Refusal>(),
         body::<ResourceDetails>(),
+        body::<RollbackView>(),
         body::<RolloutApproved>(),
         body::<RolloutRejected>(),
         body::<RolloutView>(),

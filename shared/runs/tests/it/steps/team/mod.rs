@@ -21,6 +21,7 @@ mod overtaking;
 mod people;
 mod process;
 mod reporting;
+mod rollbacks;
 mod rollout_page;
 mod rollouts;
 mod scenarios;

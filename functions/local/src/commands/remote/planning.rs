@@ -1,0 +1,51 @@
+//! Lets `plumb approve` wait for a plan that is still being made.
+
+use super::output::{known_status, parse};
+use super::{RemoteRun, refused};
+use crate::failure::Failure;
+use crate::reporter::to_stderr;
+use crate::session::Session;
+use run_api::client::RemoteApi;
+use run_api::responses::RunView;
+use run_model::reference::Mode;
+use run_model::status::Status;
+use std::time::Duration;
+
+const MIN_PAUSE: Duration = Duration::from_millis(200);
+const MAX_PAUSE: Duration = Duration::from_secs(2);
+
+/// Returns once the run has shown its plan, or waits for another run, which may need a person too.
+pub(super) async fn wait_for_plan(
+    session: &Session,
+    api: &RemoteApi,
+    run: &RemoteRun,
+) -> Result<(), Failure> {
+    let mut view = read(api, run).await?;
+    if !is_planning(&view) {
+        return Ok(());
+    }
+    to_stderr(&format!("Waiting for the plan of run {}.\n", run.id));
+    let mut pause = MIN_PAUSE;
+    while is_planning(&view) {
+        session.clock.sleep(pause).await;
+        pause = MAX_PAUSE.min(pause * 3 / 2);
+        view = read(api, run).await?;
+    }
+    if known_status(&view)? == Status::WaitingForApproval || view.plan_digest.is_none() {
+        return Ok(());
+    }
+    let detail =
+        format!("Run {} needs no approval. Its status is \"{}\".", run.id, view.plain_status());
+    Err(Failure::error("No plan is waiting for approval", detail))
+}
+
+async fn read(api: &RemoteApi, run: &RemoteRun) -> Result<RunView, Failure> {
+    parse(&api.get(&run.path()).await.map_err(refused)?)
+}
+
+fn is_planning(run: &RunView) -> bool {
+    let is_early = [Status::Requested, Status::Fetched, Status::Planned]
+        .into_iter()
+        .any(|status| run.status == status);
+    run.mode == Mode::Deploy && is_early && run.waiting_for.is_none()
+}

@@ -1,0 +1,75 @@
+//! `plumb status`: every estate with its state, what waits for a person, and the next command.
+
+use super::output::{columns, escaped_line, parse, show};
+use super::{api, refused};
+use crate::environment::ProcessEnvironment;
+use crate::failure::Failure;
+use crate::flags::{Flags, UsageError};
+use crate::invocation::Invocation;
+use crate::session::Session;
+use run_api::responses::{EstateList, EstateStatus, EstateView, WaitingRun};
+use values::remedy::PLUMB;
+
+pub(in crate::commands) async fn status(
+    invocation: &Invocation,
+    environment: ProcessEnvironment,
+) -> u8 {
+    crate::commands::run_in_session(invocation, environment, run).await
+}
+
+async fn run(session: &Session, flags: &Flags) -> Result<u8, Failure> {
+    if !flags.positional.is_empty() {
+        let detail = format!("To see one estate, use \"{PLUMB} -estate=NAME status\".");
+        return Err(UsageError::other("Too many arguments", detail).into());
+    }
+    let mut response =
+        api(session, flags).await?.get("/estates?status=true").await.map_err(refused)?;
+    if session.names_estate()
+        && let Some(estates) = response["estates"].as_array_mut()
+    {
+        let name = super::estate(session)?;
+        estates.retain(|estate| estate["name"] == name.as_str());
+    }
+    let EstateList { estates, .. } = parse(&response)?;
+    if estates.is_empty() {
+        let detail = "The deployment has no such estate that you may read. Check [estates] and [principals] in deployment.toml.";
+        return Err(Failure::error("No estates", detail));
+    }
+    if estates.iter().any(|estate| estate.status.is_none()) {
+        let detail = format!(
+            "The deployment is too old to report the status of its estates. Upgrade it, or use \"{PLUMB} runs list\"."
+        );
+        return Err(Failure::error("Incompatible deployment version", detail));
+    }
+    show(session, flags, &response, |list: &EstateList| text(&list.estates))?;
+    Ok(0)
+}
+
+fn text(estates: &[EstateView]) -> String {
+    let mut rows = Vec::new();
+    let mut needs = String::new();
+    for estate in estates {
+        let Some(status) = &estate.status else { continue };
+        rows.push([
+            estate.name.clone(),
+            status.text.clone(),
+            estate.standing.line().unwrap_or_default(),
+            status.next_command.clone().unwrap_or_default(),
+        ]);
+        needs += &decisions(&estate.name, status);
+    }
+    let table = columns(["ESTATE", "STATE", "APPLIED COMMIT", "NEXT"], &rows);
+    if needs.is_empty() { table } else { format!("{table}\nWaiting for a person:\n{needs}") }
+}
+
+/// A line for each decision that an estate needs.
+fn decisions(estate: &str, status: &EstateStatus) -> String {
+    let mut text = String::new();
+    for WaitingRun { run, headline } in &status.waiting {
+        text += &escaped_line(&format!("  {estate}: approve or reject run {run:.12}: {headline}"));
+    }
+    if let Some(hold) = &status.hold {
+        text += &escaped_line(&format!("  {estate} is on hold. {}", hold.exit));
+    }
+    text
+}
