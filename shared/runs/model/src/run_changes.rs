@@ -19,7 +19,7 @@ pub struct RunChanges {
     /// Whether the estate has yet to apply changed outputs of an upstream estate.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub follows_outputs: bool,
-    /// The earlier commits that the estate has not applied, newest first.
+    /// The earlier commits that the estate has not applied.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub carried: Vec<CarriedCommit>,
 }

@@ -33,7 +33,7 @@ impl Ledger {
         }
     }
 
-    /// The commits before a run's own that the estate has yet to apply, newest first: those that
+    /// The commits before a run's own that the estate has yet to apply: those that
     /// change it, those whose runs have not succeeded, and those whose outputs it lacks.
     pub fn carried_by(&self, run: &RunFacts, log: &BranchLog) -> Vec<CarriedCommit> {
         let Some(own) = run.commit.as_deref() else { return Vec::new() };
@@ -66,6 +66,8 @@ impl Ledger {
         }
 
         let mut carried = Vec::new();
+        // A commit in the middle of a push that may be unrelated must not take another one's room.
+        let mut least_needed = Vec::new();
         let mut removed = BTreeSet::new();
         let mut is_followed_by_change = false;
         for step in log.moves().iter().rev().skip_while(|step| step.after != own) {
@@ -73,7 +75,9 @@ impl Ledger {
             if !removed.contains(sha) && commits.remove(sha) {
                 let changes_estate = changed.contains(sha);
                 if sha != own {
-                    carried.push(CarriedCommit {
+                    let is_needed = changes_estate || step.push == sha;
+                    let list = if is_needed { &mut carried } else { &mut least_needed };
+                    list.push(CarriedCommit {
                         sha: sha.to_owned(),
                         changes_estate,
                         is_of_same_push: step.push == own,
@@ -86,6 +90,7 @@ impl Ledger {
             let Some(lost) = &step.removed else { break };
             removed.extend(lost.iter().map(String::as_str));
         }
+        carried.extend(least_needed);
         carried.truncate(MAX_CARRIED);
         carried
     }

@@ -65,7 +65,7 @@ pub struct RunSummary {
     /// Whether a later run can still apply its commit, although it has ended without success.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     was_passed_over: bool,
-    /// The newest of the earlier commits that it has applied with its own.
+    /// A few of the earlier commits that it has applied with its own.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     carried: Vec<String>,
     /// Whether lists show the run together with the other runs of its commit.

@@ -64,7 +64,7 @@ fn carried(run: &Run<impl AnyRequest>) -> impl Iterator<Item = &CarriedCommit> {
     run.unverified_request().changes.iter().flat_map(|changes| &changes.carried)
 }
 
-/// The earlier commits that a run has applied with its own, newest first.
+/// The earlier commits that a run has applied with its own.
 pub fn applied_earlier(run: &Run<impl AnyRequest>) -> impl Iterator<Item = &CarriedCommit> {
     carried(run).filter(|commit| Carrying::from_run(run, commit).is_some_and(Carrying::is_success))
 }

@@ -21,9 +21,9 @@ use std::sync::Mutex;
 const GATE: Range<u64> = 0..10;
 /// Seeds in which a newer commit is applied while a rollback waits for its approval, or plans.
 const OVERTAKEN_ROLLBACKS: [u64; 2] = [134, 189];
-/// Seeds in which an applied commit's run is superseded, a destroyed estate plans again, and the
-/// run of an unrelated commit is skipped.
-const MISLEADING_REPORTS: [u64; 3] = [1002, 1004, 1039];
+/// Seeds in which an applied commit's run is superseded, a destroyed estate plans again, the run of
+/// an unrelated commit is skipped, and many unrelated commits follow a superseded one.
+const MISLEADING_REPORTS: [u64; 4] = [1002, 1004, 1039, 1083];
 const SOAK: Range<u64> = 0..200;
 const ACTIONS: usize = 5;
 /// The most scheduled checks after the last action that may still start a run.

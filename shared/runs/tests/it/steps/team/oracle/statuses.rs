@@ -30,10 +30,15 @@ impl Oracle {
         outcome: Outcome,
         code: Option<&str>,
     ) {
-        let endings = &mut self.estates[run.estate].endings;
+        let history = &mut self.estates[run.estate];
+        // No later run makes up for a rollback to a commit that has never had a run of its own.
+        let is_rollback = run.is_requested
+            && self.host.lock().git.contains(history.applied, run.commit)
+            && !history.settled.contains(&run.commit);
+        let endings = &mut history.endings;
         let is_passed_over =
             outcome == Outcome::Superseded || matches!(code, Some(BLOCKED | SUPERSEDED));
-        if is_passed_over {
+        if is_passed_over && !is_rollback {
             endings.passed_over.insert(run.commit);
         } else {
             endings.unsuccessful.insert(run.commit);
