@@ -6,6 +6,7 @@
 
 use crate::changed_paths::ChangedPaths;
 use crate::settings_change::SettingsChange;
+use crate::title::Title;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
@@ -36,6 +37,9 @@ pub struct Move {
     pub after: String,
     /// The last commit of its push. Pushes that were found together without webhooks count as one.
     pub push: String,
+    /// The title of the commit `after`, if the move adds it. Earlier releases stored none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub title: Option<Title>,
     /// The commits that it adds, oldest first.
     pub added: Vec<LoggedCommit>,
     /// The commits that a force push removes. `None` if the host cannot say.
@@ -87,6 +91,7 @@ impl Move {
             before: before.to_owned(),
             after: after.to_owned(),
             push: after.to_owned(),
+            title: None,
             added: vec![last],
             removed: None,
             files: ChangedPaths::everything(),
@@ -168,6 +173,19 @@ impl BranchLog {
         let moves = self.since(commit)?;
         let is_kept = moves.iter().all(|step| step.removed.is_some() && !step.removes(commit));
         is_kept.then(|| CommitPosition { later: self.heads_after(commit), within: None })
+    }
+
+    /// The positions whose hashes start with a prefix.
+    pub fn positions_with(&self, prefix: &str) -> BTreeSet<&str> {
+        let heads = self.moves.iter().map(|step| step.after.as_str());
+        heads.chain([self.start()]).filter(|sha| sha.starts_with(prefix)).collect()
+    }
+
+    /// The head before the push that ends with a commit, or else before that commit's own move.
+    pub fn head_before(&self, commit: &str) -> Option<&str> {
+        let push = self.pushes().rfind(|push| push.iter().any(|step| step.after == commit))?;
+        let first = push.iter().find(|step| step.push == commit || step.after == commit)?;
+        Some(&first.before)
     }
 
     /// The heads of the moves that come wholly after a commit. An unknown one precedes them all.

@@ -14,11 +14,13 @@ mod estate;
 mod findings;
 mod forms;
 mod graph;
+mod hold;
 mod html;
 mod layers;
 mod overview;
 mod refusal;
 mod resource;
+mod rollback;
 mod rollout;
 mod rollout_list;
 mod rollout_plans;
@@ -39,9 +41,13 @@ pub use drift::write_drift_page;
 pub use estate::{EstatePage, Inventory, Listing, ResourceRow};
 pub use findings::{FindingActions, FindingForms};
 pub use forms::{FieldKind, FormField, OperationForm};
+#[doc(hidden)]
+pub use hold::ShownHold;
 pub use refusal::write_refusal_page;
 #[doc(hidden)]
 pub use resource::{HistoryRow, ResourcePage};
+#[doc(hidden)]
+pub use rollback::RollbackPage;
 #[doc(hidden)]
 pub use rollout::RolloutPage;
 #[doc(hidden)]

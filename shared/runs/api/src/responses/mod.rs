@@ -8,6 +8,7 @@
 
 mod estates;
 mod resources;
+mod rollbacks;
 mod rollouts;
 mod runs;
 mod tolerant;
@@ -15,9 +16,10 @@ mod trial;
 
 pub use estates::{
     Acknowledged, EstateDependencies, EstateFindings, EstateJournal, EstateList, EstateOutputs,
-    EstateResources, EstateView,
+    EstateResources, EstateState, EstateStatus, EstateView, WaitingRun,
 };
 pub use resources::{ResourceChange, ResourceDetails, ResourceNames, SearchResults};
+pub use rollbacks::{LeftOutEstate, RollbackEstate, RollbackView};
 pub use rollouts::{
     Approvable, ApprovedPlan, EarlyPlanView, RefusedPlan, RejectedPlan, RolloutApproved,
     RolloutEstate, RolloutRejected, RolloutView,

@@ -21,6 +21,8 @@ mod outages;
 mod overtaking;
 mod people;
 mod process;
+mod reporting;
+mod rollbacks;
 mod rollout_page;
 mod rollouts;
 mod scenarios;
