@@ -59,6 +59,7 @@ pub struct Origin {
     pub earlier_commits: EarlierCommits,
     /// The changes that it applies or undoes. `None` if its commit says all that is known.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[doc(hidden)]
     pub changes: Option<RunChanges>,
     /// When it was requested, in seconds since the epoch.
     pub requested: i64,

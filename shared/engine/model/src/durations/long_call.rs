@@ -74,11 +74,13 @@ impl LongCall {
     }
 
     /// A command around the apply.
+    #[doc(hidden)]
     pub fn for_command(address: String, time_out: Duration) -> LongCall {
         let subject = Subject::Command;
         LongCall { address, ty: String::new(), needs: time_out, subject, among: None }
     }
 
+    #[doc(hidden)]
     pub fn is_command(&self) -> bool {
         self.subject == Subject::Command
     }

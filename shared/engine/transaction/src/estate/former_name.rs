@@ -7,6 +7,7 @@ use engine_model::record_format::key::EstateName;
 
 impl Estate {
     /// The name to which these records were moved within their store, if they were.
+    #[doc(hidden)]
     pub async fn new_name(&self) -> Result<Option<EstateName>, EstateError> {
         let header = self.read_header_of_any_backend().await?;
         let seal = header.and_then(|header| header.sealed);
@@ -15,6 +16,7 @@ impl Estate {
 
     /// Removes the records that a rename to `successor` has left behind. Does nothing unless that
     /// estate has received a complete copy.
+    #[doc(hidden)]
     pub async fn free_name(&self, successor: &Estate) -> Result<(), EstateError> {
         let Some(header) = self.read_header_of_any_backend().await? else { return Ok(()) };
         let Some(copy) = successor.read_header_of_any_backend().await? else { return Ok(()) };
@@ -34,6 +36,7 @@ impl Estate {
     }
 
     /// Completes an interrupted removal, whichever backend the records stood for.
+    #[doc(hidden)]
     pub async fn finish_freeing_name(&self) -> Result<(), EstateError> {
         Estate { backend: None, ..self.clone() }.finish_retiring().await.map(drop)
     }

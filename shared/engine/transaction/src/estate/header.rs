@@ -117,6 +117,7 @@ impl EstateHeader {
     }
 
     /// Each encryption that a record may have, if the store is a bucket.
+    #[doc(hidden)]
     pub fn encryptions(&self) -> BTreeSet<Encryption> {
         ENCRYPTIONS.read(&self.unknown).unwrap_or_else(|| [Encryption::BucketDefault].into())
     }

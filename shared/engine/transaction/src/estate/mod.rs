@@ -240,6 +240,7 @@ impl Estate {
     }
     /// Sets the writer of a store in a bucket. The header then records how objects are written.
     #[must_use]
+    #[doc(hidden)]
     pub fn with_object_writer(self, object_writer: Option<Arc<dyn ObjectWriter>>) -> Estate {
         Estate { object_writer, ..self }
     }

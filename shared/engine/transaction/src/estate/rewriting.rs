@@ -28,6 +28,7 @@ impl Estate {
     ///
     /// # Errors
     /// If the store has to be read, and that fails.
+    #[doc(hidden)]
     pub async fn former_encryptions(
         &self,
         header: &EstateHeader,
@@ -39,6 +40,7 @@ impl Estate {
     }
 
     /// Whether this process has written an object without the tag that lifecycle rules select.
+    #[doc(hidden)]
     pub fn has_omitted_tags(&self) -> bool {
         self.object_writer.as_ref().is_some_and(|writer| writer.has_omitted_tags())
     }
@@ -48,6 +50,7 @@ impl Estate {
     ///
     /// # Errors
     /// If the store fails, or the estate is sealed.
+    #[doc(hidden)]
     pub async fn rewrite_records(&self) -> Result<Rewritten, EstateError> {
         let Some(writer) = &self.object_writer else { return Ok(Rewritten::All) };
         let Some(mut header) = self.read_header().await? else { return Ok(Rewritten::All) };

@@ -180,12 +180,14 @@ pub trait Recorder: Send + Sync {
 
     /// Durably records that the apply does not invoke the actions with these ids. A recorder whose
     /// applies cannot be resumed need not remember them.
+    #[doc(hidden)]
     async fn skip_invocations(&self, ids: &[String]) -> Result<(), RecordError> {
         let _ = ids;
         Ok(())
     }
 
     /// Whether [`Recorder::skip_invocations`] has recorded this id.
+    #[doc(hidden)]
     async fn is_invocation_skipped(&self, id: &str) -> bool {
         let _ = id;
         false

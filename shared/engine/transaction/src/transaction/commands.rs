@@ -27,6 +27,7 @@ impl Transaction {
     ///
     /// # Errors
     /// If the store fails.
+    #[doc(hidden)]
     pub async fn hold_commands(
         &self,
         planned: &[UnfinishedCommand],
@@ -86,6 +87,7 @@ impl Executing {
     ///
     /// # Errors
     /// If the store fails.
+    #[doc(hidden)]
     pub async fn change_unfinished_commands(
         &self,
         change: impl Fn(&mut Vec<UnfinishedCommand>, &RunId) + Send + Sync,

@@ -49,6 +49,7 @@ impl RunStates {
 
     /// Whether people already know why the estate lacks changes of its branch: it is rolled back,
     /// or a run that applies the branch is in flight or has ended during the check.
+    #[doc(hidden)]
     pub async fn expects_pending_changes(
         &self,
         estate: &EstateReference,

@@ -59,6 +59,7 @@ impl Standing {
 
 impl RunStates {
     /// One damaged ledger must not take down the pages, so it counts as empty.
+    #[doc(hidden)]
     pub async fn shown_ledger(&self, estate: &EstateReference) -> Result<Ledger, RunStateError> {
         match self.stored_ledger(estate).await {
             Err(RunStateError::Unreadable { .. }) => Ok(Ledger::default()),
@@ -85,6 +86,7 @@ impl RunStates {
         self.origin(estate, run).await.ok()??.title
     }
 
+    #[doc(hidden)]
     pub async fn ledger_view(&self, estate: &EstateReference) -> Result<LedgerView, RunStateError> {
         let ledger = self.shown_ledger(estate).await?;
         let mut standing = Standing {
@@ -101,6 +103,7 @@ impl RunStates {
         Ok(LedgerView { standing, hold: ledger.hold_on_head(), is_not_enabled })
     }
 
+    #[doc(hidden)]
     pub async fn ledger_views(
         &self,
         estates: &[EstateReference],

@@ -255,6 +255,7 @@ impl RunStates {
     }
 
     /// The events of one estate, with one listing.
+    #[doc(hidden)]
     pub async fn events_of(&self, id: &TallyId, estate: &str) -> Result<Vec<Event>, RunStateError> {
         let prefix = keys::tally_entries(id.as_str());
         let entries = self.store().list(&format!("{prefix}{}/", encode(estate))).await?;

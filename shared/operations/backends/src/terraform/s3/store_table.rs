@@ -48,6 +48,7 @@ impl BackendSettings {
     ///
     /// # Errors
     /// If it is not a canned ACL.
+    #[doc(hidden)]
     pub fn check_acl(&self) -> Result<(), String> {
         let acl = self.string("acl").map(str::to_owned);
         let options = WriteOptions { acl, ..WriteOptions::default() };
