@@ -133,7 +133,7 @@ impl Session {
         match selection {
             Selection::Terraform { place, copy, .. } if purpose != Purpose::Change => {
                 report_read_only(self, &place);
-                return in_memory(copy, true);
+                return in_memory(*copy, true);
             }
             selection => self.reporter.report(require_records(selection)?),
         }
@@ -281,7 +281,7 @@ impl Session {
         match selection {
             Selection::Terraform { place, copy, .. } => {
                 report_read_only(self, &place);
-                return Ok(Some(copy));
+                return Ok(Some(*copy));
             }
             Selection::Empty => return Ok(None),
             selection => warn_on_stderr(require_records(selection)?),

@@ -223,7 +223,7 @@ impl DeployedState {
                 return Err(StateSourceError::NotMigrated { place }.into());
             }
             (Selection::Terraform { place, copy, warning }, true) => {
-                (format!("Terraform's state in {place}"), copy, warning)
+                (format!("Terraform's state in {place}"), *copy, warning)
             }
             (Selection::Empty, false) => return Ok(Selected { is_new, ..Selected::default() }),
             (Selection::Empty, true) => {

@@ -28,7 +28,7 @@ pub enum Selection {
     Terraform {
         place: String,
         /// A copy in memory. Writes to it are discarded.
-        copy: Estate,
+        copy: Box<Estate>,
         /// Why it may be out of date.
         warning: Option<Diagnostic>,
     },
@@ -84,7 +84,7 @@ impl<'a> Lookup<'a> {
                         Intent::Plan(_) => foreign_fields(&copy.read().await?).warning(&place),
                         _ => None,
                     };
-                    Selection::Terraform { place, copy, warning }
+                    Selection::Terraform { place, copy: Box::new(copy), warning }
                 }
                 StateSource::Empty => Selection::Empty,
                 StateSource::Unknown(error) => Selection::Unknown(error),
@@ -140,7 +140,7 @@ impl<'a> Lookup<'a> {
             self.resolution.store()
         );
         let warning = Some(Diagnostic::warning("The records were not checked", detail));
-        Ok(Selection::Terraform { place, copy, warning })
+        Ok(Selection::Terraform { place, copy: Box::new(copy), warning })
     }
 
     /// Adds the facts that the state itself does not show. Returns any records in a former store.

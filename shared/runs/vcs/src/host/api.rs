@@ -33,13 +33,13 @@ pub(super) struct Dialect {
 #[derive(Clone, Copy)]
 pub(super) enum Paging {
     /// Every page but the last has the size `per_page`.
-    BySize,
+    FullPages,
     /// The header `X-Next-Page` is empty on the last page. Any page may be short, because the
     /// server hides items after it has divided the list.
-    ByNextPage,
+    NextPageHeader,
     /// The header `X-Total-Count` has the length. The server may lower or ignore `limit`, and may
     /// count items that it hides.
-    ByTotal,
+    TotalHeader,
 }
 
 /// The value of an authentication header, which is obtained when a request needs it.

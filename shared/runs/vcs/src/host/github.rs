@@ -28,7 +28,8 @@ use values::quote::percent_encoded;
 /// know this one.
 const HEADERS: &[(&str, &str)] =
     &[("accept", "application/vnd.github+json"), ("x-github-api-version", "2022-11-28")];
-const DIALECT: Dialect = Dialect { headers: HEADERS, paging: Paging::BySize, paces_writes: true };
+const DIALECT: Dialect =
+    Dialect { headers: HEADERS, paging: Paging::FullPages, paces_writes: true };
 
 /// A repository at GitHub.
 pub struct GitHub {

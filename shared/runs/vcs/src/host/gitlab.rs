@@ -29,7 +29,7 @@ use values::quote::percent_encoded;
 /// The most pages of a tree that are read, at 100 entries each.
 const TREE_PAGES: usize = 1_000;
 const DIALECT: Dialect =
-    Dialect { headers: &[("accept", "*/*")], paging: Paging::ByNextPage, paces_writes: false };
+    Dialect { headers: &[("accept", "*/*")], paging: Paging::NextPageHeader, paces_writes: false };
 
 /// A project at GitLab.
 pub struct GitLab {

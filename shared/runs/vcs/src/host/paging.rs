@@ -36,8 +36,8 @@ impl Api {
         number: usize,
     ) -> Result<Page<T>, HostError> {
         let size = match self.dialect.paging {
-            Paging::BySize | Paging::ByNextPage => "per_page",
-            Paging::ByTotal => "limit",
+            Paging::FullPages | Paging::NextPageHeader => "per_page",
+            Paging::TotalHeader => "limit",
         };
         let separator = if path.contains('?') { '&' } else { '?' };
         let path = format!("{path}{separator}{size}={PAGE}&page={number}");
@@ -53,10 +53,10 @@ impl Api {
     fn is_last<T>(&self, Page { items, total, has_next }: &Page<T>, earlier: usize) -> bool {
         match self.dialect.paging {
             // More than a page means that the server has not divided the list.
-            Paging::BySize => items.len() != PAGE,
+            Paging::FullPages => items.len() != PAGE,
             // A proxy may drop the header.
-            Paging::ByNextPage => !has_next.unwrap_or(items.len() == PAGE),
-            Paging::ByTotal => {
+            Paging::NextPageHeader => !has_next.unwrap_or(items.len() == PAGE),
+            Paging::TotalHeader => {
                 items.is_empty() || total.is_some_and(|total| earlier + items.len() >= total)
             }
         }

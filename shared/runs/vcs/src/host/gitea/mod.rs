@@ -24,7 +24,7 @@ use serde::Deserialize;
 use std::sync::Arc;
 
 const DIALECT: Dialect =
-    Dialect { headers: &[("accept", "*/*")], paging: Paging::ByTotal, paces_writes: false };
+    Dialect { headers: &[("accept", "*/*")], paging: Paging::TotalHeader, paces_writes: false };
 
 /// A repository at Gitea, which makes no test merges.
 pub struct Gitea {
