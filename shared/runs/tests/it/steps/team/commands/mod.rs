@@ -2,6 +2,7 @@
 //! append. `open` is in a stage before `guarded`.
 
 mod approvals;
+mod overlaps;
 mod scenarios;
 mod search;
 
@@ -22,6 +23,8 @@ use std::collections::BTreeMap;
 use std::ops::{Deref, DerefMut};
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::sync::mpsc::channel;
+use std::thread;
 
 const STAGING: usize = OPEN;
 const PRODUCTION: usize = GUARDED;
@@ -31,12 +34,13 @@ const AFTER: [&str; 2] = ["purge", "smoke"];
 /// The input with which the apply fails.
 const FAILING: u64 = 13;
 
-/// Appends to `log` when it starts and when it succeeds. Files make it fail or wait.
+/// Appends to `log` when it starts and when it succeeds. Files make it fail, wait or die.
 const SCRIPT: &str = r#"cd "$SHARED"
 echo "$PLUMB_ESTATE NAME starts" >>log
 echo "NAME is at work"
 [ ! -e NAME.fails ] || exit 3
 while [ -e NAME.waits ]; do sleep 0.02; done
+[ ! -e NAME.dies ] || kill -9 $$
 echo "$PLUMB_ESTATE NAME ends" >>log"#;
 
 struct Pipeline {
@@ -208,18 +212,63 @@ impl Pipeline {
         self.set(command, "waits", false);
     }
 
-    async fn reaches(&self, command: &str) {
-        let line = format!(" {command} starts\n");
-        while !self.read_log().ends_with(&line) {
-            tokio::task::yield_now().await;
+    /// Invokes `apply`. If it reaches this command, the other runs make their plans meanwhile.
+    fn plan_during(&self, run: &RunReference, command: &str) {
+        self.set(command, "waits", true);
+        let environment = &self.scene.environment;
+        let runner = self.runner();
+        let log = self.file("log");
+        let (reached, has_reached) = channel();
+        let (resume, is_resumed) = channel::<()>();
+        let function = move || {
+            let invocation = Invocation { run: run.clone() };
+            let apply = run_worker::apply::apply_on(environment, invocation, &runner);
+            let suspend = async {
+                reaches(log, command).await;
+                reached.send(()).unwrap();
+                is_resumed.recv().unwrap_err();
+                std::future::pending::<()>().await;
+            };
+            process::run(async {
+                tokio::select! {
+                    answer = Box::pin(apply) => drop(answer.unwrap()),
+                    () = suspend => {}
+                }
+            });
+        };
+        thread::scope(|scope| {
+            thread::Builder::new().stack_size(STACK).spawn_scoped(scope, function).unwrap();
+            if has_reached.recv().is_ok() {
+                self.make_plans();
+            }
+            self.set(command, "waits", false);
+            drop(resume);
+        });
+    }
+
+    /// Takes the steps of every run up to its rendered plan.
+    fn make_plans(&self) {
+        use Stage::{Check, Fetch, Plan, PlanEarly, Render, RenderEarly};
+        let is_planning = |(_, next): &(String, Next)| {
+            matches!(
+                next,
+                Next::Run(_, Fetch | Check | PlanEarly | RenderEarly(_) | Plan | Render(_))
+            )
+        };
+        while let Some((name, next)) = self.machine.ready().into_iter().find(is_planning) {
+            self.take_step(&name, &next).ok();
         }
+    }
+
+    async fn reaches(&self, command: &str) {
+        reaches(self.file("log"), command).await;
     }
 
     fn file(&self, name: &str) -> PathBuf {
         self.scene.folder.path().join(name)
     }
 
-    /// Sets whether a command `fails` or `waits`.
+    /// Sets whether a command `fails`, `waits` or `dies`.
     fn set(&self, command: &str, behaviour: &str, is_on: bool) {
         let file = self.file(&format!("{command}.{behaviour}"));
         if is_on {
@@ -302,6 +351,14 @@ impl Pipeline {
             !matches!(response, Some(Err(_)))
         });
         waiting
+    }
+}
+
+/// Waits until a command has appended its start to the log.
+async fn reaches(log: PathBuf, command: &str) {
+    let line = format!(" {command} starts\n");
+    while !std::fs::read_to_string(&log).unwrap_or_default().ends_with(&line) {
+        tokio::task::yield_now().await;
     }
 }
 

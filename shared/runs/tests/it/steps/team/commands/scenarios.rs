@@ -125,15 +125,22 @@ fn only_a_person_repeats_an_interrupted_command() {
             assert_eq!(pipeline.started(), first);
             assert_eq!(pipeline.last_status(STAGING), Status::Failed);
             let error = format!("The command {command} was interrupted");
-            assert_has(&pipeline.last_log(STAGING), &["A command is in doubt", &error]);
+            let retry = format!("retry {}", run.run);
+            assert_has(&pipeline.last_log(STAGING), &["A command is in doubt", &error, &retry]);
 
-            assert_eq!(pipeline.deploy_input(2), NONE);
+            // A pipeline submits runs without having seen that error.
+            pipeline.submit(PLANNER, STAGING, json!({"ref": "main"}));
+            pipeline.finish();
+            assert_eq!(pipeline.started(), NONE);
+            if command == "migrate" {
+                assert_eq!(pipeline.deploy_input(2), NONE);
+            }
             assert_eq!(pipeline.last_status(STAGING), Status::WaitingForApproval);
             assert_has(&pipeline.last_log(STAGING), &["was interrupted in it"]);
             if command == "migrate" {
                 pipeline.approve_waiting();
             } else {
-                pipeline.submit(PLANNER, STAGING, json!({"ref": "main"}));
+                pipeline.retry(&run, PLANNER);
             }
             pipeline.finish();
             assert_eq!(pipeline.started(), again);
@@ -156,6 +163,24 @@ fn a_safe_command_is_repeated_at_once() {
         assert_eq!(pipeline.started(), ["migrate", "purge", "purge", "smoke"]);
         assert_eq!(pipeline.last_status(STAGING), Status::Applied);
         assert_has(&pipeline.last_log(STAGING), &["0 added, 1 changed"]);
+    });
+}
+
+#[test]
+fn a_safe_command_that_kills_its_function_ends_the_run() {
+    scenario(&[STAGING], |pipeline| {
+        pipeline.push_input(2);
+        let run = pipeline.until_apply();
+        let mut started = Vec::new();
+        for _ in 0..5 {
+            pipeline.kill_during(&run, "purge");
+            started.extend(pipeline.started());
+        }
+        assert_eq!(started, ["migrate", "purge", "purge", "purge"]);
+        pipeline.finish();
+        assert_eq!(pipeline.last_status(STAGING), Status::Failed);
+        assert_has(&pipeline.last_log(STAGING), &["The command purge was interrupted 3 times"]);
+        assert_eq!(pipeline.deploy_input(2), ["purge", "smoke"]);
     });
 }
 

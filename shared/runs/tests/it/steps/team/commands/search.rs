@@ -1,15 +1,19 @@
-//! People push, break and repair commands, retry and approve at random, while functions die after
-//! random writes and during commands.
+//! People push, break and repair commands, retry, roll back and approve at random, and a pipeline
+//! submits runs. Functions die after random writes and during commands, and other runs plan during
+//! commands.
 
+use super::super::git::sha;
 use super::super::machine::{Next, Stage};
 use super::super::{APPROVER, Faults, PLANNER, STACK, estate_named};
-use super::{AFTER, BEFORE, ESTATES, FAILING, PRODUCTION, Pipeline, STAGING};
+use super::{AFTER, BEFORE, ESTATES, FAILING, PRODUCTION, Pipeline, STAGING, process};
 use engine_model::object::StoredObject;
 use run_model::reference::{Outcome, RunReference};
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
 
 const ACTIONS: usize = 8;
+/// How often one run may start a command that is safe to repeat.
+const MAX_STARTS: usize = 3;
 
 /// One estate, as the commands' file and the records show it.
 #[derive(Default)]
@@ -26,10 +30,15 @@ struct Observed {
 struct Search {
     pipeline: Pipeline,
     estates: BTreeMap<usize, Observed>,
-    /// The commands that each run has started, and has seen succeed.
-    started: BTreeSet<(String, String)>,
+    /// How often each run has started each command.
+    starts: BTreeMap<(String, String), usize>,
+    /// The commands that each run has seen succeed.
     succeeded: BTreeSet<(String, String)>,
     approved: BTreeSet<String>,
+    /// The runs whose function was to be killed in a command.
+    killed: BTreeSet<String>,
+    /// A command that kills its function each time, as by using up its memory.
+    fatal: Option<&'static str>,
     input: u64,
 }
 
@@ -38,9 +47,11 @@ impl Search {
         let mut search = Search {
             pipeline: Pipeline::new(seed, &[STAGING, PRODUCTION]),
             estates: BTreeMap::new(),
-            started: BTreeSet::new(),
+            starts: BTreeMap::new(),
             succeeded: BTreeSet::new(),
             approved: BTreeSet::new(),
+            killed: BTreeSet::new(),
+            fatal: None,
             input: 1,
         };
         for estate in [STAGING, PRODUCTION] {
@@ -57,7 +68,7 @@ impl Search {
 
     fn act(&mut self) {
         let estate = [STAGING, PRODUCTION][self.pipeline.pick(2)];
-        match self.pipeline.pick(10) {
+        match self.pipeline.pick(14) {
             0..=2 => {
                 self.input += 1;
                 self.pipeline.push_input(self.input);
@@ -77,6 +88,21 @@ impl Search {
                 let request = json!({"ref": "main", "targets": ["terraform_data.a"]});
                 self.pipeline.submit(PLANNER, estate, request);
             }
+            9 => {
+                self.fatal = Some(self.any_command());
+                self.input += 1;
+                self.pipeline.push_input(self.input);
+            }
+            10 | 11 => {
+                // A pipeline submits each commit, next to the run of its push.
+                self.input += 1;
+                self.pipeline.push_input(self.input);
+                self.pipeline.submit(PLANNER, STAGING, json!({"ref": "main"}));
+            }
+            12 => {
+                let earlier = self.pipeline.pick(self.pipeline.head()) + 1;
+                self.pipeline.submit(PLANNER, STAGING, json!({"commit": sha(earlier)}));
+            }
             _ => self.approve(),
         }
     }
@@ -85,7 +111,8 @@ impl Search {
         self.approved.extend(self.pipeline.approve_waiting().iter().map(|run| run.run.to_string()));
     }
 
-    fn repair(&self) {
+    fn repair(&mut self) {
+        self.fatal = None;
         for command in BEFORE.into_iter().chain(AFTER) {
             self.pipeline.set(command, "fails", false);
         }
@@ -95,12 +122,14 @@ impl Search {
         while let Some((name, next)) = self.pipeline.choose_step() {
             match &next {
                 Next::Run(run, Stage::Apply) => {
-                    if self.pipeline.fails(4) {
-                        self.pipeline.kill_during(run, self.any_command());
-                    } else {
+                    if !self.disturb(run) {
                         self.pipeline.take(&name, &next);
                     }
                     self.observe(run);
+                }
+                Next::Run(run, Stage::Report(Outcome::Waiting, _)) => {
+                    self.check_hold(run);
+                    self.pipeline.take(&name, &next);
                 }
                 Next::Run(run, Stage::Report(Outcome::Applied | Outcome::Planned, _)) => {
                     self.check_success(run);
@@ -111,12 +140,37 @@ impl Search {
         }
     }
 
+    /// May invoke `apply`, and kill it or let other runs plan during a command. Returns whether that
+    /// has started one.
+    fn disturb(&mut self, run: &RunReference) -> bool {
+        let random_kill = self.pipeline.fails(4).then(|| self.any_command());
+        if let Some(command) = self.fatal.or(random_kill) {
+            self.killed.insert(run.run.to_string());
+            self.pipeline.kill_during(run, command);
+        } else if self.pipeline.fails(2) {
+            self.pipeline.plan_during(run, self.any_command());
+        }
+        !self.pipeline.read_log().is_empty()
+    }
+
+    /// Checks that a hold names only runs that were really interrupted.
+    fn check_hold(&self, run: &RunReference) {
+        let log = process::run(self.pipeline.log_of(run));
+        for other in &self.pipeline.runs {
+            let id = other.run.to_string();
+            let has_crashed = self.pipeline.crashes.borrow().contains_key(&("apply", id.clone()));
+            if !has_crashed && !self.killed.contains(&id) {
+                assert!(!log.contains(&format!("{id} was interrupted")), "{log}");
+            }
+        }
+    }
+
     /// Checks what one invocation of `apply` has done.
     fn observe(&mut self, run: &RunReference) {
         let estate = estate_named(run.estate.0.as_str());
         let id = run.run.to_string();
         let described = self.pipeline.describe(run);
-        let has_person = described.is_requested || self.approved.contains(&id);
+        let has_person = self.pipeline.retries.contains_key(&id) || self.approved.contains(&id);
         let objects = self.pipeline.objects(estate);
         let verified_in_staging = self.estates[&STAGING].verified;
         let log = self.pipeline.take_log();
@@ -142,10 +196,12 @@ impl Search {
                 continue;
             }
             assert!(!self.succeeded.contains(&key) || command == "purge", "{line} after its end");
-            let is_first = self.started.insert(key);
+            let starts = self.starts.entry(key).or_default();
+            *starts += 1;
+            assert!(*starts <= MAX_STARTS, "{id} repeats {command} without end");
             let was_killed = observed.killed.remove(command);
             if command != "purge" {
-                assert!(is_first, "{id} has repeated {command}");
+                assert_eq!(*starts, 1, "{id} has repeated {command}");
                 assert!(has_person || !was_killed, "{id} has repeated {command} without a person");
             }
             if !self.pipeline.file(&format!("{command}.fails")).exists() {
@@ -159,7 +215,7 @@ impl Search {
         if observed.owed.is_empty() {
             observed.verified = observed.verified.max(input);
         }
-        if estate == PRODUCTION && has_changed && !has_person {
+        if estate == PRODUCTION && has_changed && !has_person && !described.is_requested {
             assert!(input <= verified_in_staging, "{id} has applied {input} ahead of staging");
         }
     }

@@ -1,0 +1,74 @@
+//! Plans that are made while another run is in a command.
+
+use super::super::machine::Stage;
+use super::super::{APPROVER, PLANNER};
+use super::{PRODUCTION, Pipeline, STAGING, assert_has, scenario};
+use run_model::reference::RunReference;
+use run_model::status::Status;
+use serde_json::json;
+
+impl Pipeline {
+    /// Requests two runs with a change. Returns the one that is about to apply it, while the other
+    /// is about to plan.
+    fn overlap(&mut self) -> RunReference {
+        let request = json!({"ref": "main", "replace": ["terraform_data.a"]});
+        self.submit(PLANNER, STAGING, request);
+        self.finish();
+        self.submit(PLANNER, STAGING, json!({"ref": "main"}));
+        while self.machine.at(&Stage::Plan).is_empty() {
+            let (name, next) = self.choose_step().unwrap();
+            self.take(&name, &next);
+        }
+        self.slow = Some(self.last_run(STAGING).run.to_string());
+        self.approve_waiting();
+        let run = self.until_apply();
+        self.slow = None;
+        run
+    }
+}
+
+#[test]
+fn a_running_command_holds_no_other_run() {
+    scenario(&[STAGING], |pipeline| {
+        let run = pipeline.overlap();
+        pipeline.plan_during(&run, "smoke");
+        pipeline.finish();
+        assert_eq!(pipeline.started(), ["migrate", "purge", "smoke"]);
+        assert_eq!(pipeline.waiting(), []);
+        assert_eq!(pipeline.last_status(STAGING), Status::NothingToDo);
+        for run in pipeline.runs.clone() {
+            let log = super::process::run(pipeline.log_of(&run));
+            assert!(!log.contains("interrupted"), "{log}");
+        }
+    });
+}
+
+#[test]
+fn a_run_that_overlaps_a_killed_command_does_not_repeat_it() {
+    scenario(&[STAGING], |pipeline| {
+        let run = pipeline.overlap();
+        pipeline.set("smoke", "dies", true);
+        pipeline.plan_during(&run, "smoke");
+        pipeline.finish();
+        assert_eq!(pipeline.started(), ["migrate", "purge", "smoke"]);
+        assert_eq!(pipeline.last_status(STAGING), Status::WaitingForApproval);
+        assert_has(&pipeline.last_log(STAGING), &["was interrupted in it"]);
+    });
+}
+
+#[test]
+fn a_running_command_does_not_prevent_an_early_approval() {
+    scenario(&[STAGING, PRODUCTION], |pipeline| {
+        pipeline.edit("required = false", "required = true");
+        pipeline.push_input(2);
+        for _ in [STAGING, PRODUCTION] {
+            pipeline.finish();
+            pipeline.approve_waiting();
+        }
+        let run = pipeline.until_apply();
+        pipeline.push_input(3);
+        pipeline.plan_during(&run, "migrate");
+        pipeline.finish();
+        assert_eq!(pipeline.offered(pipeline.head(), APPROVER).len(), 2);
+    });
+}
