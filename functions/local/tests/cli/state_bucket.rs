@@ -4,6 +4,8 @@ use crate::handover::team::{NEXT_TO_STATE, Team, apply, output};
 use crate::scene::{Scene, flat};
 use crate::setup::{ada, as_ada, repository};
 use serde_json::{Value, json};
+use std::collections::BTreeSet;
+use std::sync::Mutex;
 use test_servers::{Answer, BucketServer, Received};
 
 const KEY: &str = "arn:aws:kms:us-east-1:111122223333:key/states";
@@ -339,6 +341,56 @@ fn a_new_key_reaches_unchanged_records() {
         assert_eq!(output(&scene), "1");
         assert!(uploads(team.bucket()).len() < 50);
     }
+}
+
+/// Refuses to read the objects that were not written since the last call, until they are.
+fn disable_former_key(bucket: &BucketServer) {
+    let mut former = BTreeSet::from_iter(bucket.keys());
+    for upload in uploads(bucket) {
+        former.remove(&upload.key);
+    }
+    let former = Mutex::new(former);
+    bucket.intercept(move |request| {
+        let mut former = former.lock().unwrap();
+        if request.method == "PUT" {
+            former.remove(&request.key);
+        }
+        let is_refused = request.method == "GET" && former.contains(&request.key);
+        let message = format!("{KEY} is disabled.");
+        is_refused.then(|| Answer::s3_error(400, "KMS.DisabledException", &message))
+    });
+}
+
+#[test]
+fn the_former_key_can_be_disabled() {
+    let team = Team::s3("default", ENCRYPTED);
+    let scene = with_new_key(&team, &store_table(&team, ENCRYPTED));
+    apply(&scene, "0");
+    disable_former_key(team.bucket());
+    apply(&scene, "1");
+
+    let project = String::from_utf8(scene.read("plumb.toml")).unwrap();
+    scene.write("plumb.toml", format!("{project}[estates.app]\ndirectory = \"app\"\n").as_bytes());
+    scene.write("app/main.tf", b"resource \"terraform_data\" \"a\" {}\n");
+    scene.succeed(&["-chdir=app", "apply", "-auto-approve"]);
+    let index = team.bucket().get("records/~owners/index-1").unwrap();
+    let index: Value = serde_json::from_slice(&index).unwrap();
+    assert!(index["net"].is_object() && index["app"].is_object(), "{index}");
+}
+
+#[test]
+fn terraform_init_does_not_hide_a_new_key() {
+    let team = Team::s3("default", ENCRYPTED);
+    let scene = team.checkout(&format!("[backend_store]\n{WAIVERS}"));
+    let config = json!({ "bucket": "records", "key": "net", "encrypt": true, "kms_key_id": KEY });
+    let note = json!({ "version": 3, "backend": { "type": "s3", "config": config } });
+    scene.write(".terraform/terraform.tfstate", note.to_string().as_bytes());
+    scene.succeed(&["migrate"]);
+
+    scene.write("main.tf", team.main_tf().replace(KEY, NEW_KEY).as_bytes());
+    scene.run(&["plan"]).assert_refused("init -reconfigure");
+    scene.succeed(&["init", "-reconfigure"]);
+    assert!(flat(&scene.succeed(&["plan"]).stdout).contains(FORMER));
 }
 
 #[test]

@@ -214,6 +214,11 @@ impl Pipeline {
 
     /// Invokes `apply`. If it reaches this command, the other runs make their plans meanwhile.
     fn plan_during(&self, run: &RunReference, command: &str) {
+        self.during(run, command, || self.make_plans());
+    }
+
+    /// Invokes `apply`. If it reaches this command, it is suspended for `meanwhile`.
+    fn during(&self, run: &RunReference, command: &str, meanwhile: impl FnOnce()) {
         self.set(command, "waits", true);
         let environment = &self.scene.environment;
         let runner = self.runner();
@@ -239,7 +244,7 @@ impl Pipeline {
         thread::scope(|scope| {
             thread::Builder::new().stack_size(STACK).spawn_scoped(scope, function).unwrap();
             if has_reached.recv().is_ok() {
-                self.make_plans();
+                meanwhile();
             }
             self.set(command, "waits", false);
             drop(resume);
