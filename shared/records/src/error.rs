@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use retries::causes;
 use thiserror::Error;
 
-use crate::{Key, KeyFault, ServiceRefusal, Version};
+use crate::{Key, KeyFault, RefusalCause, ServiceRefusal, Version};
 
 /// Why a store operation failed.
 ///
@@ -172,6 +172,15 @@ impl StoreError {
             Self::Kubernetes(refusal) => refusal.is_authorizers_denial(),
             _ => false,
         }
+    }
+
+    /// Whether a KMS key is disabled or deleted. After a change of key, that is so for an object
+    /// that was not written again.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_key_unusable(&self) -> bool {
+        let Self::Refused(refusal) = self else { return false };
+        matches!(refusal.cause, RefusalCause::KeyUnusable { .. })
     }
 
     pub(crate) fn io(operation: FileOperation, path: &Path, cause: io::Error) -> Self {

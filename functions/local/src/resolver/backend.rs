@@ -114,8 +114,9 @@ impl Backend {
     /// The block's settings, overridden by those that `init` saved.
     ///
     /// # Errors
-    /// If the block is not constant, or it names another state than Terraform's saved settings.
-    /// Those do not show whether the block was overridden at the time or has changed since.
+    /// If the block is not constant, or it names another state, encryption or ACL than Terraform's
+    /// saved settings. Those do not show whether the block was overridden at the time or has
+    /// changed since.
     pub(crate) fn settings(self) -> Result<BackendSettings, Failure> {
         if self.is_incomplete {
             let detail = format!(
@@ -133,6 +134,9 @@ impl Backend {
                 merged.location()
             );
             return Err(Failure::error("Backend configuration changed", detail));
+        }
+        if matches!(self.noted, Some((BackendNote::Terraform, _))) {
+            refuse_other_write_options(&self.block, &merged)?;
         }
         if !self.defined.location().may_be(&merged.location()) {
             let detail = format!(
@@ -165,6 +169,20 @@ impl Backend {
             workspace_dir: take("workspace_dir", WORKSPACES_BESIDE),
         }
     }
+}
+
+/// Otherwise records would keep a former key, and no plan would warn that they need it.
+fn refuse_other_write_options(
+    block: &BackendSettings,
+    merged: &BackendSettings,
+) -> Result<(), Failure> {
+    let used = merged.write_option_entries();
+    let mut written = block.write_option_entries().into_iter();
+    let Some((name, value)) = written.find(|entry| !used.contains(entry)) else { return Ok(()) };
+    let detail = format!(
+        "The configuration sets {name} = {value}, but \"terraform init\" was last run with another value. Run `{PLUMB} init -reconfigure`, with any -backend-config options that you use."
+    );
+    Err(Failure::error("Backend configuration changed", detail))
 }
 
 /// Parses the `-backend-config` arguments. Each is `NAME=VALUE` or a file, and later ones take

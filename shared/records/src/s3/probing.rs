@@ -33,8 +33,13 @@ pub(super) async fn require_conditional_writes(objects: &Objects) -> Result<(), 
 async fn probe_unless_marked(objects: &Objects, endpoint: &str) -> Result<(), StoreError> {
     let mark = Key::new(PASSED)?;
     let body = Bytes::from(format!("{endpoint} keeps conditions, as tried by version 1\n"));
-    if objects.get(&mark).await?.is_some_and(|present| present.body == body) {
-        return Ok(());
+    match objects.get(&mark).await {
+        Ok(Some(present)) if present.body == body => return Ok(()),
+        Ok(_) => {}
+        Err(error) if error.is_key_unusable() => {
+            tracing::debug!(%error, "the marker has a former key, so the server is probed again");
+        }
+        Err(error) => return Err(error),
     }
     let key = Key::new(format!("{FOLDER}{:016x}", RandomState::new().hash_one(endpoint)))?;
     let probe = Probe { objects, name: objects.name(&key)?, key };

@@ -70,11 +70,18 @@ pub(super) struct Index {
 }
 
 impl Index {
-    /// An index that is missing, damaged or closed to this identity is empty.
+    /// An index that is missing, damaged, closed to this identity or encrypted with a key that is
+    /// no longer usable is empty.
     pub(super) async fn read(store: &WholeStore) -> Result<Index, StoreError> {
         let records = store.records_below(FOLDER, LABEL)?;
         let record = match records.get(&Key::new(KEY)?).await {
             Err(error) if error.is_denial() => None,
+            Err(error) if error.is_key_unusable() => {
+                tracing::warn!(%error, "cannot decrypt the index of owners, so it is rebuilt");
+                let entry = records.list(KEY).await?.pop();
+                let version = entry.map_or_else(Version::absent, |entry| entry.version);
+                return Ok(Index { estates: BTreeMap::new(), records, version });
+            }
             record => record?,
         };
         let estates = record.as_ref().and_then(|record| serde_json::from_slice(&record.body).ok());
