@@ -56,9 +56,10 @@ pub(crate) fn hold_of(origin: &Origin, ledger: &Ledger) -> HoldReasons {
     hold
 }
 
-/// The interrupted commands that a plan would repeat, unless a person has requested its run.
+/// The interrupted commands that a plan would repeat, unless its run is a retry. Any other request
+/// may come from a pipeline, or from before the interruption.
 pub(crate) fn hold_by_commands(origin: &Origin, plan: &SavedPlan) -> HoldReasons {
-    if origin.is_requested() {
+    if origin.is_requested() && origin.retried.is_some() {
         return HoldReasons::default();
     }
     let planned = PlannedCommands::from_plan(plan);

@@ -2,14 +2,13 @@
 //! apply checks that the settings still lead to the same ones.
 
 use backends::RunError;
-use engine_model::record_format::body::fields::UnfinishedCommand;
+use engine_model::record_format::body::fields::{Unfinished, UnfinishedCommand};
 use engine_model::saved_plan::{PlannedCommand, PlannedCommands, SavedPlan};
 use engine_model::verdict::{PLAN_AGAIN, RejectCode, Stage, Verdict};
-use engine_transaction::estate::Estate;
-use engine_transaction::transaction::{are_commands_under_way, unfinished_commands};
+use engine_transaction::transaction::CommandsReading;
+use handlers::OperationContext;
 use language::diagnostics::{Diagnostic, Diagnostics};
 use run_model::deployment::{Deployment, apply_commands};
-use run_model::kind::RunKind;
 use run_step::error::StepError;
 use run_step::step::Step;
 use views::PlanView;
@@ -19,22 +18,14 @@ use views::PlanView;
 pub(crate) async fn add_to_plan(
     step: &Step<'_>,
     deployment: &Deployment,
-    estate: &Estate,
+    context: &OperationContext,
     plan: &mut SavedPlan,
 ) -> Result<Diagnostics, StepError> {
     let listed = listed(step, deployment)?;
-    let mut unfinished = Vec::new();
     // Read the list after the records. An apply writes it before its first change, so a plan that
     // has seen that change also sees what is owed for it.
-    if !listed.is_empty()
-        && let Some(header) = estate.read_header().await.map_err(RunError::from)?
-    {
-        // A running apply will have finished its commands before a pull request's merge is planned.
-        let is_passing = step.state.kind() == RunKind::Preview && are_commands_under_way(&header);
-        if !is_passing {
-            unfinished = unfinished_commands(&header);
-        }
-    }
+    let unfinished =
+        if listed.is_empty() { Vec::new() } else { read_unfinished(step, context).await? };
     let is_dropped = |left: &&UnfinishedCommand| {
         left.is_owed() && listed.iter().all(|command| command.id != left.id)
     };
@@ -42,6 +33,28 @@ pub(crate) async fn add_to_plan(
     let commands = select(listed, plan, &unfinished);
     PlannedCommands { commands, unfinished }.store(&mut plan.bundle);
     Ok(warnings)
+}
+
+/// The estate's unfinished commands. One that another apply is running is not in doubt. If it ends
+/// in doubt, the estate's list differs from this one, so the plan is stale.
+async fn read_unfinished(
+    step: &Step<'_>,
+    context: &OperationContext,
+) -> Result<Vec<UnfinishedCommand>, RunError> {
+    let CommandsReading { mut unfinished, running } =
+        CommandsReading::read(&context.estate, &context.terms).await?;
+    let Some(running) = running else { return Ok(unfinished) };
+    // A preview or an early plan stands for a plan that is made after that apply.
+    if step.draft.is_some() {
+        return Ok(Vec::new());
+    }
+    unfinished.retain(|entry| entry.run != running || entry.is_owed());
+    for entry in &mut unfinished {
+        if entry.run == running {
+            entry.standing = Unfinished::Owed;
+        }
+    }
+    Ok(unfinished)
 }
 
 /// The refusal of a plan whose commands are not those that a new plan with its changes would get.

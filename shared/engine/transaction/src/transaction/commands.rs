@@ -4,21 +4,64 @@
 //! plans inherit. It has one holder, so only one apply of an estate runs commands at a time.
 
 use super::{Executing, Transaction, TransactionError, lease};
-use crate::estate::EstateHeader;
+use crate::estate::{Estate, EstateHeader, TransactionConfig};
 use engine_model::environment::identifiers::RunId;
 use engine_model::record_format::body::fields::{COMMANDS, CommandsRecord, UnfinishedCommand};
 use engine_model::record_format::body::{Phase, TransactionBody};
 use engine_model::verdict::{PLAN_AGAIN, RejectCode, Stage, Verdict};
 use values::remedy::Remedy;
 
-/// The commands that earlier applies have left, or that a running one has yet to finish.
-pub fn unfinished_commands(header: &EstateHeader) -> Vec<UnfinishedCommand> {
+/// An estate's unfinished commands, as a plan finds them.
+#[derive(Default)]
+pub struct CommandsReading {
+    /// The commands that earlier applies have left, or that a running one has yet to finish.
+    pub unfinished: Vec<UnfinishedCommand>,
+    /// The run that is applying a plan with commands now.
+    pub running: Option<RunId>,
+}
+
+impl CommandsReading {
+    /// Costs one request, and up to two more if the list's holder has not ended.
+    ///
+    /// # Errors
+    /// If the store fails.
+    pub async fn read(
+        estate: &Estate,
+        config: &TransactionConfig,
+    ) -> Result<CommandsReading, TransactionError> {
+        let Some(header) = estate.read_header().await? else { return Ok(Self::default()) };
+        let Some(record) = COMMANDS.read(&header.unknown) else { return Ok(Self::default()) };
+        if !header.under_way.contains(&record.holder) {
+            return Ok(CommandsReading { unfinished: record.unfinished, running: None });
+        }
+        if let Some(holder) = running_holder(estate, &record, config).await? {
+            return Ok(CommandsReading {
+                unfinished: record.unfinished,
+                running: Some(holder.run),
+            });
+        }
+        // The holder may have finished its commands since the header was read.
+        let header = estate.read_header().await?;
+        let unfinished = header.as_ref().map(unfinished_commands).unwrap_or_default();
+        Ok(CommandsReading { unfinished, running: None })
+    }
+}
+
+fn unfinished_commands(header: &EstateHeader) -> Vec<UnfinishedCommand> {
     COMMANDS.read(&header.unknown).map(|record| record.unfinished).unwrap_or_default()
 }
 
-/// Whether the apply that holds the list has not ended. It may have died.
-pub fn are_commands_under_way(header: &EstateHeader) -> bool {
-    COMMANDS.read(&header.unknown).is_some_and(|record| header.under_way.contains(&record.holder))
+async fn running_holder(
+    estate: &Estate,
+    record: &CommandsRecord,
+    config: &TransactionConfig,
+) -> Result<Option<TransactionBody>, TransactionError> {
+    let Some(body) = estate.transaction(&record.holder).await? else { return Ok(None) };
+    if !matches!(body.phase, Phase::Claiming | Phase::Executing) {
+        return Ok(None);
+    }
+    let is_dead = lease::is_dead(estate, &body, config).await?;
+    Ok((!is_dead).then_some(body))
 }
 
 impl Transaction {
@@ -34,7 +77,8 @@ impl Transaction {
         let header = self.estate.read_header().await?;
         let seen = header.as_ref().and_then(|header| COMMANDS.read(&header.unknown));
         if let Some(seen) = &seen
-            && let Some(holder) = self.running_holder(seen).await?
+            && seen.holder != self.plan
+            && let Some(holder) = running_holder(&self.estate, seen, &self.config).await?
         {
             let message = format!("run {} is running the estate's commands now", holder.run);
             return Ok(Some(busy(message)));
@@ -57,21 +101,6 @@ impl Transaction {
         } else {
             Ok(Some(busy("another run is about to run the estate's commands".to_owned())))
         }
-    }
-
-    async fn running_holder(
-        &self,
-        record: &CommandsRecord,
-    ) -> Result<Option<TransactionBody>, TransactionError> {
-        if record.holder == self.plan {
-            return Ok(None);
-        }
-        let Some(body) = self.estate.transaction(&record.holder).await? else { return Ok(None) };
-        if !matches!(body.phase, Phase::Claiming | Phase::Executing) {
-            return Ok(None);
-        }
-        let is_dead = lease::is_dead(&self.estate, &body, &self.config).await?;
-        Ok((!is_dead).then_some(body))
     }
 }
 

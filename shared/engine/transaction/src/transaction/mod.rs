@@ -42,7 +42,7 @@ mod verify;
 mod volatile_inputs;
 
 pub use claiming::is_only_busy;
-pub use commands::{are_commands_under_way, unfinished_commands};
+pub use commands::CommandsReading;
 pub use error::{Holder, TransactionError, if_lookups_keep_failing};
 pub use estate_recorder::{EstateRecorder, Spill};
 pub use impure_inputs::StoredImpureValues;

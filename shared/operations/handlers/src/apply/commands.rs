@@ -20,7 +20,11 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 use values::Value;
-use values::remedy::Remedy;
+use values::remedy::{PLUMB, Remedy};
+
+/// How often an apply starts a command that is safe to repeat. The command itself may be what kills
+/// the function.
+const MAX_STARTS: usize = 3;
 
 /// The root outputs of an estate, by name.
 pub type Outputs = BTreeMap<Arc<str>, Value>;
@@ -66,6 +70,36 @@ pub(super) struct CommandSequence<'a> {
     pub(super) planned: PlannedCommands,
     pub(super) runner: &'a dyn CommandRunner,
     pub(super) deadline: Option<Deadline>,
+    pub(super) run: RunId,
+}
+
+/// One start of a command. Each has its own mark.
+#[derive(Clone, Copy)]
+struct Start<'a> {
+    command: &'a PlannedCommand,
+    /// From 1.
+    number: usize,
+}
+
+impl<'a> Start<'a> {
+    /// The transaction's latest start of a command, with its standing. If there is none, the first.
+    async fn latest(
+        command: &'a PlannedCommand,
+        executing: &Executing,
+    ) -> (Start<'a>, Option<InvocationStanding>) {
+        let recorder = executing.recorder();
+        for number in (1..=MAX_STARTS).rev() {
+            let start = Start { command, number };
+            if let Some(standing) = recorder.invocation(&start.mark()).await {
+                return (start, Some(standing));
+            }
+        }
+        (Start { command, number: 1 }, None)
+    }
+
+    fn mark(self) -> String {
+        format!("{} (start {})", self.command.id, self.number)
+    }
 }
 
 impl CommandSequence<'_> {
@@ -74,11 +108,10 @@ impl CommandSequence<'_> {
         for command in self.planned.at(CommandMoment::BeforeApply) {
             self.complete(command, None, executing).await?;
         }
-        let recorder = executing.recorder();
         let mut owed = Vec::new();
         for command in self.planned.at(CommandMoment::AfterApply) {
-            if recorder.invocation(&command.id.to_string()).await != Some(InvocationStanding::Done)
-            {
+            let (_, standing) = Start::latest(command, executing).await;
+            if standing != Some(InvocationStanding::Done) {
                 owed.push(&command.id);
             }
         }
@@ -131,23 +164,29 @@ impl CommandSequence<'_> {
         outputs: Option<&Outputs>,
         executing: &Executing,
     ) -> Result<(), Halt> {
-        let recorder = executing.recorder();
-        let mark = command.id.to_string();
-        let earlier = recorder.invocation(&mark).await;
-        let earlier_failure = |cause: &str, is_interrupted| CommandFailure {
-            cause: format!("{cause} in an earlier attempt of this apply"),
-            is_interrupted,
-            output: String::new(),
-        };
+        let (mut start, earlier) = Start::latest(command, executing).await;
+        let earlier_failure =
+            |cause, is_interrupted| CommandFailure { cause, is_interrupted, output: String::new() };
         let result = match earlier {
-            None => self.start(command, outputs, executing).await?,
-            Some(InvocationStanding::Begun) if command.is_safe_to_repeat => {
-                self.start(command, outputs, executing).await?
+            None => self.start(start, outputs, executing).await?,
+            Some(InvocationStanding::Begun)
+                if command.is_safe_to_repeat && start.number < MAX_STARTS =>
+            {
+                start.number += 1;
+                self.start(start, outputs, executing).await?
             }
             Some(InvocationStanding::Done) => Ok(()),
-            Some(InvocationStanding::Failed) => Err(earlier_failure("failed", false)),
+            Some(InvocationStanding::Failed) => {
+                Err(earlier_failure("failed in an earlier attempt of this apply".into(), false))
+            }
             Some(InvocationStanding::Begun | InvocationStanding::InDoubt) => {
-                Err(earlier_failure("was interrupted", true))
+                let cause = match start.number {
+                    1 => "was interrupted in an earlier attempt of this apply".to_owned(),
+                    times => format!(
+                        "was interrupted {times} times, so it may need more memory or disk space than the function has"
+                    ),
+                };
+                Err(earlier_failure(cause, true))
             }
         };
 
@@ -161,20 +200,21 @@ impl CommandSequence<'_> {
         };
         // Write a result only once, because that counts as progress.
         if earlier != Some(standing) {
-            let ended = recorder.end_invocation(&mark, standing).await;
+            let ended = executing.recorder().end_invocation(&start.mark(), standing).await;
             ended.map_err(|error| unrecorded(error.detail))?;
         }
         change_list(executing, |list, run| set(list, &command.id, left, run)).await?;
-        result.map_err(|failure| Halt::Failed(Box::new(failed(command, &failure))))
+        result.map_err(|failure| Halt::Failed(Box::new(failed(command, &failure, &self.run))))
     }
 
     /// Marks a command and runs it, if this invocation may.
     async fn start(
         &self,
-        command: &PlannedCommand,
+        start: Start<'_>,
         outputs: Option<&Outputs>,
         executing: &Executing,
     ) -> Result<Result<(), CommandFailure>, Halt> {
+        let command = start.command;
         let stop = self.context.stop.for_changes();
         if stop.cause() == Some(StopCause::Interrupt) {
             let detail = format!("The run was stopped before the command {}.", command.id);
@@ -189,7 +229,7 @@ impl CommandSequence<'_> {
         let doubt = Some(Unfinished::InDoubt);
         change_list(executing, |list, run| set(list, &command.id, doubt, run)).await?;
         let shown = format!("the command {}", command.id);
-        match recorder.begin_invocation(&command.id.to_string(), &shown).await {
+        match recorder.begin_invocation(&start.mark(), &shown).await {
             Ok(()) => Ok(self.runner.run(command, outputs, &stop).await),
             Err(CallRefused::Unrecorded(error)) => Err(unrecorded(error.detail)),
             Err(_) => Err(postponed()),
@@ -247,7 +287,7 @@ fn unrecorded(detail: String) -> Halt {
     Halt::Unrecorded(Box::new(Diagnostic::error(summary, detail)))
 }
 
-fn failed(command: &PlannedCommand, failure: &CommandFailure) -> Diagnostic {
+fn failed(command: &PlannedCommand, failure: &CommandFailure, run: &RunId) -> Diagnostic {
     let CommandFailure { cause, is_interrupted, output } = failure;
     let consequence = match command.id.moment {
         CommandMoment::BeforeApply => "No part of the plan was applied.",
@@ -255,17 +295,20 @@ fn failed(command: &PlannedCommand, failure: &CommandFailure) -> Diagnostic {
             "The plan's changes are applied. The estate's next full run owes this command and those that follow it, even if its plan has no changes."
         }
     };
+    let retry = format!("{PLUMB} retry {run}");
     let (summary, advice) = if *is_interrupted {
-        let advice = "The command may have done all, part or none of its work. Check its effects";
+        let advice = format!(
+            "The command may have done all, part or none of its work. Check its effects, and then retry this run:\n  {retry}"
+        );
         ("A command is in doubt", advice)
     } else {
-        ("A command failed", "Fix the cause")
+        let advice = format!(
+            "Fix the cause, and then retry this run:\n  {retry}\nA retry uses the same files. If the fix is a commit, push it. If that starts no run, as for a script outside the estate's `paths`, run:\n  {} -apply BRANCH",
+            Remedy::Submit
+        );
+        ("A command failed", advice)
     };
-    let mut detail = format!(
-        "The command {} {cause}. {consequence}\n\n{advice}, and then retry this run, or run:\n  {}",
-        command.id.name,
-        Remedy::Resubmit
-    );
+    let mut detail = format!("The command {} {cause}. {consequence}\n\n{advice}", command.id.name);
     if !output.is_empty() {
         detail.push_str("\n\nIts output ended with:");
         detail.extend(output.lines().map(|line| format!("\n  {line}")));

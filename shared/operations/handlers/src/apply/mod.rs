@@ -232,7 +232,8 @@ async fn check_and_apply(
     let commands = match runner {
         _ if planned.is_empty() => None,
         Some(runner) => {
-            Some(CommandSequence { context, planned, runner, deadline: parameters.deadline })
+            let run = parameters.run.clone();
+            Some(CommandSequence { context, planned, runner, deadline: parameters.deadline, run })
         }
         None => {
             let detail = "Only its deployment can run them. Approve or apply the plan's run there.";

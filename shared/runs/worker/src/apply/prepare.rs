@@ -9,6 +9,7 @@ use backends::signing::plan_key::PlanKey;
 use backends::terraform::BackendSettings;
 use engine_apply::context::Variables;
 use engine_model::environment::identifiers::PlanId;
+use engine_model::record_format::body::Phase;
 use engine_model::saved_plan::{PlannedCommands, SavedPlan, UnverifiedPlan};
 use engine_model::verdict::Verdict;
 use engine_transaction::transaction::Transaction;
@@ -140,13 +141,14 @@ async fn open_estate(
 
 impl Prepared<'_> {
     /// Whether an apply that has begun may have written something. One that was interrupted before
-    /// it opened its transaction has not, but the transaction of an expired plan may have been
-    /// cleaned up.
+    /// it opened its transaction has not, nor has one that was put off as busy. But the transaction
+    /// of an expired plan may have been cleaned up.
     pub(super) async fn may_have_written(&self, plan: &PlanId) -> Result<bool, RunError> {
         if self.options.unresolved().is_some() || self.has_expired {
             return Ok(true);
         }
-        Ok(Transaction::find(&self.context.estate, plan).await?.is_some())
+        let transaction = Transaction::find(&self.context.estate, plan).await?;
+        Ok(transaction.is_some_and(|body| body.phase != Phase::Waiting))
     }
 
     /// Returns a warning if the state mirror could not be updated.

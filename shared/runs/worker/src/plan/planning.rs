@@ -129,8 +129,7 @@ pub(super) async fn plan(
     Box::pin(shared_outputs::publish(step, deployment, context.estate.name())).await?;
     Box::pin(resolution::plan(&options, context, &mut outcome.saved)).await?;
     if !diagnostics.has_errors() {
-        let adding =
-            planned_commands::add_to_plan(step, deployment, &context.estate, &mut outcome.saved);
+        let adding = planned_commands::add_to_plan(step, deployment, context, &mut outcome.saved);
         diagnostics.extend(Box::pin(adding).await?);
     }
     // Count both changes and refreshed objects, because a refresh-only plan has no changes and a

@@ -140,8 +140,8 @@ impl Search {
         }
     }
 
-    /// May invoke `apply`, and kill it or let other runs plan during a command. Returns whether that
-    /// has started one.
+    /// May invoke `apply`, and kill it or let other runs plan during a command. Returns whether
+    /// that has started one.
     fn disturb(&mut self, run: &RunReference) -> bool {
         let random_kill = self.pipeline.fails(4).then(|| self.any_command());
         if let Some(command) = self.fatal.or(random_kill) {
