@@ -64,7 +64,8 @@ pub(super) async fn run(
         Ok((mut session, flags)) => {
             let name = invocation.name();
             if kind != Kind::Refresh {
-                super::remote::note_bypass(&session, &name);
+                let destroys = kind == Kind::Destroy || flags.switch("destroy", false);
+                super::remote::note_bypass(&session, &name, destroys);
             }
             Box::pin(session.undo_selection_by_cloud_block()).await;
             mirror::recognize_before(&session, &name).await;

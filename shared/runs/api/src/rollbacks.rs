@@ -15,6 +15,7 @@ use run_model::ledger::{Ledger, OpenRun};
 use run_model::reference::{EstateReference, Mode};
 use run_model::rollback::Rollback;
 use run_model::run::StoredRun;
+use run_model::run_facts::Scope;
 use run_model::source::RevisionName;
 use run_model::status::Status;
 use run_store::ledger::branch::{Branch, follower};
@@ -175,7 +176,9 @@ impl Rollbacks<'_> {
                 }
                 Ok(changes) => {
                     let is_same = |open: &&OpenRun| {
-                        open.is_live_rollback() && open.commit.as_ref() == Some(&history.commit)
+                        open.is_live_rollback()
+                            && open.scope == Scope::Full
+                            && open.commit.as_ref() == Some(&history.commit)
                     };
                     let same = ledger.runs().iter().filter(is_same);
                     let run = self.api.states.runs_in_flight(reference, same).await?.pop();

@@ -52,7 +52,12 @@ impl HoldNotice {
         let submit = format!("`{COMMAND} -estate={estate} submit -apply {source}`");
         let is_rolled_back =
             reasons.iter().any(|reason| matches!(reason, HoldReason::RolledBack { .. }));
+        let is_renamed = reasons.iter().any(|reason| matches!(reason, HoldReason::Renamed(_)));
         let exit = match branch {
+            _ if is_renamed => format!(
+                "If it was renamed, restore the old name, because an apply would create every \
+                 object again. Only if it is new, approve its run, or start one with {submit}."
+            ),
             Some(branch) if is_rolled_back => format!(
                 "To end the hold, revert the change on {branch}. To apply it again, run {submit}."
             ),

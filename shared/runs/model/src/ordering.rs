@@ -78,9 +78,12 @@ pub fn obstacles<'e>(
     earlier: &'e [Earlier],
 ) -> Vec<(&'e Earlier, Obstacle<'e>)> {
     let pushes = own.awaited_pushes(run);
+    let mut upstream_pushes = pushes.clone();
+    upstream_pushes.extend(restored_outputs(run, earlier));
     let mut obstacles = Vec::new();
     for other in earlier.iter().filter(|other| other.relation != Relation::DependentStage) {
-        if let Some(obstacle) = obstacle(run, &pushes, &other.ledger) {
+        let pushes = if other.relation == Relation::Upstream { &upstream_pushes } else { &pushes };
+        if let Some(obstacle) = obstacle(run, pushes, &other.ledger) {
             obstacles.push((other, obstacle));
         }
     }
@@ -95,6 +98,22 @@ pub fn obstacles<'e>(
         (other.relation == Relation::Upstream, rank)
     });
     obstacles
+}
+
+/// For a submitted rollback, the outputs that earlier estates have changed by going back to the same
+/// commit. An estate in between that only reads them must follow first, or the plan would use the
+/// values that are being undone.
+fn restored_outputs(run: &RunFacts, earlier: &[Earlier]) -> Vec<Push> {
+    if !run.trigger.is_submitted() || run.rollback.is_none() {
+        return Vec::new();
+    }
+    let mut outputs = Vec::new();
+    for applied in earlier.iter().filter_map(|other| other.ledger.applied()) {
+        if run.commit.as_ref() == Some(&applied.commit) {
+            outputs.push(Push::Outputs(applied.run.clone()));
+        }
+    }
+    outputs
 }
 
 fn obstacle<'e>(

@@ -5,6 +5,7 @@ use crate::branch_log::{BranchLog, CommitPosition};
 use crate::ledger::{Event, Follower, Ledger, Proposal};
 use crate::run_changes::ChangeList;
 use crate::run_facts::RunFacts;
+use engine_model::environment::identifiers::RunId;
 use project_settings::workspace::estate_of;
 
 /// The rollback of one estate.
@@ -18,7 +19,7 @@ pub struct Rollback<'a> {
 }
 
 /// Why an estate is not rolled back, although it may have later changes.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum LeftOut {
     #[error("that commit does not have this estate")]
     NotDeclared,
@@ -28,6 +29,11 @@ pub enum LeftOut {
     Destroyed,
     #[error("its history is not known back to that commit; submit the commit for it instead")]
     UnknownHistory,
+    #[error(
+        "it has nothing to undo yet, but its run {0} may still apply later changes; cancel that \
+         run, or roll back again when it has ended"
+    )]
+    Unfinished(RunId),
 }
 
 impl Rollback<'_> {
@@ -36,7 +42,10 @@ impl Rollback<'_> {
         let position = self.place(&mut ledger).ok_or(LeftOut::UnknownHistory)?;
         let changes = ledger.changes_undone_at(&position);
         if changes.is_empty() {
-            Ok(changes)
+            match ledger.run_beyond(&position) {
+                Some(run) => Err(LeftOut::Unfinished(run.clone())),
+                None => Ok(changes),
+            }
         } else if self.is_declared_later() {
             Err(LeftOut::NotDeclared)
         } else if self.estate.is_read_only {

@@ -236,10 +236,11 @@ pub(super) async fn drift_report(session: &Session, flags: &Flags) -> Result<Dri
 }
 
 /// Says that a command changes infrastructure from this machine, if the user has set a deployment.
-pub(super) fn note_bypass(session: &Session, command: &str) {
+pub(super) fn note_bypass(session: &Session, command: &str, destroys: bool) {
     if session.environment.get(REMOTE_VARIABLE).is_some() {
+        let options = if destroys { "-apply -destroy" } else { "-apply" };
         to_stderr(&format!(
-            "Note: {REMOTE_VARIABLE} is set, but this {command} runs on this machine. It bypasses the deployment's approvals, stages and holds. To use those, run \"{PLUMB} submit -apply\".\n"
+            "Note: {REMOTE_VARIABLE} is set, but this {command} runs on this machine. It bypasses the deployment's approvals, stages and holds. To use those, run \"{PLUMB} submit {options}\".\n"
         ));
     }
 }

@@ -11,9 +11,9 @@ use crate::prompt::ask;
 use crate::session::Session;
 use run_api::MAX_ROLLED_BACK_ESTATES;
 use run_api::client::RemoteApi;
-use run_api::responses::{LeftOutEstate, RollbackView};
+use run_api::responses::{LeftOutEstate, RollbackEstate, RollbackView};
 use serde_json::json;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use values::remedy::PLUMB;
 
 pub(in crate::commands) async fn rollback(
@@ -118,12 +118,7 @@ async fn submit(session: &Session, api: &RemoteApi, listed: &RollbackView) -> Re
         let response =
             post(api, &format!("/rollbacks/{commit}"), &json!({"estates": estates})).await?;
         let rollback: RollbackView = parse(&response)?;
-        for part in &rollback.estates {
-            let run = part.run.as_deref().unwrap_or_default();
-            session
-                .reporter
-                .print(&escaped_line(&format!("Run {run} of {} has begun.", part.estate)));
-        }
+        session.reporter.print(&begun_runs(batch, &rollback.estates));
         submitted += rollback.estates.len();
     }
     if submitted < listed.estates.len() {
@@ -136,4 +131,34 @@ async fn submit(session: &Session, api: &RemoteApi, listed: &RollbackView) -> Re
         "\nTo review and approve the plans: {PLUMB} rollout -approve {commit:.12}\nThe branch still has these changes, so revert them there too.\n"
     ));
     Ok(0)
+}
+
+/// A line for each run, and the changes that it undoes if a push has changed them since the listing.
+fn begun_runs(listed: &[RollbackEstate], submitted: &[RollbackEstate]) -> String {
+    let listed: BTreeMap<_, _> = listed.iter().map(|part| (&part.estate, &part.undoes)).collect();
+    let mut text = String::new();
+    for RollbackEstate { estate, undoes, run } in submitted {
+        let run = run.as_deref().unwrap_or_default();
+        text += &escaped_line(&format!("Run {run} of {estate} has begun."));
+        if listed.get(estate) != Some(&undoes) {
+            text += "  The estate has changed since it was listed. The run undoes:\n";
+            text.extend(undoes.iter().map(|change| escaped_line(&format!("    {change}"))));
+        }
+    }
+    text
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{RollbackEstate, begun_runs};
+
+    #[test]
+    fn a_change_since_the_listing_is_reported() {
+        let app = |undoes: &[&str]| {
+            let undoes = undoes.iter().map(ToString::to_string).collect();
+            [RollbackEstate { estate: "app".to_owned(), undoes, run: Some("1".to_owned()) }]
+        };
+        assert_eq!(begun_runs(&app(&["queue"]), &app(&["queue"])), "Run 1 of app has begun.\n");
+        assert!(begun_runs(&app(&["queue"]), &app(&["topic", "queue"])).contains("    topic\n"));
+    }
 }

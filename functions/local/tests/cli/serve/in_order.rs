@@ -1,5 +1,6 @@
 //! Estates that depend on each other are applied in order.
 
+use super::rollouts::plumb;
 use super::team::{Team, assert_says};
 use serde_json::Value;
 
@@ -66,6 +67,27 @@ fn a_first_push_and_later_ones_are_applied_in_order() {
     team.apply("network");
     team.apply("service");
     assert_eq!(team.runs("database").len(), 2);
+    assert_eq!(team.runs("service").len(), 3);
+}
+
+#[test]
+fn a_rollback_waits_for_an_estate_that_only_follows_it() {
+    let team = Team::new(&[("network", "", ""), ("database", "", ""), ("service", "", "")]);
+    let apply_all = || ["network", "database", "service"].map(|estate| team.apply(estate));
+    let database = reader("db", "network");
+    let service = reader("one", "database");
+    team.push(&[("network", &network("old", "a")), ("database", &database), ("service", &service)]);
+    apply_all();
+    team.push(&[("network", &network("new", "a")), ("service", &reader("two", "database"))]);
+    apply_all();
+
+    assert_eq!(plumb(&team, "olga", &["rollback", "-to=HEAD~1"], "yes\n").code, 0);
+    team.apply("network");
+    team.run_where("service", |run| run["status"] == "fetched" && waits_for("database")(run));
+    team.apply("database");
+    team.apply("service");
+    let output = team.succeed("grace", "service", &["output", "-raw", "id"]).stdout;
+    assert_eq!(output, "one in db in old");
     assert_eq!(team.runs("service").len(), 3);
 }
 

@@ -73,4 +73,6 @@ fn a_local_apply_says_that_it_bypasses_the_deployment() {
     let arguments = ["-chdir=network", "apply", "-auto-approve"];
     assert!(!plumb(&team, "olga", &arguments, "").stderr.contains("bypasses"));
     assert!(team.plumb("olga", "network", &arguments[1..]).stderr.contains("bypasses"));
+    let destroyed = team.plumb("olga", "network", &["destroy", "-auto-approve"]);
+    assert!(destroyed.stderr.contains("submit -apply -destroy"), "{}", destroyed.stderr);
 }

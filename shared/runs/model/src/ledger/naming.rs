@@ -2,10 +2,12 @@
 
 use super::Ledger;
 use super::change::{Change, Impact, State};
+use super::open_run::OpenRun;
 use crate::branch_log::{BranchLog, CommitPosition};
 use crate::hold::Push;
 use crate::run_changes::{CarriedCommit, ChangeList, NamedChange, RunChanges};
 use crate::run_facts::RunFacts;
+use engine_model::environment::identifiers::RunId;
 use std::collections::BTreeSet;
 
 /// The most earlier commits that a run's result counts for.
@@ -112,6 +114,16 @@ impl Ledger {
         let reach = self.reach_at(position);
         let lacked = self.changes.iter().filter(|change| self.is_lacked(change, reach));
         named(lacked.filter(|change| change.is_in_place()).collect())
+    }
+
+    /// The newest run in flight that would apply a change which a commit at this position lacks.
+    pub fn run_beyond(&self, position: &CommitPosition) -> Option<&RunId> {
+        let reach = self.reach_at(position);
+        let goes_beyond = |open: &&OpenRun| {
+            let mut changes = self.brought(open.reach);
+            open.is_live() && changes.any(|change| self.is_lacked(change, reach))
+        };
+        self.runs.iter().rfind(goes_beyond).map(|open| &open.run)
     }
 }
 

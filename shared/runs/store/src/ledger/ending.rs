@@ -18,6 +18,7 @@ pub(super) fn from_run(run: &Run, status: Status, code: Option<&str>, now: i64) 
         {
             Outcome::NotEnabled
         }
+        (Status::Failed, _) if is_left_out(run) => Outcome::Skipped,
         (Status::NothingToDo, _) => Outcome::Unchanged,
         (Status::Declined | Status::Cancelled, _) => Outcome::Declined,
         (Status::Failed, Some(UNAVAILABLE)) if is_repeatable => Outcome::Interrupted,
@@ -29,4 +30,10 @@ pub(super) fn from_run(run: &Run, status: Status, code: Option<&str>, now: i64) 
     let has_follow_up =
         !run.progress.changed_outputs.is_empty() || code == Some(RejectCode::Stale.as_str());
     Ending { outcome, was_stopped, has_follow_up, approved: None, now }
+}
+
+/// Whether a person has submitted a rollback to a commit that lacks the estate. No run can succeed
+/// there, so this one must not block the rollbacks of later estates.
+fn is_left_out(run: &Run) -> bool {
+    run.request.is_undeclared && run.request.rollback.is_some() && run.request.is_requested()
 }

@@ -101,6 +101,8 @@ fn a_renamed_estate_is_held_until_an_approval_and_its_old_runs_end() {
         let run = team.only_waiting();
         let shown = team.get(&format!("/runs/{}", run.run), OPEN);
         assert!(shown["text"].as_str().unwrap().contains("the estate open"), "{shown}");
+        let hold = &team.get("/runs", OPEN)["hold"];
+        assert!(hold["exit"].as_str().unwrap().contains("restore the old name"), "{hold}");
         assert!(team.approve(&run, APPROVER));
         team.work();
         team.change("ada", &[OPEN], 4);
@@ -159,5 +161,25 @@ fn a_review_does_not_approve_a_held_run() {
         assert_eq!(team.inputs(REVIEWED), [2, 2]);
         team.approve_only();
         assert_eq!(team.inputs(REVIEWED), [4, 2]);
+    });
+}
+
+#[test]
+fn a_rollback_is_not_blocked_by_an_estate_that_its_commit_lacks() {
+    let stages = Stages { estates: &[&[OPEN], &[GUARDED]], own_approval: false };
+    with_reader(REVIEWED, stages, |team| {
+        let good = team.head();
+        team.rename_open();
+        team.settle();
+        team.change("ada", &[GUARDED], 3);
+        team.settle();
+        let request = json!({"estate": "guarded", "commit": sha(good), "apply": true});
+        let started = team.post(PLANNER, "/runs", &request).unwrap().unwrap();
+        team.slow = started["run"].as_str().map(str::to_owned);
+        team.submit(PLANNER, OPEN, json!({"commit": sha(good)}));
+        team.work();
+        team.slow = None;
+        team.work();
+        assert_eq!(team.only_waiting().run.as_str(), started["run"]);
     });
 }

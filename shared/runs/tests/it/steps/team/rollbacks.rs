@@ -7,10 +7,11 @@ use serde_json::{Value, json};
 
 impl Team {
     /// Submits a rollback of all estates, again if `api` dies.
-    fn roll_back_all(&self, commit: usize) -> Value {
+    pub(super) fn roll_back_all(&self, commit: usize) -> Value {
         self.clock.advance(1);
         let path = format!("/rollbacks/{}", sha(commit));
-        let body = json!({"estates": ["open", "reviewed", "guarded"]});
+        let estates = [OPEN, REVIEWED, GUARDED].map(|estate| self.names.for_estate(estate));
+        let body = json!({"estates": estates});
         std::iter::repeat_with(|| self.post(PLANNER, &path, &body))
             .flatten()
             .next()
@@ -60,5 +61,32 @@ fn a_rollback_needs_a_known_commit_and_the_permission() {
         };
         assert_eq!(status(PLANNER, 99), 400);
         assert_eq!(status("stranger", team.head()), 403);
+    });
+}
+
+#[test]
+fn an_estate_that_may_still_apply_the_change_is_named() {
+    with_reader(REVIEWED, Stages::default(), |team| {
+        let good = team.head();
+        team.change("ada", &[GUARDED, OPEN], 3);
+        let waiting = team.only_waiting().run.to_string();
+        let submitted = team.roll_back_all(good);
+        assert_eq!(submitted["unaffected"], json!(["reviewed"]));
+        let left_out = &submitted["left_out"][0];
+        assert_eq!(left_out["estate"], "guarded");
+        assert!(left_out["reason"].as_str().unwrap().contains(&waiting), "{left_out}");
+    });
+}
+
+#[test]
+fn a_run_with_options_does_not_count_as_the_rollback() {
+    with_reader(REVIEWED, Stages::default(), |team| {
+        let good = team.head();
+        team.change("ada", &[OPEN], 3);
+        let replacing = json!({"commit": sha(good), "replace": ["terraform_data.note"]});
+        team.submit(PLANNER, OPEN, replacing);
+        team.work();
+        let other = team.only_waiting().run.to_string();
+        assert_ne!(team.roll_back_all(good)["estates"][0]["run"], other);
     });
 }
