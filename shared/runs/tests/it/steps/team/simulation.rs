@@ -62,6 +62,7 @@ const REQUIRED: &[&str] = &[
     "queued commits that are not applied",
     "rejections",
     "retries",
+    "rollbacks of several estates",
     "steps that outlast their retries",
     "stopped applies",
     "titles of earlier changes",
@@ -204,6 +205,10 @@ impl Team {
         self.propose_to_held_estate();
         if self.oracle.setup.host == HostKind::GitHub && seed % 3 == 1 {
             self.land_queue();
+            self.come_to_rest();
+        }
+        if seed % 7 < 2 {
+            self.roll_back_everything();
             self.come_to_rest();
         }
         self.check_recovers();

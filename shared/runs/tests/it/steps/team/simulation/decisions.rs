@@ -1,9 +1,9 @@
 //! A person decides against the content of the branch, and colleagues go on pushing.
 
 use super::super::files::estate_named;
-use super::super::git::{ESTATES, GUARDED, Person, sha};
+use super::super::git::{ESTATES, GUARDED, OPEN, Person, REVIEWED, sha};
 use super::super::machine::Stage;
-use super::super::{APPROVER, PLANNER, Team};
+use super::super::{APPROVER, Faults, PLANNER, Team};
 use run_model::reference::RunReference;
 use serde_json::json;
 
@@ -77,6 +77,38 @@ impl Team {
             self.work();
         }
         self.carry_on(self.one_of(&all_estates));
+    }
+
+    /// Changes every estate, and rolls all back with one request. Unless a colleague pushes
+    /// meanwhile, each must then have its old inputs.
+    pub(super) fn roll_back_everything(&mut self) {
+        let all_estates = [GUARDED, REVIEWED, OPEN];
+        let good = self.head();
+        let old = self.tree();
+        let has_head = |team: &Team| {
+            all_estates.into_iter().all(|estate| {
+                team.oracle.has_records(estate) && team.inputs(estate) == team.tree()[estate]
+            })
+        };
+        if !has_head(self) {
+            return;
+        }
+        self.push_directly(self.changing(&all_estates, self.new_input()));
+        self.settle();
+        assert!(has_head(self), "the push before the rollback has not reached every estate");
+
+        self.faults = Faults::Random;
+        let submitted = self.roll_back_all(good);
+        self.log_event(format!("{PLANNER} rolls back to {good}: {submitted}"));
+        if self.pick(3) == 0 {
+            self.pass_time(self.pick(20));
+            return self.push_directly(self.with_new_input(self.one_of(&all_estates), 1));
+        }
+        self.work();
+        assert!(has_head(self), "a rollback was applied without an approval");
+        self.settle();
+        assert_eq!(all_estates.map(|estate| self.inputs(estate)), old, "after the rollback");
+        self.oracle.count("rollbacks of several estates");
     }
 
     fn approve_runs_of(&mut self, estate: usize) {
