@@ -100,9 +100,9 @@ pub fn obstacles<'e>(
     obstacles
 }
 
-/// For a submitted rollback, the outputs that earlier estates have changed by going back to the same
-/// commit. An estate in between that only reads them must follow first, or the plan would use the
-/// values that are being undone.
+/// For a submitted rollback, the outputs that earlier estates have changed by going back to the
+/// same commit. An estate in between that only reads them must follow first, or the plan would use
+/// the values that are being undone.
 fn restored_outputs(run: &RunFacts, earlier: &[Earlier]) -> Vec<Push> {
     if !run.trigger.is_submitted() || run.rollback.is_none() {
         return Vec::new();

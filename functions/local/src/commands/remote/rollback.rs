@@ -133,7 +133,7 @@ async fn submit(session: &Session, api: &RemoteApi, listed: &RollbackView) -> Re
     Ok(0)
 }
 
-/// A line for each run, and the changes that it undoes if a push has changed them since the listing.
+/// A line for each run, with the changes that it undoes if they differ from the listed ones.
 fn begun_runs(listed: &[RollbackEstate], submitted: &[RollbackEstate]) -> String {
     let listed: BTreeMap<_, _> = listed.iter().map(|part| (&part.estate, &part.undoes)).collect();
     let mut text = String::new();
