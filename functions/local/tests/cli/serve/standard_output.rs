@@ -77,6 +77,7 @@ impl Checklist<'_> {
             &format!("runs show -json {run}"),
             "runs list -json",
             "rollout -json",
+            "status -json",
             "inspect -json outputs",
             "search -json terraform_data",
             "drift -json",
