@@ -2,11 +2,13 @@
 
 import os
 import pathlib
+import random
 import subprocess
 import sys
 import tempfile
 
 import boto3
+from reviews import ReviewedMerge
 from team import Files, Team, deployed, project
 
 ENDPOINT = f"http://127.0.0.1:{os.environ['MOTO_PORT']}"
@@ -55,6 +57,20 @@ output "subnets" { value = local.upstream.subnets }
 }
 """,
 }
+PLATFORM_WITHOUT_KEYS = """resource "aws_security_group" "web" {
+  vpc_id = local.upstream.vpc
+  tags   = { subnet = local.upstream.subnets.a }
+  ingress {
+    description = "From ${local.upstream.subnets.a}"
+    protocol    = "tcp"
+    from_port   = 443
+    to_port     = 443
+    cidr_blocks = ["10.0.0.0/16"]
+  }
+}
+output "group" { value = aws_security_group.web.id }
+output "subnets" { value = local.upstream.subnets }
+"""
 
 
 def backend(estate: str) -> str:
@@ -117,6 +133,17 @@ def configure_provider_with_unknown_output(team: Team) -> None:
     assert preview.listed("prod_app", "planned after") == ["aws_instance.web"], preview.comment
 
 
+def apply_on_one_review(team: Team, files: Files) -> None:
+    """Adds an environment in which nothing is deferred, and then replaces its subnet."""
+    files["test_platform/main.tf"] = PLATFORM_WITHOUT_KEYS
+    team.by_review = True
+    for cidr in ("10.0.1.0", "10.0.9.0"):
+        files["test_network/main.tf"] = LAYERS["network"].replace("10.0.1.0", cidr)
+        merge = ReviewedMerge(team, team.propose(files), random.Random(0))
+        assert merge.preview.promised() == {f"test_{layer}" for layer in LAYERS}, merge.preview.comment
+        merge.undisturbed()
+
+
 def main(plumb: str) -> None:
     os.environ.update(AWS)
     boto3.client("s3").create_bucket(Bucket="states")
@@ -127,7 +154,8 @@ def main(plumb: str) -> None:
         replace_subnet(team, change)
         add_environment(team, environments(["prod", "dev"], lock) | change)
         configure_provider_with_unknown_output(team)
-    print("3 passed, 0 failed")
+        apply_on_one_review(team, environments(["prod", "dev", "test"], lock) | change)
+    print("4 passed, 0 failed")
 
 
 main(sys.argv[1])

@@ -1,7 +1,8 @@
 """Generated layers of estates and their pull requests. Usage: search.py PLUMB FIRST..LAST
 
 The oracle is the merge. A pull request is green if and only if its merge applies, and the merge
-changes no object that the comment did not show or defer.
+changes no object that the comment did not show or defer. Odd seeds apply on reviews, and
+reviews.py judges those.
 """
 
 import dataclasses
@@ -9,6 +10,7 @@ import itertools
 import random
 import sys
 
+from reviews import NOTES, ReviewedMerge
 from team import Files, deployed, project
 
 SECRET = "canary-secret"
@@ -19,6 +21,10 @@ USES = [
     ('resource "terraform_data" "NAME" { input = VALUE }', "terraform_data.NAME.output"),
     ('resource "terraform_data" "NAME" { triggers_replace = VALUE }', "terraform_data.NAME.id"),
     ('locals { NAME = { a = VALUE, b = "b" } }\nresource "terraform_data" "NAME" { input = local.NAME.a }', "local.NAME.b"),
+    ('resource "terraform_data" "NAME" { input = [VALUE, { set = toset([VALUE, "b"]) }] }', "terraform_data.NAME.output[0]"),
+    # The value changes, and the result does not.
+    ('resource "terraform_data" "NAME" { input = substr(VALUE, 0, 0) }', "terraform_data.NAME.input"),
+    ("locals { NAME = VALUE }", "local.NAME"),
 ]
 # These need the value while planning.
 KEYED_USES = [
@@ -27,6 +33,8 @@ KEYED_USES = [
     ('module "NAME" {\n source = "../module"\n for_each = toset([md5(VALUE)])\n name = "a"\n}', "one(values(module.NAME)).id"),
     ('module "NAME" {\n source = "../module"\n name = md5(VALUE)\n}', "module.NAME.id"),
 ]
+# Known inputs that a plan does not show if they are joined to an unknown value.
+HIDDEN_INPUTS = ["local.note", "var.note", 'file("note.txt")', "data.terraform_remote_state.UP.outputs.note"]
 MODULE = """variable "name" {}
 resource "terraform_data" "it" { for_each = toset([var.name]) }
 output "id" { value = terraform_data.it[var.name].id }
@@ -53,7 +61,8 @@ class Estate:
 class Layers:
     """Each estate reads only those before it."""
 
-    def __init__(self, dice: random.Random) -> None:
+    def __init__(self, dice: random.Random, uses: list[tuple[str, str]]) -> None:
+        self.uses = uses
         self.dice, self.numbers = dice, itertools.count()
         self.estates: list[Estate] = []
         # A webhook starts the runs of more than five estates in another way.
@@ -62,7 +71,8 @@ class Layers:
 
     def files(self) -> Files:
         settings = project({it.name: it.upstream if it.declares else [] for it in self.estates})
-        return settings | {"module/main.tf": MODULE} | {f"{it.name}/main.tf": it.text() for it in self.estates}
+        notes = {f"{it.name}/{name}": text for it in self.estates for name, text in NOTES.items()}
+        return settings | notes | {"module/main.tf": MODULE} | {f"{it.name}/main.tf": it.text() for it in self.estates}
 
     def add_estate(self) -> None:
         estate = Estate(f"e{next(self.numbers)}", declares=self.dice.random() < 0.5)
@@ -73,8 +83,8 @@ class Layers:
         self.add_output(estate)
         self.add_output(estate)
 
-    def add_output(self, estate: Estate) -> str:
-        name, value = f"o{next(self.numbers)}", self.dice.choice(estate.values[-3:])
+    def add_output(self, estate: Estate, value: str | None = None) -> str:
+        name, value = f"o{next(self.numbers)}", value or self.dice.choice(estate.values[-3:])
         is_sensitive = self.dice.random() < 0.2
         estate.outputs[name] = f'value = "{SECRET}-${{{value}}}"\n sensitive = true' if is_sensitive else f"value = {value}"
         return name
@@ -83,9 +93,11 @@ class Layers:
         if upstream.name not in estate.upstream:
             estate.upstream.append(upstream.name)
         name, value = f"r{next(self.numbers)}", f"data.terraform_remote_state.{upstream.name}.outputs.{output}"
-        block, result = use = self.dice.choice(USES + KEYED_USES)
+        block, result = use = self.dice.choice(self.uses)
         if use in USES and self.dice.random() < 0.4:
             value = f'"${{{value}}}-${{{estate.values[-1]}}}"'
+        if use in USES and self.dice.random() < 0.6:
+            value = f'"${{{value}}}-${{{self.dice.choice(HIDDEN_INPUTS).replace("UP", upstream.name)}}}"'
         estate.blocks.append(block.replace("NAME", name).replace("VALUE", value))
         estate.values.append(result.replace("NAME", name))
 
@@ -98,6 +110,18 @@ class Layers:
     def use_new_output(self) -> None:
         upstream, reader = self.pair()
         self.use(reader, upstream, self.add_output(upstream))
+
+    def pass_new_id_down(self) -> None:
+        """Each of three estates uses a new output of the one before it, and the last also that of the first."""
+        first, *readers = (self.estates[at] for at in sorted(self.dice.sample(range(len(self.estates)), 3)))
+        name = f"r{next(self.numbers)}"
+        first.blocks.append(f'resource "terraform_data" "{name}" {{}}')
+        first.values.append(f"terraform_data.{name}.id")
+        original = output = self.add_output(first, first.values[-1])
+        for upstream, reader in itertools.pairwise([first, *readers]):
+            self.use(reader, upstream, output)
+            output = self.add_output(reader, reader.values[-1])
+        self.use(readers[-1], first, original)
 
     def add_environment(self) -> None:
         self.add_estate()
@@ -118,9 +142,30 @@ class Layers:
         ]
 
 
+def run_with_reviews(plumb: str, seed: int) -> None:
+    dice = random.Random(seed)
+    # Nearly every pull request would defer something if keys were as common as other uses.
+    layers = Layers(dice, USES * dice.choice([1, 4]) + dice.choice([[], KEYED_USES]))
+    with deployed(plumb, layers.files()) as team:
+        team.by_review = True
+        for number in range(1, PULL_REQUESTS + 1):
+            # An interference leaves estates that differ from the branch, so only the last merge has one.
+            is_last = number == PULL_REQUESTS
+            edits = dice.choices([layers.change_value, layers.use_new_output, layers.add_environment], [5, 3, 1], k=dice.randint(0, 2))
+            if is_last or not edits:
+                edits.append(layers.pass_new_id_down)
+            for edit in edits:
+                edit()
+            merge = ReviewedMerge(team, team.propose(layers.files()), dice)
+            check = dice.choice(merge.interferences()) if is_last else merge.undisturbed
+            print(f"seed {seed}: {', '.join(edit.__name__ for edit in edits)}; {check.__name__}", flush=True)
+            assert SECRET not in merge.preview.comment, merge.preview.comment
+            check()
+
+
 def run(plumb: str, seed: int) -> None:
     dice = random.Random(seed)
-    layers = Layers(dice)
+    layers = Layers(dice, USES + KEYED_USES)
     with deployed(plumb, layers.files()) as team:
         for number in range(1, PULL_REQUESTS + 1):
             edits = dice.choices([layers.change_value, layers.use_new_output, layers.add_environment], [5, 3, 1], k=dice.randint(1, 2))
@@ -138,4 +183,4 @@ def run(plumb: str, seed: int) -> None:
 if __name__ == "__main__":
     first, last = map(int, sys.argv[2].split(".."))
     for each in range(first, last + 1):
-        run(sys.argv[1], each)
+        (run_with_reviews if each % 2 else run)(sys.argv[1], each)

@@ -2,11 +2,13 @@
 
 import os
 import pathlib
+import random
 import subprocess
 import sys
 import tempfile
 import unittest
 
+from reviews import NOTES, UNREVIEWED, ReviewedMerge
 from team import deployed, project
 
 sys.path.append(str(pathlib.Path(__file__).parents[1]))
@@ -162,6 +164,86 @@ class WithProvider(unittest.TestCase):
         preview = self.team.propose(NEW_ID | {"app/late.tf": text})
         self.assertFalse(preview.is_green, preview.comment)
         self.assertIn('attribute named "typo"', preview.comment)
+
+
+def reading(*estates: str) -> str:
+    state = 'data "terraform_remote_state" "UP" {\n backend = "local"\n config = { path = "../UP/terraform.tfstate" }\n}\n'
+    return "".join(state.replace("UP", estate) for estate in estates)
+
+
+class OneReview(unittest.TestCase):
+    """`app` reads `mid` and `net`. A pull request adds an ID to `net`, which `mid` passes on."""
+
+    def setUp(self) -> None:
+        files = project({"net": [], "mid": ["net"], "app": ["mid"]})
+        files |= {"net/main.tf": OWN, "mid/main.tf": reading("net") + OWN, "app/main.tf": reading("net", "mid") + OWN}
+        files |= {f"{estate}/{name}": text for estate in ("net", "mid", "app") for name, text in NOTES.items()}
+        self.team = self.enterContext(deployed(PLUMB, files))
+        self.team.by_review = True
+
+    def reviewed(self, passed_on: str = f"{OUTPUTS}.id", used: str = "data.terraform_remote_state.mid.outputs.id", mid: str = "") -> ReviewedMerge:
+        files = {
+            "net/new.tf": 'resource "terraform_data" "vpc" {}\noutput "id" { value = terraform_data.vpc.id }\n',
+            "mid/new.tf": f'output "id" {{ value = {passed_on} }}\n{mid}',
+            "app/new.tf": f'resource "terraform_data" "web" {{ input = {used} }}\n',
+        }
+        return ReviewedMerge(self.team, self.team.propose(files), random.Random(0))
+
+    def test_three_layers_apply_even_if_a_value_turns_out_unchanged(self) -> None:
+        constant = f'output "constant" {{ value = substr({OUTPUTS}.id, 0, 0) }}\n'
+        merge = self.reviewed(mid=constant)
+        merge.undisturbed()
+        self.assertEqual(merge.preview.promised(), {"net", "mid", "app"})
+        files = {
+            "net/new.tf": 'resource "terraform_data" "other" {}\noutput "id" { value = terraform_data.other.id }\n',
+            "mid/new.tf": constant,
+            "app/new.tf": 'resource "terraform_data" "web" { input = 1 }\n',
+        }
+        ReviewedMerge(self.team, self.team.propose(files), random.Random(0)).undisturbed()
+        files["net/new.tf"] = files["net/new.tf"].replace("other", "third")
+        files["app/new.tf"] = files["app/new.tf"].replace("1", "data.terraform_remote_state.mid.outputs.constant")
+        ReviewedMerge(self.team, self.team.propose(files), random.Random(0)).undisturbed()
+
+    def test_a_deferred_change_needs_an_approval_and_so_do_its_readers(self) -> None:
+        merge = self.reviewed(mid=f'resource "terraform_data" "keyed" {{ for_each = toset([{OUTPUTS}.id]) }}\n')
+        merge.undisturbed()
+        self.assertEqual((merge.preview.promised(), set(merge.asked)), ({"net"}, {"mid", "app"}))
+        self.assertIn("for `app`, because some values come from an estate that the review does not apply", merge.preview.comment)
+        self.assertIn("mid, which produces them, was not applied on that review", merge.asked["app"])
+
+    def test_an_input_behind_an_unknown_output_must_not_change(self) -> None:
+        merge = self.reviewed(passed_on=f'"${{{OUTPUTS}.id}}-${{{OUTPUTS}.note}}"')
+        change = {"net/note_output.tf": NOTES["note_output.tf"].replace("plain", UNREVIEWED)}
+        self.assertTrue(self.team.roll_out(self.team.host.open(change, "ada")))
+        merge.merge()
+        self.assertEqual(set(merge.asked), {"mid", "app"})
+        self.assertIn("a value that the plan reads from data.terraform_remote_state.net has changed", merge.asked["mid"])
+
+    def test_an_output_from_a_later_apply_is_not_covered(self) -> None:
+        merge = self.reviewed(passed_on='"known"', used=f"{OUTPUTS}.id")
+        merge.with_a_hotfix_in_between()
+        self.assertIn("net, which produces them, has had another apply too", merge.asked["app"])
+
+    def test_a_review_approves_no_action_that_has_no_room(self) -> None:
+        many = f'resource "terraform_data" "{"long" * 50}" {{ count = 300 }}\n'
+        merge = ReviewedMerge(self.team, self.team.propose({"app/many.tf": many}), random.Random(0))
+        merge.merge()
+        self.assertIn("for `app`, because this comment has no room for all changes", merge.preview.comment)
+        self.assertEqual(set(merge.asked), {"app"})
+
+    def test_an_early_plan_without_an_upstream_output_is_planned_later(self) -> None:
+        team, pull = self.team, self.reviewed().preview.pull
+        pull.reviews.clear()
+        team.merge(pull)
+
+        def problems() -> dict[str, str]:
+            estates = team.api(f"/rollouts/{pull.merge_commit}")["estates"]
+            return {it["estate"]: it["early_plan"]["problem"] for it in estates if it.get("early_plan")}
+
+        team.until("the runs of the merge", lambda: sum(run["commit"]["sha"] == pull.merge_commit for run in team.all_runs()) == 3)
+        team.until("both early plans", lambda: len(problems()) == 2)
+        self.assertEqual(problems()["mid"], "It is planned after net, whose outputs it needs.")
+        self.assertEqual(problems()["app"], "It is planned after mid, net, whose outputs it needs.")
 
 
 class Returned(unittest.TestCase):

@@ -9,7 +9,7 @@ import re
 import sys
 import tempfile
 import urllib.request
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 
 sys.path.append(str(pathlib.Path(__file__).parents[1] / "review"))
 import host
@@ -41,17 +41,24 @@ class Preview:
     def listed(self, estate: str, heading: str) -> list[str]:
         return "".join(re.findall(rf"{heading} .*:\n((?:  \S+\n)+)", self.section(estate))).split()
 
+    def promised(self) -> set[str]:
+        """The estates of which the comment says that a review is enough."""
+        lines = [line for line in self.comment.splitlines() if "without another approval" in line]
+        return set(re.findall(r"`(\w+)`", "".join(lines)))
+
     def covers(self, estate: str, address: str, action: str) -> bool:
         is_shown = any(f"# {verb} {address}\n" in self.section(estate) for verb in COVERED_BY[action])
         return is_shown or re.sub(r"\[.*?\]", "", address) in self.listed(estate, "planned after")
 
 
 class Team(Server):
-    """Applies merges without approvals, unless a run insists on one."""
+    """Applies merges without approvals or, with `by_review`, on their reviews. It approves any run that waits."""
 
     def __init__(self, plumb: str, folder: str, github: host.GitHub, variables: dict[str, str], settings: str) -> None:
         self.settings = settings
         self.estate_settings: dict[str, str] = {}
+        self.by_review = False
+        self.approve_waiting: Callable[[dict], object] = lambda run: self.approve(run, "lin")
         self.program, self.root, self.host = plumb, pathlib.Path(folder), github
         self.environment = {"PATH": os.environ["PATH"], "HOME": folder, "NO_COLOR": "1"} | variables
         self.opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
@@ -60,12 +67,12 @@ class Team(Server):
 
     def enable(self, sha: str, is_combined: bool) -> None:
         self.estates = re.findall(r"\[estates\.(\w+)\]", self.host.commits[sha].files["plumb.toml"])
-        self.configure(by_review="false", combined_status=json.dumps(is_combined))
+        self.configure(by_review=json.dumps(self.by_review), combined_status=json.dumps(is_combined))
 
     def write(self, name: str, text: str) -> None:
         """Adds the team's settings. The server may read a file at any time, so it is replaced whole."""
         if name.endswith("deployment.toml"):
-            text = text.replace("[approvals]\n", "[approvals]\nrequired = false\n") + self.settings
+            text = text.replace("[approvals]\n", f"[approvals]\nrequired = {json.dumps(self.by_review)}\n") + self.settings
             for estate, lines in self.estate_settings.items():
                 text = text.replace(f"[estates.{estate}]\n", f"[estates.{estate}]\n{lines}")
         super().write(f"{name}.new", text)
@@ -104,7 +111,7 @@ class Team(Server):
             runs = self.all_runs()
             for run in runs:
                 if run["status"] == WAITING:
-                    self.approve(run, "lin")
+                    self.approve_waiting(run)
             status = dict(self.host.statuses.get(pull.merge_commit, [])).get("plumbline", "pending")
             return status if status != "pending" and all(run["status"] in ENDED for run in runs) else None
 
@@ -114,10 +121,10 @@ class Team(Server):
         failed = [run for run in self.all_runs() if run["status"] == "failed"]
         return "\n".join(self.api(f"/runs/{run['run']}?estate={run['estate']}")["text"] for run in failed)
 
-    def objects(self) -> Objects:
+    def objects(self, *estates: str) -> Objects:
         self.check_out()
         found = {}
-        for estate in (it for it in self.estates if (self.root / it).exists()):
+        for estate in (it for it in estates or self.estates if (self.root / it).exists()):
             for resource in json.loads(self.plumb(estate, "state", "pull") or "{}").get("resources", []):
                 block = ".".join(resource[it] for it in ("module", "type", "name") if it in resource)
                 for instance in resource["instances"] if resource["mode"] == "managed" else []:
