@@ -10,9 +10,10 @@ use crate::run_report::{
     ChangeReport, ChangeStanding, Danger, PlanReport, RunReport, standing_line, summary_line,
 };
 use crate::visible::named;
+use engine_model::plan::changes::Action;
 use engine_model::verdict::{Stage, Verdict};
 use percent_encoding::{AsciiSet, CONTROLS, utf8_percent_encode};
-use std::collections::BTreeMap;
+use std::cmp::Reverse;
 
 /// The heading and size limit of a comment.
 #[derive(Clone, Copy, Debug)]
@@ -36,6 +37,17 @@ const MAX_CHARS: usize = 240;
 /// Bytes reserved for headings and truncation notes.
 const RESERVE: usize = 600;
 
+/// The most lines of a diff that is visible without a click.
+const MAX_OPEN_LINES: usize = 100;
+
+/// Whether a comment names every change other than a move.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Coverage {
+    AllActions,
+    SomeActions,
+}
+
 /// How much of a run a comment shows. The run's page has the rest.
 #[derive(Clone, Copy)]
 struct Limits {
@@ -51,8 +63,7 @@ struct Limits {
     value: usize,
 }
 
-/// The comment on a run: a summary, dangerous changes and next steps, then as many changes as fit,
-/// in a collapsed section.
+/// The comment on a run: a summary, dangerous changes and next steps, then as many changes as fit.
 pub fn comment(report: &RunReport, options: CommentOptions<'_>) -> String {
     let mut out = format!("{}\n", options.marker);
     push_head(report, options, &mut out);
@@ -62,10 +73,10 @@ pub fn comment(report: &RunReport, options: CommentOptions<'_>) -> String {
 
 /// Appends everything below a comment's heading, until `out` has about `room` bytes.
 #[doc(hidden)]
-pub fn push_body(report: &RunReport, room: usize, out: &mut String) {
+pub fn push_body(report: &RunReport, room: usize, out: &mut String) -> Coverage {
     let room = room.saturating_sub(RESERVE);
     let limits = Limits { room, verdicts: LISTED, sentence: MAX_CHARS, lines: 60, value: 1_000 };
-    push_within(report, limits, out);
+    push_within(report, limits, out)
 }
 
 /// Everything below a comment's heading, with no change, value or warning shortened.
@@ -78,7 +89,7 @@ pub fn whole_body(report: &RunReport) -> String {
     out
 }
 
-fn push_within(report: &RunReport, limits: Limits, out: &mut String) {
+fn push_within(report: &RunReport, limits: Limits, out: &mut String) -> Coverage {
     push_standings(report, out);
     if let Some(plan) = &report.plan {
         push_dangerous(plan, out);
@@ -88,15 +99,25 @@ fn push_within(report: &RunReport, limits: Limits, out: &mut String) {
     push_verdicts(&report.verdicts, Limits { room: limits.room / 2, ..limits }, out);
     if let Some(next) = &report.next {
         out.push_str(&format!("{}\n\n", next.sentence));
-        for (purpose, command) in &next.commands {
-            out.push_str(&format!("{purpose}:\n\n{}\n", fenced("sh", &named(command))));
-        }
+        push_shell_commands(&next.commands, out);
     }
     push_messages(report, limits, out);
-    if let Some(plan) = &report.plan {
-        push_changes(plan, limits, out);
-        push_drift(plan, limits, out);
+    let Some(plan) = &report.plan else { return Coverage::AllActions };
+    let coverage = push_changes(plan, limits, out);
+    push_drift(plan, limits, out);
+    coverage
+}
+
+/// They are folded, because most readers answer with a comment or follow the link.
+fn push_shell_commands(commands: &[(String, String)], out: &mut String) {
+    if commands.is_empty() {
+        return;
     }
+    out.push_str("<details><summary>In a terminal</summary>\n\n");
+    for (purpose, command) in commands {
+        out.push_str(&format!("{purpose}:\n\n{}\n", fenced("sh", &named(command))));
+    }
+    out.push_str("</details>\n\n");
 }
 
 fn push_head(report: &RunReport, options: CommentOptions<'_>, out: &mut String) {
@@ -271,29 +292,30 @@ fn push_messages(report: &RunReport, limits: Limits, out: &mut String) {
     }
 }
 
-fn push_changes(plan: &PlanReport, limits: Limits, out: &mut String) {
-    if plan.changes.is_empty() && plan.outputs.is_empty() {
-        return;
+fn push_changes(plan: &PlanReport, limits: Limits, out: &mut String) -> Coverage {
+    let mut entries: Vec<Entry> =
+        plan.changes.iter().map(|change| Entry::for_change(change, limits)).collect();
+    for output in &plan.outputs {
+        let mut rows = String::new();
+        push_rows(&output.rows, limits, &mut rows);
+        let heading = format!("# output {}\n", visible_line(&output.name));
+        entries.push(Entry { importance: Importance::Output, danger: Danger::None, heading, rows });
+    }
+    if entries.is_empty() {
+        return Coverage::AllActions;
+    }
+    let (text, coverage) = diff(entries, limits.room.saturating_sub(out.len()));
+    if text.lines().count() <= MAX_OPEN_LINES {
+        out.push_str(&text);
+        return coverage;
     }
     let title = match plan.changes.len() {
         0 => "Outputs".to_owned(),
         1 => "1 change".to_owned(),
         n => format!("All {n} changes"),
     };
-    out.push_str(&format!("<details><summary>{title}</summary>\n\n"));
-    push_by_module(&plan.changes, limits, out);
-    for output in &plan.outputs {
-        let mut text = format!("# output {}\n", visible_line(&output.name));
-        push_rows(&output.rows, limits, &mut text);
-        let text = fenced("diff", &text);
-        if out.len() + text.len() > limits.room {
-            out.push_str("More outputs are omitted. See the run page.\n\n");
-            break;
-        }
-        out.push_str(&text);
-        out.push('\n');
-    }
-    out.push_str("</details>\n");
+    out.push_str(&format!("<details><summary>{title}</summary>\n\n{text}</details>\n"));
+    coverage
 }
 
 /// Changes made outside Plumbline. They have their own section, so that they are not mistaken for
@@ -307,53 +329,137 @@ fn push_drift(plan: &PlanReport, limits: Limits, out: &mut String) {
     out.push_str(&format!(
         "\n<details><summary>Changed outside of Plumbline: {count}</summary>\n\n"
     ));
-    push_by_module(&plan.drift, limits, out);
+    let entries = plan.drift.iter().map(|change| Entry::for_change(change, limits)).collect();
+    out.push_str(&diff(entries, limits.room.saturating_sub(out.len())).0);
     out.push_str("</details>\n");
 }
 
-/// Changes grouped by module, the most dangerous first in each.
-fn push_by_module(changes: &[ChangeReport], limits: Limits, out: &mut String) {
-    let mut modules = BTreeMap::<&str, Vec<&ChangeReport>>::new();
-    for change in changes {
-        modules.entry(&change.module).or_default().push(change);
-    }
-    let mut remaining = changes.len();
-    for (module, mut changes) in modules {
-        changes.sort_by_key(|change| (std::cmp::Reverse(change.danger), change.verb()));
-        let mut heading =
-            if module.is_empty() { String::new() } else { format!("#### {}\n\n", code(module)) };
-        for change in changes {
-            let text = format!("{heading}{}\n", fenced("diff", &difference(change, limits)));
-            // Skip a change that does not fit, since later ones may.
-            if out.len() + text.len() > limits.room {
-                continue;
-            }
-            out.push_str(&text);
-            heading.clear();
-            remaining -= 1;
+/// The order in which the entries of a diff are shown, and get room.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Importance {
+    Destroy,
+    Replace,
+    Forget,
+    /// A command or an invoked action.
+    Program,
+    Update,
+    Create,
+    /// An import, or the read of a data source.
+    Read,
+    Output,
+    Move,
+}
+
+/// One change or output in a diff.
+struct Entry {
+    importance: Importance,
+    danger: Danger,
+    /// The line that names it.
+    heading: String,
+    rows: String,
+}
+
+impl Entry {
+    fn for_change(change: &ChangeReport, limits: Limits) -> Entry {
+        let importance = match change.action {
+            Action::Delete => Importance::Destroy,
+            Action::DeleteThenCreate | Action::CreateThenDelete => Importance::Replace,
+            Action::Create if change.forgets_replaced() => Importance::Replace,
+            Action::Forget => Importance::Forget,
+            Action::NoOp if change.is_command() || change.is_invocation() => Importance::Program,
+            Action::NoOp if change.imported.is_none() => Importance::Move,
+            Action::NoOp | Action::Read => Importance::Read,
+            Action::Create => Importance::Create,
+            Action::Update => Importance::Update,
+        };
+        let danger = change.danger;
+        let name = visible_line(&change.name());
+        let from = change.moved_from.as_deref().map(visible_line);
+        let mut rows = String::new();
+        if let (Importance::Move, Some(from)) = (importance, &from) {
+            return Entry {
+                importance,
+                danger,
+                heading: format!("# move {from} -> {name}\n"),
+                rows,
+            };
         }
+        rows.extend(from.map(|from| format!("# moved from {from}\n")));
+        if let Some(id) = change.imported.as_deref().filter(|id| !id.is_empty()) {
+            rows.push_str(&format!("# imported from {}\n", visible_line(id)));
+        }
+        if let Some(reason) = &change.reason {
+            rows.push_str(&format!("# {}\n", visible_line(reason)));
+        }
+        // Each action has its own limit of lines, so that a large resource does not hide it.
+        for chunk in change.rows.chunk_by(|_, next| !opens_invocation(next)) {
+            push_rows(chunk, limits, &mut rows);
+        }
+        Entry { importance, danger, heading: format!("# {} {name}\n", change.verb()), rows }
     }
-    match remaining {
-        0 => {}
-        1 => out.push_str("1 more change is omitted. See the run page.\n\n"),
-        n => out.push_str(&format!("{n} more changes are omitted. See the run page.\n\n")),
+
+    fn is_action(&self) -> bool {
+        self.importance != Importance::Move
     }
 }
 
-fn difference(change: &ChangeReport, limits: Limits) -> String {
-    let mut text = format!("# {} {}\n", change.verb(), visible_line(&change.name()));
-    if let Some(from) = &change.moved_from {
-        text.push_str(&format!("# moved from {}\n", visible_line(from)));
+/// One block with as many entries as fit into `room` bytes, and a note on the rest. If the headings
+/// of all actions leave a quarter of the room, they are all shown, so that a review can cover them.
+fn diff(mut entries: Vec<Entry>, mut room: usize) -> (String, Coverage) {
+    entries.sort_by_key(|entry| (entry.importance, Reverse(entry.danger)));
+    let texts = entries.iter().flat_map(|entry| [&entry.heading, &entry.rows]);
+    room =
+        room.saturating_sub(2 * texts.map(|text| most_backticks(text)).max().unwrap_or_default());
+    let actions = entries.iter().filter(|entry| entry.is_action());
+    let headings: usize = actions.map(|entry| entry.heading.len()).sum();
+    let names_all = headings <= room - room / 4;
+    if names_all {
+        room -= headings;
     }
-    if let Some(id) = change.imported.as_deref().filter(|id| !id.is_empty()) {
-        text.push_str(&format!("# imported from {}\n", visible_line(id)));
+    let mut text = String::new();
+    let mut coverage = Coverage::AllActions;
+    let mut without_rows = 0;
+    let mut omitted = 0;
+    for entry in &entries {
+        let has_room_for_heading = names_all && entry.is_action();
+        let mut rows = entry.rows.clone();
+        if !rows.is_empty() {
+            rows.push('\n');
+        }
+        let size = rows.len() + if has_room_for_heading { 0 } else { entry.heading.len() };
+        // Skip what does not fit, since later entries may.
+        if size <= room {
+            room -= size;
+            text.push_str(&entry.heading);
+            text.push_str(&rows);
+        } else if has_room_for_heading {
+            text.push_str(&entry.heading);
+            without_rows += 1;
+        } else {
+            omitted += 1;
+            if entry.is_action() {
+                coverage = Coverage::SomeActions;
+            }
+        }
     }
-    if let Some(reason) = &change.reason {
-        text.push_str(&format!("# {}\n", visible_line(reason)));
+    let mut text = if text.is_empty() { text } else { fenced("diff", &text) + "\n" };
+    text.push_str(&omissions(without_rows, omitted));
+    (text, coverage)
+}
+
+fn omissions(without_rows: usize, omitted: usize) -> String {
+    let mut text = match without_rows {
+        0 => String::new(),
+        1 => "The attributes of 1 change are omitted. ".to_owned(),
+        n => format!("The attributes of {n} changes are omitted. "),
+    };
+    match omitted {
+        0 => {}
+        1 => text.push_str("1 more change is omitted. "),
+        n => text.push_str(&format!("{n} more changes are omitted. ")),
     }
-    // Each action has its own limit of lines, so that a large resource does not hide it.
-    for rows in change.rows.chunk_by(|_, next| !opens_invocation(next)) {
-        push_rows(rows, limits, &mut text);
+    if !text.is_empty() {
+        text.push_str("See the run page.\n\n");
     }
     text
 }
@@ -402,9 +508,13 @@ fn push_rows(rows: &[DiffRow], limits: Limits, out: &mut String) {
 /// A code block whose fence is longer than any run of backticks in the text.
 #[doc(hidden)]
 pub fn fenced(language: &str, text: &str) -> String {
-    let longest = text.split(|c| c != '`').map(str::len).max().unwrap_or_default();
-    let fence = "`".repeat(longest.max(2) + 1);
+    let fence = "`".repeat(most_backticks(text).max(2) + 1);
     format!("{fence}{language}\n{}\n{fence}\n", text.trim_end())
+}
+
+/// The length of the longest run of backticks.
+fn most_backticks(text: &str) -> usize {
+    text.split(|c| c != '`').map(str::len).max().unwrap_or_default()
 }
 
 /// A code span that no backtick in the text can end.
@@ -415,8 +525,7 @@ pub fn code(text: &str) -> String {
 
 fn code_within(text: &str, letters: usize) -> String {
     let text = short_line(text, letters);
-    let longest = text.split(|c| c != '`').map(str::len).max().unwrap_or_default();
-    let fence = "`".repeat(longest + 1);
+    let fence = "`".repeat(most_backticks(&text) + 1);
     // Padding separates a leading or trailing backtick from the fence. Markdown strips it.
     if text.starts_with('`') || text.ends_with('`') || text.is_empty() {
         format!("{fence} {text} {fence}")

@@ -95,6 +95,18 @@ impl PlannedOutputs {
             PlannedOutputs::Deferred => None,
         }
     }
+
+    /// The outputs that a reader does not get in full.
+    pub fn unknown_names(&self) -> BTreeSet<String> {
+        let PlannedOutputs::Changed { outputs, .. } = self else { return BTreeSet::new() };
+        let mut names = BTreeSet::new();
+        for (name, output) in outputs {
+            if output.value().is_some_and(|value| !value.is_wholly_known()) {
+                names.insert(name.clone());
+            }
+        }
+        names
+    }
 }
 
 /// The planned outputs of an upstream estate.

@@ -161,7 +161,7 @@ impl StateFiles {
                 let wanted = Wanted { backend: &settings, workspace, file, failure, read };
                 let lookup = estates.find_for_backend(bucket, &wanted).await;
                 if let Some(estate) = lookup.map_err(|error| failed(&error))? {
-                    let outputs = current_outputs(&estate, state).await;
+                    let outputs = current_outputs(&estate, state, &self.read).await;
                     return outputs.map(OutputsSource::Records).map_err(|error| failed(&error));
                 }
                 if let Some(owner) = self.future_owner(&wanted) {
@@ -232,7 +232,8 @@ impl StateFiles {
                 estates.find_for_file(&wanted).await.map_err(|error| failed(&error))?
             {
                 let state = BackendState { place: path, file: text.map(Into::into) };
-                return current_outputs(&estate, Ok(state)).await.map_err(|error| failed(&error));
+                let outputs = current_outputs(&estate, Ok(state), &self.read).await;
+                return outputs.map_err(|error| failed(&error));
             }
         }
         require_current(&path, text.as_deref().unwrap_or_default()).map_err(read_failed)?;
@@ -256,15 +257,21 @@ fn require_current(place: &str, file: &[u8]) -> Result<(), String> {
 async fn current_outputs(
     estate: &Estate,
     state: Result<BackendState, BackendError>,
+    read: &EstatesRead,
 ) -> Result<CheckedOutputs, RunError> {
+    // Read the header last, so that its serial counts every apply that has written these outputs.
+    let outputs = estate.outputs().await;
     let caveat = match estate.read_header().await? {
-        Some(header) => check(estate, &header, state).await?,
+        Some(header) => {
+            read.add_serial(estate.name(), header.serial);
+            check(estate, &header, state).await?
+        }
         None => None,
     };
     let warning = caveat.and_then(|caveat| {
         Some(ProviderDiagnostic::warning(caveat.summary(), caveat.for_reader(estate)?))
     });
-    let outputs = estate.outputs().await?.into_iter().map(|(name, output)| (name, output.value));
+    let outputs = outputs?.into_iter().map(|(name, output)| (name, output.value));
     Ok((outputs.collect(), warning))
 }
 

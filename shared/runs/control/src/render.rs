@@ -174,6 +174,7 @@ async fn render_signed(
     let mut rendering = rendering(step, plan, &masks).await?;
     rendering.plan = Some(reference.clone());
     rendering.pull_request = pull_request;
+    rendering.serial = Some(plan.serial);
     rendering.needs_approval = needs_approval;
     rendering.authorship = authorship;
     let needs_approval = record(step, rendering).await?.needs_approval;
@@ -218,9 +219,11 @@ async fn render_preview(step: &mut Step<'_>, response: &Value) -> Result<Answer,
             if rendering.has_changes {
                 origin::record_hold_on_preview(step).await?;
             }
+            if ending == Ending::Planned {
+                rendering.reviewable = review::remember(step, plan, &output.masks).await?;
+            }
             summary = Some(record(step, rendering).await?);
             if ending == Ending::Planned {
-                review::remember(step, plan, &output.masks).await?;
                 usage::after_preview(step, output.usage).await?;
             }
         }

@@ -21,6 +21,7 @@ pub mod retiring;
 pub mod run_settings;
 pub mod step;
 pub mod terragrunt;
+pub mod upstream_reads;
 pub mod used_paths;
 pub mod variables;
 pub mod workload;

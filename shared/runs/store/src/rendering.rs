@@ -13,6 +13,7 @@ use run_model::run::lifecycle::{self, Event};
 use run_model::run::{Run, StoredRun};
 use run_model::runner::StepName;
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
 
 /// The text and the page data of one plan, and which plan that is. A run has at most one, and it
 /// never changes.
@@ -51,6 +52,20 @@ pub struct Rendering {
     /// The pull request whose merge made the run's commit, if the authors were looked up.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pull_request: Option<u64>,
+    /// The serial of the records that a signed plan was made from.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub serial: Option<u64>,
+    /// Set for the plan of a pull request, if a review can approve it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reviewable: Option<Reviewable>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Reviewable {
+    /// The digest of the changes that a review approves.
+    pub digest: String,
+    /// The estates that have yet to produce values which those changes use.
+    pub awaited: BTreeSet<EstateReference>,
 }
 
 impl Rendering {
@@ -72,6 +87,8 @@ impl Rendering {
             notes_before: 0,
             authorship: None,
             pull_request: None,
+            serial: None,
+            reviewable: None,
         }
     }
 

@@ -43,6 +43,7 @@ mod trial;
 mod unconfigured_drift;
 pub mod undeclared;
 mod unfinished_apply;
+mod upstream_reads;
 pub mod validate;
 mod written_files;
 mod written_links;

@@ -6,7 +6,7 @@ use engine_model::environment::clock::Clock;
 use engine_model::environment::random::Random;
 use engine_model::record_format::key::EstateName;
 use project_settings::Project;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError};
 
@@ -34,6 +34,7 @@ pub struct KnownEstates {
 pub struct EstatesRead {
     names: Arc<Mutex<BTreeSet<EstateName>>>,
     absent: Arc<Mutex<BTreeSet<StateName>>>,
+    serials: Arc<Mutex<BTreeMap<EstateName, u64>>>,
 }
 
 impl EstatesRead {
@@ -45,6 +46,18 @@ impl EstatesRead {
     /// The requested states that do not exist, and that no records stand for.
     pub fn absent(&self) -> BTreeSet<StateName> {
         self.absent.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
+    /// The highest serial that each estate had just after its outputs were read.
+    #[doc(hidden)]
+    pub fn serials(&self) -> BTreeMap<EstateName, u64> {
+        self.serials.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
+    pub(crate) fn add_serial(&self, name: &EstateName, serial: u64) {
+        let mut serials = self.serials.lock().unwrap_or_else(PoisonError::into_inner);
+        let highest = serials.entry(name.clone()).or_default();
+        *highest = serial.max(*highest);
     }
 
     pub(crate) fn add_absent(&self, state: StateName) {

@@ -10,6 +10,7 @@ mod listener;
 mod new_estates;
 mod notifier;
 mod outbox;
+mod promise;
 mod recipients;
 mod released;
 pub(crate) mod review_rules;

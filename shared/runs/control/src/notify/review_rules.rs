@@ -3,6 +3,7 @@
 
 use engine_model::record_format::key::EstateName;
 use run_model::deployment::Deployment;
+use run_store::rendering::Reviewable;
 
 pub(crate) fn is_enabled(deployment: &Deployment, estate: &EstateName) -> bool {
     let approvals = deployment.approvals(estate);
@@ -18,4 +19,10 @@ pub(crate) fn keeps_reviewed_comments(deployment: &Deployment, repository: &str)
         settings.repository.as_deref() == Some(repository)
             && EstateName::new(name).is_ok_and(|estate| is_enabled(deployment, &estate))
     })
+}
+
+/// Markdown that shows nothing. It makes the comment change whenever a plan does, even in a value
+/// that is not shown, so that the new plan needs a new review.
+pub(crate) fn hidden_digest(plan: &Reviewable) -> String {
+    format!("<!-- digest `{}` -->", plan.digest)
 }

@@ -4,6 +4,8 @@ use super::Report;
 use super::annotations::preview_basis;
 use super::comment::{MAX_COMMENT_LENGTH, capitalized, folded};
 use super::exemption::Exemption;
+use super::promise::{Obstacle, Promise};
+use super::review_rules::hidden_digest;
 use engine_model::environment::identifiers::RunId;
 use engine_model::verdict::Outcome;
 use run_model::author::Author;
@@ -14,9 +16,10 @@ use run_model::reference::Mode;
 use run_model::run::Run;
 use run_model::source::Commit;
 use run_model::status::Status;
+use run_store::rendering::Reviewable;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
-use views::comment::{push_body, whole_body};
+use views::comment::{Coverage, push_body, whole_body};
 use views::headline::Headline;
 use views::run_report::{RunReport, summary_line};
 
@@ -74,13 +77,23 @@ pub(super) struct Section {
     /// Whether this is a successful plan of a pull request, so that a review of the pull request
     /// may approve it.
     pub(super) is_reviewable: bool,
+    /// Set for a plan with changes, if its estate accepts reviews.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) promise: Option<Promise>,
+}
+
+/// Whether reviews approve the plans of a run's estate.
+pub(super) enum Reviews {
+    NotAccepted,
+    /// `None` if no review can approve the run's plan.
+    Accepted(Option<Reviewable>),
 }
 
 impl Section {
     /// Builds an estate's section of the pull request comment from a run's report. `None` if the
     /// run has no commit, is a plan outside a pull request or of an outdated commit, or is for a
     /// push that does not affect the estate.
-    pub(super) fn from_report(report: &Report, state: &Run) -> Option<Section> {
+    pub(super) fn from_report(report: &Report, state: &Run, reviews: &Reviews) -> Option<Section> {
         let commit = report.commit.clone()?;
         let is_preview = report.mode == Mode::Plan;
         let exemption = Exemption::for_run(state);
@@ -95,10 +108,28 @@ impl Section {
         details.messages.retain(|message| Some(&message.text) != basis.as_ref());
         let weight = if is_untouched { Weight::Untouched } else { weight(report, &details) };
         let waits = report.status == Status::WaitingForApproval;
-        let (text, is_shortened) = if weight < Weight::Unchanged {
-            text(report, &details)
-        } else {
-            (String::new(), false)
+        let reviewable = match reviews {
+            Reviews::Accepted(reviewable) => reviewable.as_ref(),
+            Reviews::NotAccepted => None,
+        };
+        if reviewable.is_some() {
+            // The comment says once for all estates what a review does.
+            details.next = None;
+        }
+        let mut body =
+            if weight < Weight::Unchanged { body(report, &details) } else { Body::EMPTY };
+        body.text.extend(reviewable.map(|plan| format!("\n{}\n", hidden_digest(plan))));
+        let Body { text, is_shortened, coverage } = body;
+        let is_planned = is_preview && report.status.is_success();
+        let has_changes = is_planned && report.has_changes && !is_untouched;
+        let promise = match (reviews, coverage) {
+            (Reviews::Accepted(_), Coverage::AllActions) if has_changes => {
+                Some(Promise::for_preview(state, reviewable))
+            }
+            (Reviews::Accepted(_), Coverage::SomeActions) if has_changes => {
+                Some(Promise::NeedsApproval(Obstacle::NoRoom))
+            }
+            _ => None,
         };
         Some(Section {
             estate: report.estate.clone(),
@@ -113,7 +144,8 @@ impl Section {
             needs_api: is_shortened
                 || matches!(state.request.author, Author::Principal(_))
                 || state.request.promotion.as_ref().is_some_and(Promotion::needs_override),
-            is_reviewable: is_preview && report.status.is_success() && details.plan.is_some(),
+            is_reviewable: is_planned && details.plan.is_some() && coverage == Coverage::AllActions,
+            promise,
             commit,
             is_preview,
             weight,
@@ -132,7 +164,7 @@ impl Section {
 
     /// The section of a run that waits for other estates. `report` has its early plan.
     pub(super) fn for_early_plan(report: &Report, state: &Run, digest: String) -> Option<Section> {
-        let section = Section::from_report(report, state)?;
+        let section = Section::from_report(report, state, &Reviews::NotAccepted)?;
         let plan = report.details.as_ref()?.plan.as_ref()?;
         Some(Section {
             result: format!("Queued: {}", summary_line(plan)),
@@ -198,20 +230,32 @@ fn deferred_result(state: &Run, details: &RunReport) -> String {
     format!("{known_part} planned after {}", names.join(", "))
 }
 
-/// The text of a section, and whether it is the short form. A plan that a comment could approve is
-/// whole if it fits. Others leave room for more estates.
-fn text(report: &Report, details: &RunReport) -> (String, bool) {
+/// The text of a section.
+struct Body {
+    text: String,
+    is_shortened: bool,
+    coverage: Coverage,
+}
+
+impl Body {
+    const EMPTY: Body =
+        Body { text: String::new(), is_shortened: false, coverage: Coverage::AllActions };
+}
+
+/// A plan that a comment could approve is whole if it fits. Others leave room for more estates.
+fn body(report: &Report, details: &RunReport) -> Body {
     let is_pending = report.mode != Mode::Plan && !report.status.is_final();
-    let full_body =
+    let whole =
         is_pending.then(|| whole_body(details)).filter(|text| text.len() <= MAX_COMMENT_LENGTH);
-    let is_shortened = full_body.is_none();
-    let mut text = full_body.unwrap_or_default();
+    let is_shortened = whole.is_none();
+    let mut text = whole.unwrap_or_default();
+    let mut coverage = Coverage::AllActions;
     if is_shortened {
-        push_body(details, MAX_COMMENT_LENGTH, &mut text);
+        coverage = push_body(details, MAX_COMMENT_LENGTH, &mut text);
     }
     // Without a structured report, show the raw output of the steps.
     if details.plan.is_none() && details.messages.is_empty() && !report.text.is_empty() {
         text.push_str(&folded(&report.text, MAX_COMMENT_LENGTH.saturating_sub(text.len())));
     }
-    (text, is_shortened)
+    Body { text, is_shortened, coverage }
 }

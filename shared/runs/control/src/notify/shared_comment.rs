@@ -1,10 +1,11 @@
 //! Renders the pull request comment that all estates share: a table of the estates, then their
-//! plans in collapsible blocks.
+//! plans.
 //!
 //! A plan is either included whole or left out, and the result lists the included ones. Only an
 //! included plan can be approved by a review or by a `plumb approve` comment.
 
 use super::exemption::Exemption;
+use super::promise::{self, Obstacle, Promise};
 use super::section::{Section, Weight};
 use std::collections::{BTreeMap, BTreeSet};
 use views::comment::{address, code, fenced};
@@ -16,6 +17,8 @@ const SHORT_HASH: usize = 12;
 const RESERVE: usize = 700;
 /// The most estates that a warning or the list of missing results names.
 const MAX_NAMED_ESTATES: usize = 20;
+/// The bytes of a paragraph about the effect of a review, without the names of its estates.
+const PROMISE_BYTES: usize = 250;
 const INCLUDED: &str = "below";
 const LEFT_OUT: &str = "left out";
 
@@ -51,7 +54,8 @@ impl<'a> CommentInput<'a> {
         let head = self.head();
         let (quiet, mut included) = self.quiet_lines();
 
-        let fixed = head.len() + quiet.len() + RESERVE + self.link.map_or(0, str::len);
+        let closing = RESERVE + self.room_for_promises() + self.link.map_or(0, str::len);
+        let fixed = head.len() + quiet.len() + closing;
         let mut room = self.room.saturating_sub(fixed) / 2;
         // The table gets up to half of the room, and the plans the rest.
         let half = room;
@@ -60,7 +64,7 @@ impl<'a> CommentInput<'a> {
         room += half;
         let mut folds = String::new();
         for section in &listed {
-            let fold = fold(section, detailed.len() == 1);
+            let fold = fold(section);
             if take(&mut room, fold.len()) {
                 folds.push_str(&fold);
                 included.insert(&section.estate);
@@ -78,6 +82,7 @@ impl<'a> CommentInput<'a> {
         text.push_str(&quiet);
         let left_out =
             detailed.iter().filter(|section| !included.contains(&*section.estate)).count();
+        text.push_str(&self.promises(&included));
         text.push_str(&self.closing(left_out, detailed.len() - listed.len()));
         text.push_str(&folds);
         SharedComment { text, included }
@@ -167,6 +172,44 @@ impl<'a> CommentInput<'a> {
         (!names.is_empty()).then(|| format!("{label}: {}.\n\n", names.join(", ")))
     }
 
+    /// The most bytes that [`Self::promises`] can return.
+    fn room_for_promises(&self) -> usize {
+        let promised = self.sections.iter().filter(|section| section.promise.is_some());
+        let lengths: Vec<usize> = promised.map(|section| code(&section.estate).len() + 2).collect();
+        let longest = lengths.iter().max().copied().unwrap_or_default();
+        let paragraphs = lengths.len().min(Obstacle::COUNT + 1);
+        paragraphs * PROMISE_BYTES + longest * lengths.len().min(paragraphs * MAX_NAMED_ESTATES)
+    }
+
+    /// Says which estates a review applies, and why the others need an approval.
+    fn promises(&self, included: &BTreeSet<&str>) -> String {
+        let left_out = Promise::NeedsApproval(Obstacle::NoRoom);
+        let mut promises = BTreeMap::new();
+        for Section { estate, promise, .. } in self.sections {
+            if let Some(promise) = promise {
+                let estate = estate.as_str();
+                promises
+                    .insert(estate, if included.contains(estate) { promise } else { &left_out });
+            }
+        }
+        let mut text = String::new();
+        for (obstacle, estates) in promise::by_obstacle(&promises) {
+            let estates = names(&estates, MAX_NAMED_ESTATES);
+            text.push_str(&match obstacle {
+                None => format!(
+                    "**One review is enough** for {estates}. Approve this commit after reading this \
+                     comment. If the changes are the same after the merge, they are applied without \
+                     another approval.\n\n"
+                ),
+                Some(obstacle) => format!(
+                    "**An approval is needed after the merge** for {estates}, because {}.\n\n",
+                    obstacle.reason()
+                ),
+            });
+        }
+        text
+    }
+
     /// The end of the comment, which counts the omitted estates and gives the next step.
     fn closing(&self, left_out: usize, unlisted: usize) -> String {
         let mut text = String::new();
@@ -216,12 +259,12 @@ fn row(section: &Section, is_included: bool) -> String {
     format!("| {} | **{}** | {sign}{details} |\n", name.replace('|', "\\|"), section.result)
 }
 
-fn fold(section: &Section, is_alone: bool) -> String {
-    let open = if is_alone || section.weight == Weight::Prominent { " open" } else { "" };
+/// An estate's plan. The block is open, because a long plan folds its own changes.
+fn fold(section: &Section) -> String {
     let name = section.estate.replace('&', "&amp;").replace('<', "&lt;");
     let Section { result, text, .. } = section;
     format!(
-        "<details{open}><summary><code>{name}</code>: {result}</summary>\n\n{text}\n</details>\n\n"
+        "<details open><summary><code>{name}</code>: {result}</summary>\n\n{text}\n</details>\n\n"
     )
 }
 

@@ -11,7 +11,7 @@ use run_model::deployment::Deployment;
 use run_model::hold::{HoldReason, HoldReasons, Problem};
 use run_model::ledger::Ledger;
 use run_model::ordering;
-use run_model::reference::{Answer, Invocation, Mode, RunReference};
+use run_model::reference::{Answer, EstateReference, Invocation, Mode, RunReference};
 use run_step::environment::function::FunctionEnvironment;
 use run_step::error::StepError;
 use run_step::preview_result::{self, Ending, PreviewResult, unusable};
@@ -20,6 +20,7 @@ use run_store::early_plan::EarlyPlan;
 use run_store::states::RunStates;
 use serde::Deserialize;
 use serde_json::Value;
+use std::collections::BTreeSet;
 use vcs::host::RepositoryHosts;
 use views::run_report::{Message, StepReport};
 
@@ -112,7 +113,18 @@ async fn render_result(
         (Ending::Rejected { .. }, _) => {
             return Ok(EarlyPlan { messages, ..without_plan(REJECTED.to_owned()) });
         }
-        _ => return Ok(EarlyPlan { messages, ..without_plan(FAILED.to_owned()) }),
+        _ => {
+            let read = &header.output.dependencies.read;
+            let awaited = unapplied_upstream(step, &hosts.deployment, read).await?;
+            if awaited.is_empty() {
+                return Ok(EarlyPlan { messages, ..without_plan(FAILED.to_owned()) });
+            }
+            // The errors are about outputs that are about to change. Any other returns in its turn.
+            let awaited = awaited.join(", ");
+            return Ok(without_plan(format!(
+                "It is planned after {awaited}, whose outputs it needs."
+            )));
+        }
     };
     step.origin()?.check_planned_as_requested(plan)?;
     let mut rendering = rendering(step, plan, masks).await?;
@@ -147,6 +159,23 @@ async fn render_result(
     }
     let rollback = step.state.request.rollback.clone();
     Ok(EarlyPlan { rendering: Some(rendering), digest, problem, messages, rollback })
+}
+
+/// The names of the estates that a plan has read, and that have a run to finish first.
+async fn unapplied_upstream(
+    step: &Step<'_>,
+    deployment: &Deployment,
+    read: &BTreeSet<EstateReference>,
+) -> Result<Vec<String>, StepError> {
+    let awaited = step.state.progress.waiting_for.as_ref().map(|run| &run.estate);
+    let mut names = Vec::new();
+    for estate in read.iter().filter(|estate| deployment.estates.contains_key(estate.0.as_str())) {
+        let ledger = step.states.stored_ledger(estate).await?;
+        if awaited == Some(estate) || ledger.is_some_and(|ledger| !ledger.runs().is_empty()) {
+            names.push(estate.0.to_string());
+        }
+    }
+    Ok(names)
 }
 
 /// The hold on a run, without the earlier estates that it merely waits for.

@@ -12,6 +12,7 @@ use run_model::reference::PlanReference;
 use run_step::error::StepError;
 use run_step::masks::Masks;
 use run_step::step::Step;
+use run_store::rendering::Reviewable;
 use vcs::host::RepositoryHosts;
 use views::run_report::{Message, StepReport};
 
@@ -21,9 +22,9 @@ pub(super) async fn remember(
     step: &Step<'_>,
     plan: &SavedPlan,
     masks: &Masks,
-) -> Result<(), StepError> {
+) -> Result<Option<Reviewable>, StepError> {
     if !review_rules::is_enabled(&*step.environment.deployment().await?, &step.run.estate.0) {
-        return Ok(());
+        return Ok(None);
     }
     let plan = RenderedPlan { saved: plan, masked: &masks.applied_to(&plan.plan) };
     Ok(review::remember(&step.states, step.origin()?, plan, &*step.environment.random).await?)
@@ -102,6 +103,7 @@ pub(super) async fn approves(
     let plan = RenderedPlan { saved: plan, masked: &masks.applied_to(&plan.plan) };
     match review::decide(
         &step.states,
+        &*step.stores.artifacts,
         &hosts.deployment,
         contributions,
         step.origin()?,

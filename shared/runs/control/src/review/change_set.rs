@@ -9,7 +9,7 @@ use engine_model::saved_plan::inputs::InputsByChange;
 use engine_model::saved_plan::{PlannedCommands, SavedPlan};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha512};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use views::PlanView;
 use views::run_report::{ChangeReport, DiffRow, Mark, PlanReport, RowValue};
 
@@ -75,6 +75,11 @@ impl ChangeSet {
             hasher.add(name).add(change.hashes().concat());
         }
         hasher.hex()
+    }
+
+    pub(super) fn without(mut self, names: &BTreeSet<String>) -> ChangeSet {
+        self.0.retain(|name, _| !names.contains(name));
+        self
     }
 
     /// Whether every change in this set is also in `other`, with identical hashes.
@@ -178,7 +183,7 @@ fn object_name(address: &str, deposed: Option<&str>) -> String {
 
 /// The name of an output's change. It contains a space, so that it cannot collide with a resource
 /// address.
-fn output_name(name: &str) -> String {
+pub(super) fn output_name(name: &str) -> String {
     format!("output {name}")
 }
 

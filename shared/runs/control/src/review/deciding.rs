@@ -2,6 +2,7 @@
 
 use super::authors::{Contribution, Contributions};
 use super::change_set::{ChangeSet, PlanChanges};
+use super::filling::{Filling, ReviewedPreview};
 use super::reviewer::ReviewRules;
 use super::shown::{Shown, ShownStore};
 use super::{RenderedPlan, differences};
@@ -9,13 +10,14 @@ use crate::merges::Merges;
 use crate::notify::PullRequest;
 use crate::signature::signature;
 use engine_model::environment::identifiers::{Principal, RunId};
+use records::ArtifactStore;
 use run_model::deployment::Deployment;
 use run_model::origin::Origin;
 use run_model::reference::PlanReference;
 use run_model::source::Commit;
 use run_store::approval::{self, ApprovalError, ApprovingReview};
 use run_store::states::{RunStateError, RunStates};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use vcs::host::{Merge, MergedPullRequest};
 
 /// A plan may include the changes of earlier pull requests that were merged but not applied. The
@@ -39,6 +41,7 @@ pub(crate) enum ReviewOutcome {
 /// that does not respond, leaves the run waiting for a person.
 pub(crate) async fn decide(
     states: &RunStates,
+    artifacts: &dyn ArtifactStore,
     deployment: &Deployment,
     contributions: &Contributions,
     origin: &Origin,
@@ -75,7 +78,17 @@ pub(crate) async fn decide(
         };
         let store = ShownStore { states, estate: &origin.estate };
         let merges = contributions.merges.as_ref().ok_or_else(|| refusal(NOT_MERGED))?;
-        let search = Search { deployment, contributions, merges, store, origin, commit, changes };
+        let search = Search {
+            deployment,
+            contributions,
+            merges,
+            store,
+            artifacts,
+            origin,
+            commit,
+            plan,
+            changes,
+        };
         Box::pin(search.reviews(&edit)).await
     };
     match reviews.await {
@@ -128,6 +141,8 @@ struct Reviewed {
     /// The changes of the plan that is to be approved, hashed with the same key as `shown` so that
     /// the two can be compared.
     planned: ChangeSet,
+    /// The previews of all estates that the comment showed.
+    previews: BTreeMap<String, RunId>,
 }
 
 /// The reviews and authors of earlier, unapplied commits whose changes may be in the plan.
@@ -149,8 +164,10 @@ struct Search<'a> {
     contributions: &'a Contributions,
     merges: &'a Merges,
     store: ShownStore<'a>,
+    artifacts: &'a dyn ArtifactStore,
     origin: &'a Origin,
     commit: &'a Commit,
+    plan: RenderedPlan<'a>,
     changes: PlanChanges<'a>,
 }
 
@@ -168,17 +185,7 @@ impl Search<'_> {
         let request = self.with_reviews(&merge).await?.ok_or_else(|| refusal(NOT_MERGED))?;
         let earlier = self.earlier(merge.number).await?;
         let own_review = self.reviewed(&request, &earlier.authors).await?;
-        let differences = differences::describe(
-            &own_review.shown.changes,
-            &own_review.planned,
-            &earlier.approved,
-        );
-        if !differences.is_empty() {
-            let number = request.number;
-            let reason =
-                format!("its changes differ from those reviewed in pull request #{number}");
-            return Err(Stop::Refused([vec![heading(&reason)], differences].concat()));
-        }
+        self.compare(&own_review, request.number, &earlier).await?;
         let holder = self.store.reserve(&own_review.shown.run, &self.origin.run).await?;
         if holder != self.origin.run {
             return Err(refusal(&format!("the review was already used by run {holder}")));
@@ -192,6 +199,33 @@ impl Search<'_> {
             reviews.push(review);
         }
         Ok(reviews)
+    }
+
+    /// Refuses a plan that differs from the reviewed one in more than the values that upstream
+    /// estates had yet to produce.
+    async fn compare(&self, own: &Reviewed, number: u64, earlier: &Earlier) -> Result<(), Stop> {
+        let Reviewed { shown, planned, previews, .. } = own;
+        let mut differences = differences::describe(&shown.changes, planned, &earlier.approved);
+        if differences.is_empty() {
+            return Ok(());
+        }
+        let ShownStore { states, estate } = self.store;
+        let preview =
+            ReviewedPreview { states, artifacts: self.artifacts, estate, shown, previews };
+        let mut reason =
+            format!("its changes differ from those reviewed in pull request #{number}");
+        match Box::pin(preview.fill(self.plan)).await? {
+            Filling::Covers(names) => {
+                let reviewed = shown.changes.clone().without(&names);
+                let planned = planned.clone().without(&names);
+                differences = differences::describe(&reviewed, &planned, &earlier.approved);
+            }
+            Filling::Refused(problem) => reason = problem,
+        }
+        if differences.is_empty() {
+            return Ok(());
+        }
+        Err(Stop::Refused([vec![heading(&reason)], differences].concat()))
     }
 
     async fn last_merge(&self, edit: &Commit) -> Result<Merge, Stop> {
@@ -244,7 +278,7 @@ impl Search<'_> {
             return Ok(merge.authors.clone());
         };
         let reviewed = unless_refused(self.reviewed(&request, &earlier.authors).await)?;
-        let Some(Reviewed { shown, review, planned }) = reviewed else {
+        let Some(Reviewed { shown, review, planned, .. }) = reviewed else {
             return Ok(request.authors);
         };
         if !shown.changes.0.keys().any(|name| planned.0.contains_key(name)) {
@@ -281,11 +315,14 @@ impl Search<'_> {
             repository: &self.commit.repository,
             number: request.number,
         };
-        let shown = match pull_request.previews_in(&comment.body).await? {
+        let previews = pull_request.previews_in(&comment.body).await?;
+        let shown = match &previews {
             Some(previews) => {
-                let run = previews
-                    .get(self.origin.estate.0.as_str())
-                    .ok_or_else(|| refused("the comment did not show a plan of this estate"))?;
+                let run = previews.get(self.origin.estate.0.as_str()).ok_or_else(|| {
+                    refused(
+                        "the comment did not show a plan of this estate, or not all its changes",
+                    )
+                })?;
                 self.store.for_run(run).await?
             }
             None => self.store.for_comment(&comment.body).await?,
@@ -310,6 +347,7 @@ impl Search<'_> {
         let (principal, review) = rules.select().map_err(|problem| refused(&problem))?;
         let review =
             ApprovingReview::new(principal, review.url.clone(), head.sha, shown.changes.digest());
-        Ok(Reviewed { planned: self.changes.keyed(&shown.key), shown, review })
+        let planned = self.changes.keyed(&shown.key);
+        Ok(Reviewed { planned, shown, review, previews: previews.unwrap_or_default() })
     }
 }

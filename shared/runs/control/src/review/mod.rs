@@ -10,6 +10,7 @@ mod change_set;
 mod deciding;
 mod differences;
 pub(crate) mod early;
+mod filling;
 mod hash;
 mod reviewer;
 mod shown;
@@ -17,7 +18,7 @@ mod shown;
 pub(crate) use authors::Contributions;
 pub(crate) use deciding::{ReviewOutcome, decide};
 
-use crate::notify::review_rules::is_enabled;
+use crate::notify::review_rules::{hidden_digest, is_enabled};
 use crate::notify::{Report, comment};
 use change_set::{DigestKey, PlanChanges};
 use engine_model::environment::random::Random;
@@ -28,6 +29,8 @@ use run_model::kind::RunKind;
 use run_model::origin::Origin;
 use run_model::run::Run;
 use run_model::status::Status;
+use run_step::upstream_reads::UpstreamReads;
+use run_store::rendering::Reviewable;
 use run_store::states::{RunStateError, RunStates};
 use shown::{Shown, ShownStore};
 use views::run_report::NextStep;
@@ -47,12 +50,13 @@ pub(crate) async fn remember(
     origin: &Origin,
     plan: RenderedPlan<'_>,
     random: &dyn Random,
-) -> Result<(), RunStateError> {
-    let is_proposed = origin.commit.as_ref().is_some_and(|commit| commit.pull_request.is_some());
-    if is_proposed && let Some(shown) = shown_changes(origin, plan, random) {
-        ShownStore { states, estate: &origin.estate }.add(&shown).await?;
+) -> Result<Option<Reviewable>, RunStateError> {
+    if origin.commit.as_ref().is_none_or(|commit| commit.pull_request.is_none()) {
+        return Ok(None);
     }
-    Ok(())
+    let Some(shown) = shown_changes(origin, plan, random) else { return Ok(None) };
+    let digest = ShownStore { states, estate: &origin.estate }.add(shown).await?.changes.digest();
+    Ok(Some(Reviewable { digest, awaited: UpstreamReads::from_plan(plan.saved).awaited() }))
 }
 
 /// Hashes the changes of a plan with a new random key, for comparison with a later plan.
@@ -65,9 +69,9 @@ fn shown_changes(origin: &Origin, plan: RenderedPlan<'_>, random: &dyn Random) -
     Some(Shown { run: origin.run.clone(), commit, changes: changes.keyed(&key), key })
 }
 
-/// If a review can approve this pull request's plan, adds a sentence with the plan's digest to the
-/// report, and stores a hash of the resulting comment. The report must not change afterwards, or
-/// the posted comment would not match that hash.
+/// If a review can approve this pull request's plan, says so in the report, and stores a hash of
+/// the comment about this estate alone. The report must not change afterwards, or the posted
+/// comment would not match that hash.
 pub(crate) async fn prepare_comment(
     states: &RunStates,
     deployment: &Deployment,
@@ -80,17 +84,19 @@ pub(crate) async fn prepare_comment(
     }
     let details = report.details.as_mut().filter(|details| details.plan.is_some());
     let Some(details) = details else { return Ok(()) };
-    let store = ShownStore { states, estate: &state.estate };
-    let Some(shown) = store.for_run(&state.id).await? else { return Ok(()) };
-    let mut sentence = format!(
-        "An approving review of this commit, given after this comment, approves exactly these \
-         changes (digest `{}`).",
-        shown.changes.digest()
-    );
-    if state.request.overruled_hold.is_empty() {
+    let rendering = states.rendering(&state.estate, &state.id).await?;
+    let Some(reviewable) = rendering.and_then(|rendering| rendering.reviewable) else {
+        return Ok(());
+    };
+    let mut sentence =
+        "An approving review of this commit, given after this comment, approves these changes."
+            .to_owned();
+    if state.request.overruled_hold.is_empty() && reviewable.awaited.is_empty() {
         sentence += " If the plan after the merge has the same changes, it is applied without \
                      another approval.";
     }
+    sentence += &format!("\n\n{}", hidden_digest(&reviewable));
     details.next = Some(NextStep { sentence, commands: Vec::new() });
+    let store = ShownStore { states, estate: &state.estate };
     Ok(store.add_comment(&comment(report), &state.id).await?)
 }

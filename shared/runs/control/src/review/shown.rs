@@ -45,9 +45,14 @@ impl ShownStore<'_> {
         keys::shown_comment(self.estate, &Hasher::new().add(comment.trim()).hex())
     }
 
-    pub(super) async fn add(&self, shown: &Shown) -> Result<(), StoreError> {
+    /// Stores the changes of a preview, and returns those that were stored first.
+    pub(super) async fn add(&self, shown: Shown) -> Result<Shown, RunStateError> {
         let key = keys::shown_changes(self.estate, &shown.run)?;
-        self.states.create_record(&key, encode(shown)).await.map(drop)
+        if self.states.create_record(&key, encode(&shown)).await? {
+            return Ok(shown);
+        }
+        let first = self.for_run(&shown.run).await?;
+        first.ok_or(RunStateError::Contended { run: shown.run })
     }
 
     pub(super) async fn for_run(&self, run: &RunId) -> Result<Option<Shown>, RunStateError> {
@@ -80,6 +85,15 @@ impl ShownStore<'_> {
             Some((run, _)) => self.for_run(&run).await,
             None => Ok(None),
         }
+    }
+
+    /// The run that has [reserved](Self::reserve) the review of a pull request's plan.
+    pub(super) async fn user_of_review(
+        &self,
+        preview: &RunId,
+    ) -> Result<Option<RunId>, RunStateError> {
+        let record = self.states.read_json(&keys::used_review(self.estate, preview)?).await?;
+        Ok(record.map(|(run, _)| run))
     }
 
     /// Marks the review of the pull request plan `preview` as used by `run`, so that it cannot also

@@ -6,7 +6,9 @@ use super::usage;
 use crate::apply_overlap::overlaps_apply;
 use crate::live_log::LiveLog;
 use crate::long_runner::refuse_interrupted;
-use crate::{dependencies, inventory, planned_commands, resolution, shared_outputs};
+use crate::{
+    dependencies, inventory, planned_commands, resolution, shared_outputs, upstream_reads,
+};
 use engine_apply::applying::skipped_changes_warning;
 use engine_model::plan::clean::RefreshScope;
 use engine_model::saved_plan::{PlannedCommit, SavedPlan};
@@ -115,6 +117,7 @@ pub(super) async fn plan(
             estate: Some(&bundle.settings),
         };
         diagnostics.extend(settings.warnings(&source.configuration, outcome.plan()));
+        upstream_reads::add_to_plan(deployment, project, inputs, &mut outcome.saved);
     }
     // No apply follows these runs, so an unknown identity must not hide their findings.
     let only_reports = purpose == Purpose::Check || checkout.settings.estate.read_only;

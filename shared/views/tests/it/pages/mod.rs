@@ -7,6 +7,7 @@ mod rollouts;
 mod scenes;
 mod site;
 
+use engine_model::plan::changes::Action;
 use engine_model::verdict::{Outcome, RejectCode, Stage, Verdict};
 use proptest::prelude::*;
 use std::path::PathBuf;
@@ -307,6 +308,37 @@ fn a_comment_fits_and_says_that_it_is_cut() {
 }
 
 #[test]
+fn a_short_plan_needs_no_click() {
+    let mut run = scenes::waiting();
+    run.plan.as_mut().unwrap().changes.truncate(2);
+    let text = comment(&run, options());
+    let folded = |part: &str| part.split_once("</details>").unwrap().1.to_owned();
+    let (first, rest) = text.split_once("<details>").unwrap();
+    let visible = first.to_owned() + &rest.split("<details>").map(folded).collect::<String>();
+    assert!(visible.contains("+ cidr_block = \"10.0.0.0/24\""), "{visible}");
+    assert!(!visible.contains("-digest=") && visible.contains("View the full run"), "{visible}");
+}
+
+#[test]
+fn moves_get_room_last() {
+    let mut run = scenes::waiting();
+    let changes = &mut run.plan.as_mut().unwrap().changes;
+    let mut moved = changes[0].clone();
+    moved.action = Action::NoOp;
+    moved.moved_from = Some("aws_subnet.old".into());
+    changes.splice(0..0, vec![moved; 3_000]);
+    let text = comment(&run, options());
+    let planned = text.split_once("```diff\n").unwrap().1.split_once("```").unwrap().0;
+    let order = ["destroy", "replace", "update", "create", "output", "move"];
+    let mut verbs: Vec<&str> =
+        planned.lines().filter_map(|line| line.strip_prefix("# ")?.split(' ').next()).collect();
+    verbs.retain(|verb| order.contains(verb));
+    verbs.dedup();
+    assert_eq!(verbs, order);
+    assert!(text.contains("more changes are omitted") && !text.contains("The attributes of"));
+}
+
+#[test]
 fn one_large_change_leaves_room_for_the_others() {
     let mut run = scenes::waiting();
     let plan = run.plan.as_mut().unwrap();
@@ -318,7 +350,8 @@ fn one_large_change_leaves_room_for_the_others() {
     assert!(text.contains("# imported from subnet-0a1\n"), "{text}");
     run.plan.as_mut().unwrap().changes[0].rows = vec![row; 60];
     let text = comment(&run, options());
-    assert!(text.contains("1 more change is omitted") && text.contains("# create module.service"));
+    assert!(text.contains("The attributes of 1 change are omitted"));
+    assert_eq!(text.matches("# create ").count(), 4, "each change is still named");
     assert!(text.len() <= options().room);
 }
 

@@ -105,6 +105,10 @@ pub(super) fn reads(walk: &PlanWalk, plan: &Plan) -> (Reads, Assumptions) {
     for invocation in invocations {
         search.invocation(invocation);
     }
+    // A review covers the planned outputs that such a preview passes on, and so all that they read.
+    if walk.context.deferrals.upstream.is_some() {
+        search.changed_outputs(plan);
+    }
     search.run();
     let mut finder = ReferenceFinder::new(walk, &logs);
     let mut assumptions = Assumptions::default();

@@ -77,6 +77,15 @@ impl Search<'_> {
         all
     }
 
+    /// Adds the reads of all outputs that change.
+    pub(super) fn changed_outputs(&mut self, plan: &Plan) {
+        for (name, change) in &plan.changes.outputs {
+            if change.action != Action::NoOp {
+                self.visit(reader(name), Steps::new(), Extent::Value);
+            }
+        }
+    }
+
     /// An apply evaluates outputs from the latest records, but does not read their data sources
     /// again. So the arguments of those that have a new result join the read set.
     pub(super) fn data_sources_of_outputs(&mut self, plan: &Plan) {

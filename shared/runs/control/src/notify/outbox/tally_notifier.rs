@@ -13,7 +13,8 @@ use crate::notify::comment::{MAX_STATUS_LENGTH, shortened};
 use crate::notify::exemption::Exemption;
 use crate::notify::host_update::{StatusKind, StatusUpdate};
 use crate::notify::notifier::{Notifier, NotifyError};
-use crate::notify::section::Section;
+use crate::notify::review_rules;
+use crate::notify::section::{Reviews, Section};
 use crate::notify::sweep_report::SweepReport;
 use async_trait::async_trait;
 use futures::future::join_all;
@@ -102,6 +103,26 @@ pub(super) async fn expect_other_previews(
     Ok(())
 }
 
+impl TallyNotifier {
+    async fn reviews(&self) -> Reviews {
+        let Run { estate, id: run, .. } = &self.state;
+        let deployment = &self.outbox.hosts.deployment;
+        if self.state.kind() != RunKind::Preview || !review_rules::is_enabled(deployment, &estate.0)
+        {
+            return Reviews::NotAccepted;
+        }
+        match self.outbox.states.rendering(estate, run).await {
+            Ok(rendering) => {
+                Reviews::Accepted(rendering.and_then(|rendering| rendering.reviewable))
+            }
+            Err(error) => {
+                tracing::warn!(%error, %run, "the comment cannot say whether a review is enough");
+                Reviews::NotAccepted
+            }
+        }
+    }
+}
+
 #[async_trait]
 impl Notifier for TallyNotifier {
     async fn notify(&self, report: &Report) -> Result<(), NotifyError> {
@@ -136,9 +157,10 @@ impl Notifier for TallyNotifier {
                 _ => None,
             };
         }
+        let reviews = self.reviews().await;
         let estate = report.commit.clone().zip(status).map(|(commit, status)| {
             let position = Position::from_run(state);
-            let section = Section::from_report(report, state);
+            let section = Section::from_report(report, state, &reviews);
             Box::new(EstateUpdate { commit, position, status: Some(status), section })
         });
         let retry = self.outbox.retry_for(report.status);
