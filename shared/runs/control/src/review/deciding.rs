@@ -327,7 +327,12 @@ impl Search<'_> {
             }
             None => self.store.for_comment(&comment.body).await?,
         };
-        let shown = shown.ok_or_else(|| refused("the comment shows no digest, or was edited"))?;
+        let problem = if previews.is_some() {
+            "the plan left changes or files until after the merge"
+        } else {
+            "the comment was edited, or shows no plan that a review can approve"
+        };
+        let shown = shown.ok_or_else(|| refused(problem))?;
         let head = Commit {
             sha: request.head.clone(),
             pull_request: Some(request.number),
