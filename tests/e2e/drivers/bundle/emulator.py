@@ -147,6 +147,19 @@ def adjust_bucket_policies():
     iam_evaluator.combine_resource_policy = combine_except_for_probes
 
 
+def add_kms_key_condition():
+    """A bucket policy can demand a KMS key. MiniStack gives its conditions only the kind of encryption."""
+    conditions, header = iam_actions._s3_object_context, "x-amz-server-side-encryption-aws-kms-key-id"
+
+    def with_key(action, query, path, headers):
+        context = conditions(action, query, path, headers)
+        if action == "s3:PutObject" and header in headers:
+            context[f"s3:{header}"] = headers[header]
+        return context
+
+    iam_actions._s3_object_context = with_key
+
+
 def evaluate_lists_in_conditions():
     """MiniStack does not evaluate Fn::Join or Fn::Split in a condition, so an empty list would count as set."""
     evaluate = engine._evaluate_conditions
@@ -273,6 +286,7 @@ if __name__ == "__main__":
         write_timeline(os.environ["TIMELINE"])
     report_lambda_quota()
     adjust_bucket_policies()
+    add_kms_key_condition()
     evaluate_lists_in_conditions()
     authorize_builds_by_project()
     limit_distributed_maps()
