@@ -6,6 +6,7 @@ mod actions;
 mod decisions;
 mod monorepo;
 mod openings;
+mod readers;
 
 use super::files::{InputLocation, Layout};
 use super::git::{Commit, ESTATES, GUARDED, OPEN, REVIEWED};
@@ -20,6 +21,9 @@ use std::sync::Mutex;
 const GATE: Range<u64> = 0..10;
 /// Seeds in which a newer commit is applied while a rollback waits for its approval, or plans.
 const OVERTAKEN_ROLLBACKS: [u64; 2] = [134, 189];
+/// Seeds in which an applied commit's run is superseded, a destroyed estate plans again, the run of
+/// an unrelated commit is skipped, and many unrelated commits follow a superseded one.
+const MISLEADING_REPORTS: [u64; 4] = [1002, 1004, 1039, 1083];
 const SOAK: Range<u64> = 0..200;
 const ACTIONS: usize = 5;
 /// The most scheduled checks after the last action that may still start a run.
@@ -43,19 +47,25 @@ const REQUIRED: &[&str] = &[
     "behind: broken",
     "behind: rolled back",
     "cancellations",
+    "commits that a later run has applied",
     "destroys",
     "force pushes that are undone",
     "held runs that are approved",
+    "holds that are shown",
     "no required approvals",
     "overrides",
+    "pull requests of a held estate",
     "pushes of many commits",
     "pushes of many files",
     "pushes outside a root module",
     "pushes to a lagging host",
+    "queued commits that are not applied",
     "rejections",
     "retries",
     "steps that outlast their retries",
     "stopped applies",
+    "titles of earlier changes",
+    "titles of rollbacks",
     "unrelated edits of plumb.toml",
 ];
 
@@ -145,6 +155,8 @@ impl Team {
             self.check_converged(estate);
         }
         self.oracle.check_comments();
+        self.oracle.check_final_statuses(self.waiting().is_empty());
+        self.read_estate_pages();
         self.oracle.rested();
     }
 
@@ -189,6 +201,11 @@ impl Team {
             self.pass_time(self.pick(20));
         }
         self.come_to_rest();
+        self.propose_to_held_estate();
+        if self.oracle.setup.host == HostKind::GitHub && seed % 3 == 1 {
+            self.land_queue();
+            self.come_to_rest();
+        }
         self.check_recovers();
     }
 }
@@ -218,7 +235,7 @@ fn seeds() -> Vec<u64> {
             (first.parse::<u64>().unwrap()..end.parse().unwrap()).collect()
         }
         Err(_) if std::env::var_os("PLUMB_TEST_SOAK").is_some() => SOAK.collect(),
-        Err(_) => GATE.chain(OVERTAKEN_ROLLBACKS).collect(),
+        Err(_) => GATE.chain(OVERTAKEN_ROLLBACKS).chain(MISLEADING_REPORTS).collect(),
     }
 }
 
