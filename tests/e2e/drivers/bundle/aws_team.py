@@ -24,6 +24,8 @@ from scene import ADA, GRACE, Scene, main
 TERRAFORM = pathlib.Path(os.environ["TERRAFORM_PROGRAMS"], "terraform")
 TIMELINE = pathlib.Path(os.environ["TIMELINE"])
 PULL_REQUEST = 7
+# A killed apply holds its lease until its deadline. The plan and both commands must fit into half of this, or they leave Lambda.
+APPLY_TIMEOUT = 200
 # The standard lists cover production's roles too.
 PARAMETERS = {
     "PlanRoleArns": "arn:aws:iam::*:role/*-plan",
@@ -35,16 +37,17 @@ PARAMETERS = {
 COMMANDS = """
 [commands.migrate]
 run      = "sh ../scripts/release.sh migrate"
-time_out = "2m"
+time_out = "40s"
 
 [commands.smoke]
 run      = "sh ../scripts/release.sh smoke"
-time_out = "2m"
+time_out = "40s"
 
 [[estate_defaults]]
 estates      = ["*"]
 before_apply = ["migrate"]
 after_apply  = ["smoke"]
+durations    = { aws_ssm_parameter = "1s" }
 environment  = { AWS_ENDPOINT_URL = "%s", AWS_EC2_METADATA_DISABLED = "true", AWS_CLI = "%s", TEAM_FOLDER = "%s" }
 """
 STAGES = "".join(f'\n[[stages]]\nname = "{estate}"\nestates = ["{estate}"]\n' for estate in ESTATES)
@@ -99,7 +102,7 @@ class Team:
         mirror = self.folder / "mirror/registry.terraform.io/hashicorp/aws"
         mirror.mkdir(parents=True)
         publish_provider(scene, launcher_package(mirror))
-        self.cloud.configure("Apply", timeout=900)
+        self.cloud.configure("Apply", timeout=APPLY_TIMEOUT)
 
     def shell(self, *command: str | pathlib.Path, status: int = 0) -> str:
         """Runs a program on the engineer's machine, in the clone."""
@@ -152,7 +155,7 @@ class Team:
     def assert_production_is_blocked(self, run: str, release: str) -> None:
         self.cloud.wait_until_idle()
         blocked = self.scene.look(PRODUCTION, run)
-        assert blocked["status"] != "applied" and "blocked" in json.dumps(blocked).lower(), blocked
+        assert blocked["code"] == "blocked" and STAGING in blocked["text"], blocked
         assert deployed_release(PRODUCTION) == release
 
     def finish_production(self, commit: str, blocked: str, old: str, new: str) -> None:
@@ -184,7 +187,7 @@ class Team:
         hold.unlink()
         failed: dict[str, Any] = self.scene.wait(STAGING, run, "failed")
         # The state machine has invoked the function again, which could have repeated the command.
-        assert "WaitToApply" in self.cloud.visited(run) or self.cloud.visited(run).count("Apply") > 1, self.cloud.visited(run)
+        assert self.cloud.visited(run).count("Apply") > 1, self.cloud.visited(run)
         assert command in failed["text"] and "retry" in failed["text"].lower(), failed["text"]
         return failed
 
@@ -202,7 +205,7 @@ class Team:
             assert deployed_release(estate) == "v1"
         self.shell("sh", "-c", "git init -q -b main && git remote add origin https://github.com/acme/infra && git add . && git commit -m Start")
         s3 = client("s3", self.keys[SHARED])
-        for encryption in ({}, {"ServerSideEncryption": "aws:kms", "SSEKMSKeyId": f"{self.key}0"}):
+        for encryption in ({}, {"ServerSideEncryption": "aws:kms"}, {"ServerSideEncryption": "aws:kms", "SSEKMSKeyId": f"{self.key}0"}):
             isolation.assert_denied(s3.put_object, Bucket=STATES, Key="probe", **encryption)
         return "Terraform has applied both estates, and their bucket refuses a write without its key"
 
