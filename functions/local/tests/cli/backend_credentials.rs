@@ -79,6 +79,17 @@ fn a_profile_goes_before_keys_of_the_environment_and_may_name_a_program() {
 }
 
 #[test]
+fn a_missing_profile_is_named() {
+    for config in ["", "[profile theirs]\nregion = eu-west-1\n"] {
+        let (scene, aws) = reading("profile = \"ours\"");
+        scene.write("config", config.as_bytes());
+        let planned = scene.run_with(&["plan"], &[("AWS_CONFIG_FILE", "config")], "");
+        planned.assert_refused("the profile \"ours\" has no credentials");
+        assert_eq!(aws.take_visits(), []);
+    }
+}
+
+#[test]
 fn a_failing_source_of_credentials_is_not_reported_as_a_refusal_by_s3() {
     let aws = Site::start_plain();
     let store = format!(
