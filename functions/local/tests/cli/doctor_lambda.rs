@@ -92,16 +92,18 @@ fn missing_programs_are_named() {
     let files = [
         ("script/build.sh", "#!/bin/sh\n./pack\n"),
         ("script/pack", "#!/usr/bin/env node\nconsole.log(1)\n"),
+        ("bin/scan", "#!/bin/sh\nyq . plan\n"),
         ("shell/run.sh", SHELL_ONLY),
         ("shell/lib.sh", "log() {\n  printf '%s' \"$1\"\n}\n"),
     ];
-    let checks = "[checks.lint]\nrun = 'tflint --init'\nestates = ['checked']\n";
+    let checks = "[checks.lint]\nrun = 'tflint --init && \"$PLUMB_CHECKOUT/bin/scan\"'\nestates = ['checked']\n";
     let report = check(&BucketServer::start(), &estates, &files, checks);
     assert_eq!(
         details(&report, "warned", "List each program under [tools]"),
         [
             "- built: make in terraform_data.a",
             "- checked: tflint in the check lint",
+            "- checked: yq in the check lint",
             "- cli: aws in terraform_data.a",
             "- cluster: kubelogin in provider helm",
             "- external: python3 in data.external.a",

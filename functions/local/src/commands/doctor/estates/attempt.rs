@@ -23,7 +23,7 @@ use run_model::deployment::apply_commands;
 use run_model::reference::EstateReference;
 use run_model::source::{Commit, RunSource};
 use run_step::dry_run::{Fetched, Loaded, Problem};
-use run_step::environment::function::FunctionEnvironmentError;
+use run_step::environment::function::{FunctionEnvironmentError, OpenBundle};
 use run_step::error::StepError;
 use run_step::step::Step;
 use run_step::{programs, variables};
@@ -213,11 +213,11 @@ impl<'a> Attempts<'a> {
         &self,
         files: &'f dyn FileSystem,
         estate: &EstateName,
-        prepare: Option<&str>,
+        bundle: &OpenBundle,
     ) -> Search<'f> {
         let deployment = &self.sandbox.target.deployment;
-        let mut search = Search::new(files);
-        if let Some(name) = prepare
+        let mut search = Search::new(files, &bundle.settings.directory);
+        if let Some(name) = &bundle.settings.prepare
             && let Ok(command) = deployment.command(name, estate)
         {
             search.add_command(&format!("the command {name}"), &command.run);
@@ -260,8 +260,7 @@ impl<'a> Attempts<'a> {
             profiles.find_in(&configuration, &inputs);
         }
         if self.sandbox.target.bucket.is_some() {
-            let mut search =
-                self.search_commands(&*disk, &estate, bundle.settings.prepare.as_deref());
+            let mut search = self.search_commands(&*disk, &estate, bundle);
             search.add_configuration(&configuration, &inputs);
             estate_result.programs = search.finish();
             // A program may generate the provider's block.

@@ -25,6 +25,8 @@ pub(super) type Programs = BTreeMap<String, BTreeSet<String>>;
 pub(super) struct Search<'a> {
     /// The checkout, relative to the root module.
     files: &'a dyn FileSystem,
+    /// The top of the checkout, relative to the root module.
+    top: String,
     searched_scripts: BTreeSet<PathBuf>,
     /// The shell functions, which one script may define for another.
     functions: BTreeSet<String>,
@@ -40,9 +42,12 @@ struct Caller<'a> {
 }
 
 impl<'a> Search<'a> {
-    pub(super) fn new(files: &'a dyn FileSystem) -> Search<'a> {
+    /// `directory` is the root module's, relative to the top of the checkout.
+    pub(super) fn new(files: &'a dyn FileSystem, directory: &Path) -> Search<'a> {
+        let depth = directory.iter().filter(|part| *part != ".").count();
         Search {
             files,
+            top: format!(".{}", "/..".repeat(depth)),
             searched_scripts: BTreeSet::new(),
             functions: BTreeSet::new(),
             missing: Programs::new(),
@@ -61,7 +66,9 @@ impl<'a> Search<'a> {
 
     /// Adds a command of `deployment.toml`.
     pub(super) fn add_command(&mut self, name: &str, script: &str) {
-        self.add_shell_text(&Caller { name, directory: Path::new("") }, script);
+        let script = script.replace("${PLUMB_CHECKOUT}", &self.top);
+        let script = script.replace("$PLUMB_CHECKOUT", &self.top);
+        self.add_shell_text(&Caller { name, directory: Path::new("") }, &script);
     }
 
     pub(super) fn finish(mut self) -> Programs {
