@@ -14,7 +14,7 @@ const CONTAINERS: [&str; 6] =
 const ENVIRONMENTS: [&str; 4] = ["env", "environment", "environments", "envs"];
 /// Folders that often only group root modules, but may also name an environment or a component.
 const AMBIGUOUS: [&str; 6] = ["deploy", "domains", "infra", "infrastructure", "live", "services"];
-/// The maximum length of a generated name. It leaves room for a numeric suffix within the 63
+/// The maximum length of a [`plain_name`]. It leaves room for a numeric suffix within the 63
 /// characters of a Kubernetes label.
 pub(super) const MAX_NAME_LENGTH: usize = 56;
 /// The maximum length of the name that records are stored under: `ESTATE..WORKSPACE`.
@@ -95,7 +95,7 @@ impl<'a> Folders<'a> {
             .map(OsStr::to_string_lossy)
             .collect();
         parts.dedup();
-        plain_name(&parts.join("/"))
+        whole_name(&parts.join("/"))
     }
 
     /// Whether a folder above a root module belongs in its name.
@@ -123,15 +123,18 @@ fn is_named(folder: &Path, names: &[&str]) -> bool {
     names.iter().any(|name| folder.ends_with(name))
 }
 
-/// Reduces text to letters, digits, `_` and `-`, and keeps its last [`MAX_NAME_LENGTH`] characters.
-pub(super) fn plain_name(text: &str) -> String {
-    let name = text
+/// Reduces text to letters, digits, `_` and `-`. It keeps the start of a path, which often names the
+/// account or the environment that patterns such as `prod-*` select.
+pub(super) fn whole_name(text: &str) -> String {
+    let words: Vec<&str> = text
         .split(|c: char| !c.is_ascii_alphanumeric() && c != '_')
         .filter(|word| !word.is_empty())
-        .collect::<Vec<_>>()
-        .join("-");
-    match name[name.len().saturating_sub(MAX_NAME_LENGTH)..].trim_start_matches('-') {
-        "" => "estate".to_owned(),
-        name => name.to_owned(),
-    }
+        .collect();
+    if words.is_empty() { "estate".to_owned() } else { words.join("-") }
+}
+
+/// The last [`MAX_NAME_LENGTH`] characters of the [`whole_name`].
+pub(super) fn plain_name(text: &str) -> String {
+    let name = whole_name(text);
+    name[name.len().saturating_sub(MAX_NAME_LENGTH)..].trim_start_matches('-').to_owned()
 }

@@ -100,7 +100,7 @@ impl NextSteps<'_> {
             .collect();
         let mut sentences = Vec::new();
         if open.lacks_store {
-            sentences.push("Set a store in plumb.toml: the backends do not name one bucket that could hold the records, with one encryption for all.".to_owned());
+            sentences.push("Set a store in plumb.toml. Setup chooses one only if all backends have the same S3 bucket, profile and encryption, and assume no role.".to_owned());
         }
         if open.has_guesses {
             sentences.push("Uncomment the guesses in plumb.toml that are right.".to_owned());

@@ -2,8 +2,8 @@
 
 use super::environments::Environments;
 use super::names::{
-    Folders, MAX_NAME_LENGTH, MIN_NAME_LENGTH, SUFFIX_LENGTH, estate, name_length_limit,
-    plain_name, shortened,
+    Folders, MAX_NAME_LENGTH, MIN_NAME_LENGTH, SUFFIX_LENGTH, estate, name_length_limit, shortened,
+    whole_name,
 };
 use engine_model::state::existing_state::DEFAULT_WORKSPACE;
 use project_settings::paths::normalize;
@@ -60,7 +60,7 @@ pub(super) fn choose(
         });
         // An estate for which no name is short enough must not shorten the others.
         let room = rooms.filter(|room| *room >= MIN_NAME_LENGTH).min().unwrap_or(MAX_NAME_LENGTH);
-        let full_name = plain_name(&path.to_string_lossy());
+        let full_name = whole_name(&path.to_string_lossy());
         let short = Some(folders.short_name(path))
             .filter(|name| short_names.get(name) == Some(&1) || path.as_os_str().is_empty());
         let shortened_names =

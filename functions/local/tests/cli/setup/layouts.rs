@@ -54,6 +54,31 @@ fn a_folder_for_each_environment_becomes_one_entry() {
 }
 
 #[test]
+fn a_backend_file_may_set_variables_too() {
+    let main = "terraform {\n  backend \"s3\" {\n    key = \"k\"\n  }\n}\nvariable \"bucket\" {}\n";
+    let bucket = |name: &str| format!("bucket = \"{name}\"\n");
+    let scene = repository(&[
+        ("forms/main.tf", main),
+        ("forms/backends/dev.tfvars", &bucket("dev")),
+        ("forms/backends/prod.tfvars", &bucket("prod")),
+        ("shared/keys/main.tf", main),
+        ("shared/config/backend.tfvars", &bucket("shared")),
+        // These files are for an application that is called "backend".
+        ("backend/main.tf", main),
+        ("backend/dev.tfvars", &bucket("dev-uploads")),
+        ("backend/prod.tfvars", &bucket("prod-uploads")),
+    ]);
+    let (project, _) = set_up(&scene, &["forms-dev", "forms-prod", "shared-keys"]);
+    assert_has(
+        &project,
+        &[
+            r#"var_files = ["backends/{env}.tfvars"] backend_files = ["backends/{env}.tfvars"]"#,
+            r#"var_files = ["../config/backend.tfvars"] backend_files = ["../config/backend.tfvars"]"#,
+        ],
+    );
+}
+
+#[test]
 fn variable_files_in_a_parent_folder_serve_the_modules_that_declare_their_variables() {
     let reader = "data \"terraform_remote_state\" \"network\" {\n  backend = \"s3\"\n  workspace = terraform.workspace\n  \
                   config = { bucket = \"states\", key = \"network\" }\n}\n";

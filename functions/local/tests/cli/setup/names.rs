@@ -21,6 +21,10 @@ fn only_container_folders_are_dropped() {
         ],
         &[("services/api/terraform", "api"), ("services/web/envs/prod", "web-prod")],
         &[("stacks", "stacks"), ("stacks/dns", "stacks-dns"), ("prod/accounts", "prod-accounts")],
+        &[(
+            "prod/us-east-1/storage/object-file-shares/sftp-transfer-service",
+            "prod-us-east-1-storage-object-file-shares-sftp-transfer-service",
+        )],
     ];
     for layout in layouts {
         let scene = repository(&[("README", "")]);

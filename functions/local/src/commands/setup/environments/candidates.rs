@@ -160,10 +160,9 @@ pub(super) fn for_module<'f>(
             continue;
         }
         let is_inside = file.module.as_deref() == Some(directory);
-        if (is_inside || file.is_beside(directory, config_dirs))
-            && let Some(kind) = file.kind(root, module, is_inside)
-        {
-            fitting.push((file, kind));
+        if is_inside || file.is_beside(directory, config_dirs) {
+            let kinds = file.kinds(root, (directory, module), is_inside);
+            fitting.extend(kinds.iter().map(|&kind| (file, kind)));
         }
     }
     let mut candidates = Vec::new();
@@ -245,24 +244,33 @@ impl SettingsFile {
     }
 
     /// Classifies the file for a module. A file outside the module's folder needs more evidence.
-    fn kind(&self, root: &Path, module: &Module, is_inside: bool) -> Option<Kind> {
+    fn kinds(
+        &self,
+        root: &Path,
+        (directory, module): (&Path, &Module),
+        is_inside: bool,
+    ) -> &'static [Kind] {
         let declared =
             self.keys.iter().filter(|key| module.variables.contains_key(key.as_str())).count();
-        let name = self.path.to_str()?;
+        let Some(name) = self.path.to_str() else { return &[] };
         let block = BackendSettings::of_storage(module.settings.storage.as_ref());
         let settings = read_backend_file(&block.kind, &Disk::new(root), &self.path).ok();
         let location = settings.map(|settings| settings.location()).unwrap_or_default();
         let names_state = location.0.keys().any(|key| key != "type");
+        let completes = block.missing_settings().iter().any(|name| location.0.contains_key(*name));
+        // A team may pass one file to both `-backend-config` and `-var-file`.
+        let is_all_variables = is_variable_file(name) && declared == self.keys.len();
+        if completes && is_all_variables && self.is_named_for_backend(directory) {
+            return &[Kind::Backend, Kind::Variables];
+        }
         let may_be_backend = mentions_backend(name) && declared < self.keys.len() || declared == 0;
         let is_backend = names_state
             && (may_be_backend
                 || !is_variable_file(name)
                 || self.stem().is_empty() && mentions_backend(name));
         if is_backend {
-            let completes =
-                block.missing_settings().iter().any(|name| location.0.contains_key(*name));
             let is_usable = module.settings.storage.is_some() && (is_inside || completes);
-            return is_usable.then_some(Kind::Backend);
+            return if is_usable { &[Kind::Backend] } else { &[] };
         }
         let is_required = |key: &String| {
             module.variables.get(key.as_str()).is_some_and(|variable| variable.default.is_none())
@@ -270,7 +278,13 @@ impl SettingsFile {
         let is_needed = SHARED.contains(&self.stem()) && self.keys.iter().any(is_required);
         let is_mostly_declared = 2 * declared > self.keys.len();
         let belongs_to_module = is_inside || is_needed || is_mostly_declared;
-        (is_variable_file(name) && belongs_to_module).then_some(Kind::Variables)
+        if is_variable_file(name) && belongs_to_module { &[Kind::Variables] } else { &[] }
+    }
+
+    /// Whether its name or its folder says "backend". A folder that holds the module does not count.
+    fn is_named_for_backend(&self, directory: &Path) -> bool {
+        let file = self.path.file_name().and_then(|name| name.to_str());
+        file.into_iter().chain(self.folder_name(directory)).any(|name| name.contains("backend"))
     }
 
     /// The file's name without the words at both ends that only say what it is.
