@@ -3,6 +3,7 @@
 import os
 import pathlib
 import re
+import shlex
 import subprocess
 
 import isolation
@@ -10,9 +11,18 @@ from cloud import ENDPOINT, PATIENCE, REGION, ROOT, client
 from credentials import allowing
 
 GUIDE = (ROOT / "docs" / "guides" / "deploy.md").read_text()
-SOURCE = 'include = ["registry.terraform.io/hashicorp/time"]\n'
+# The last step of scripts/deploy. tests/e2e/deploy-scripts runs the whole script.
+FIRST_RESOURCE = """
+import os, pathlib
+from deploying import account, deployment, stacks
+stack = stacks.find("plumbline")
+stack.outputs["Api"] = os.environ["API"]
+deployed = deployment.Deployment(stack, pathlib.Path("first"))
+deployed.put_settings(deployment.first_settings(account.connect().principal, os.environ["MIRROR"]), {})
+deployed.apply_first_resource()
+"""
 # The emulator gets the stack's parameters from this file.
-SAM = 'sam() { printf "%s\\n" "$@" >"$HOME/sam"; }\n'
+DEPLOY = 'scripts/deploy() { printf "%s\\n" "$@" >"$HOME/parameters"; }\n'
 
 
 def commands(section):
@@ -21,35 +31,29 @@ def commands(section):
 
 
 def follow(scene):
-    """Steps 2 to 4. Only the API's address and the provider's source differ from what a user has."""
+    """The first resource, and steps 2 and 4. Only the API's address and the provider's source differ from what a user has."""
     cloud, home = scene.cloud, scene.folder / "administrator"
-    (home / "dist" / "deploy").mkdir(parents=True)
-    assert "--parameter-overrides" not in commands(1) and not cloud.parameters
+    home.mkdir()
+    assert "--parameter" not in commands(1) and not cloud.parameters
     key, secret = cloud.user("administrator")
     client("iam").put_user_policy(UserName="administrator", PolicyName="all", PolicyDocument=allowing(Action="*", Resource="*"))
     environment = {
         "PATH": os.pathsep.join(map(str, [scene.programs, pathlib.Path(os.environ["STAND_INS_AWS"]).parent, os.environ["PATH"]])),
         "HOME": str(home), "AWS_ACCESS_KEY_ID": key, "AWS_SECRET_ACCESS_KEY": secret, "AWS_DEFAULT_REGION": REGION,
         "AWS_ENDPOINT_URL": ENDPOINT, "AWS_EC2_METADATA_DISABLED": "true",
+        "BUCKET": cloud.bucket, "API": scene.remote(), "MIRROR": f"file://{os.environ['PROVIDERS_MIRROR']}", "PYTHONPATH": str(ROOT / "scripts"),
     }
-    assert "$(output Api)" in commands(2) and SOURCE in commands(3)
-    script = "".join([
-        commands(2).replace("$(output Api)", f"'{scene.remote()}'"),
-        "echo @@@\n",
-        commands(3).replace(SOURCE, f'{SOURCE}mirror = "file://{os.environ["PROVIDERS_MIRROR"]}"\n'),
-        f"echo @@@\ncd\n{SAM}",
-        commands(4),
-    ])
+    script = f"python3 -c {shlex.quote(FIRST_RESOURCE)}\necho @@@\n{commands(2)}echo @@@\n{DEPLOY}{commands(4)}"
     done = subprocess.run(["bash", "-euc", script], cwd=home, env=environment, text=True, check=False, timeout=PATIENCE,
                           stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
     assert done.returncode == 0, done.stdout
-    trial, first_run, _ = done.stdout.split("@@@")
+    first_run, trial, _ = done.stdout.split("@@@")
     # The emulator's bucket policy lacks these two statements.
     assert trial.count(" succeeded in ") == 5 and not re.search(r"(?m)^  warning  (?!tls_only|conditional_writes|Runs can take)", trial), trial
     assert "ApiConcurrency" in trial, trial
     assert "time_static.first: Creation complete" in first_run and cloud.keys("providers/registry.terraform.io/hashicorp/time/"), first_run
 
-    cloud.update(**dict(word.split("=") for word in (home / "sam").read_text().split() if "=" in word))
+    cloud.update(**dict(word.split("=") for word in (home / "parameters").read_text().split() if "=" in word))
     plan, apply = (isolation.session(cloud, function)("ec2") for function in ("Plan", "Apply"))
     vpc = apply.create_vpc(CidrBlock="10.0.0.0/16")["Vpc"]["VpcId"]
     assert plan.describe_vpcs(VpcIds=[vpc])["Vpcs"]

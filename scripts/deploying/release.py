@@ -1,0 +1,105 @@
+"""The template and the functions' zips: built here, or taken from a release."""
+
+from __future__ import annotations
+
+import argparse
+import hashlib
+import pathlib
+import re
+import shutil
+import subprocess
+import sys
+import tarfile
+
+from deploying import stacks
+from deploying.commands import Failure, output_of, say
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+CODE_TEMPLATE = pathlib.Path(__file__).with_name("code-bucket.yaml")
+CODE_DESCRIPTION = "The bucket from which CloudFormation reads the functions"
+
+
+def add_options(parser: argparse.ArgumentParser) -> None:
+    parser.add_argument("--from", dest="source", metavar="PATH", type=pathlib.Path,
+                        help="use a release's plumbline-VERSION-deploy-ARCHITECTURE.tar.gz, or its folder, instead of building")
+    parser.add_argument("--parameter", dest="parameters", metavar="NAME=VALUE", type=parameter, action="append", default=[],
+                        help="set a parameter of the stack; can be repeated")
+    parser.add_argument("--provider-mirror", metavar="URL", help="let the functions download providers from here instead of the registry")
+    parser.add_argument("--yes", action="store_true", help="do not ask for confirmation")
+
+
+def parameter(text: str) -> tuple[str, str]:
+    name, equals, value = text.partition("=")
+    if not equals:
+        raise argparse.ArgumentTypeError("write it as NAME=VALUE")
+    return name, value
+
+
+def code_stack_name(stack_name: str) -> str:
+    return f"{stack_name}-code"
+
+
+class Release:
+    """A private copy of the files to deploy. Without a `source`, `build` makes them."""
+
+    def __init__(self, source: pathlib.Path | None, folder: pathlib.Path) -> None:
+        self.folder = folder
+        self.template = folder / "template.yaml"
+        folder.mkdir()
+        if source:
+            self.copy(source)
+
+    def copy(self, source: pathlib.Path) -> None:
+        try:
+            if source.is_dir():
+                for file in filter(pathlib.Path.is_file, source.iterdir()):
+                    shutil.copyfile(file, self.folder / file.name)
+            else:
+                self.unpack(source)
+            if not self.template.exists():
+                raise Failure(f"{source} has no template.yaml. --from takes plumbline-VERSION-deploy-ARCHITECTURE.tar.gz, or dist/deploy.")
+            for line in (self.folder / "SHA256SUMS").read_text().splitlines():
+                checksum, _, name = line.partition("  ")
+                if hashlib.sha256((self.folder / name).read_bytes()).hexdigest() != checksum:
+                    raise Failure(f"{name} in {source} does not match SHA256SUMS. Download or build it again.")
+        except (OSError, EOFError, tarfile.TarError) as error:
+            raise Failure(f"{source} is not a complete release: {error}\nDownload or build it again.") from error
+
+    def unpack(self, source: pathlib.Path) -> None:
+        with tarfile.open(source) as archive:
+            for entry in archive:
+                if entry.isfile() and (content := archive.extractfile(entry)):
+                    (self.folder / pathlib.PurePosixPath(entry.name).name).write_bytes(content.read())
+
+    def check(self, parameters: dict[str, str], architecture: str | None) -> None:
+        """Refuses mistakes before the build, and before anything is created. The AWS CLI would ignore an unknown parameter."""
+        template = (self.template if self.template.exists() else ROOT / "template.yaml").read_text()
+        declared = re.split(r"(?m)^\w", template.partition("\nParameters:\n")[2])[0]
+        if unknown := sorted(set(parameters) - set(re.findall(r"(?m)^  (\w+):$", declared))):
+            raise Failure(f"The stack has no parameter {', '.join(unknown)}. See docs/reference/stack-parameters.md.")
+        allowed = re.findall(r"\w+", declared.partition("  Architecture:\n")[2].partition("AllowedValues: [")[2].partition("]")[0])
+        if architecture and architecture not in allowed:
+            raise Failure(
+                f"The stack's architecture is {architecture}, but the functions are for {' or '.join(allowed)}. "
+                f"Use files for {architecture}, or add --parameter Architecture={allowed[0]}."
+            )
+
+    def build(self, architecture: str | None) -> None:
+        if self.template.exists():
+            return
+        if not shutil.which("cargo"):
+            raise Failure("Building the functions needs Rust. Install it, or give a release's files with --from.")
+        say("\n== Building the functions. The first build takes about 50 minutes of CPU time.")
+        command = [sys.executable, str(ROOT / "scripts" / "package"), architecture or "arm64", "--only", "functions"]
+        if subprocess.run(command, stdout=subprocess.DEVNULL, check=False).returncode != 0:
+            raise Failure("The functions could not be built. Correct the error above, and run this command again.")
+        self.copy(ROOT / "dist" / "deploy")
+
+    def deploy(self, stack_name: str, parameters: dict[str, str], tags: dict[str, str]) -> stacks.Stack:
+        say("\n== Deploying the stack")
+        bucket = stacks.deploy(code_stack_name(stack_name), CODE_TEMPLATE, {}, tags).outputs["Bucket"]
+        say(f"Uploading the functions to {bucket}...")
+        packaged = self.folder / "packaged.yaml"
+        output_of("aws", "cloudformation", "package", f"--template-file={self.template}", f"--s3-bucket={bucket}",
+                  f"--output-template-file={packaged}")
+        return stacks.deploy(stack_name, packaged, parameters, tags, bucket)

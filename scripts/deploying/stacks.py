@@ -1,0 +1,116 @@
+"""Reads, deploys and deletes CloudFormation stacks."""
+
+from __future__ import annotations
+
+import dataclasses
+import pathlib
+import time
+
+from deploying.commands import Failure, aws, output_of, say
+
+# A change set has reserved the name, and nothing is created yet.
+EMPTY = "REVIEW_IN_PROGRESS"
+# The creation has failed. CloudFormation can only delete such a stack.
+NEVER_CREATED = ("ROLLBACK_COMPLETE", "ROLLBACK_FAILED")
+POLL_SECONDS = 5
+
+
+@dataclasses.dataclass(frozen=True)
+class Stack:
+    id: str
+    name: str
+    status: str
+    description: str
+    parameters: dict[str, str]
+    outputs: dict[str, str]
+    tags: dict[str, str]
+
+    @property
+    def was_created(self) -> bool:
+        return self.status not in (EMPTY, *NEVER_CREATED)
+
+    def resources(self, kind: str) -> dict[str, str]:
+        """The physical IDs of its existing resources of one type, by logical ID."""
+        summaries = aws("cloudformation", "list-stack-resources", f"--stack-name={self.id}")["StackResourceSummaries"]
+        return {
+            summary["LogicalResourceId"]: summary["PhysicalResourceId"]
+            for summary in summaries
+            if summary["ResourceType"] == kind and summary.get("PhysicalResourceId") and summary["ResourceStatus"] != "DELETE_COMPLETE"
+        }
+
+    def failures(self) -> str:
+        """Why its last operation has failed, with the first cause first."""
+        reasons: list[str] = []
+        for event in aws("cloudformation", "describe-stack-events", f"--stack-name={self.id}", "--max-items=1000")["StackEvents"]:
+            status = event["ResourceStatus"]
+            reason = event.get("ResourceStatusReason", "")
+            if status.endswith("_FAILED") and not reason.endswith(" cancelled"):
+                reasons.insert(0, f"\n  {event['LogicalResourceId']}: {reason}")
+            if event["LogicalResourceId"] == self.name and status in ("CREATE_IN_PROGRESS", "UPDATE_IN_PROGRESS", "DELETE_IN_PROGRESS"):
+                break
+        return "".join(reasons)
+
+
+def describe(name: str) -> Stack | None:
+    try:
+        stack = aws("cloudformation", "describe-stacks", f"--stack-name={name}")["Stacks"][0]
+    except Failure as failure:
+        # CloudFormation has no error code for this.
+        if f"Stack with id {name} does not exist" in str(failure):
+            return None
+        raise
+    return Stack(
+        id=stack["StackId"],
+        name=name,
+        status=stack["StackStatus"],
+        description=stack.get("Description", ""),
+        parameters={entry["ParameterKey"]: entry.get("ParameterValue", "") for entry in stack.get("Parameters", [])},
+        outputs={entry["OutputKey"]: entry["OutputValue"] for entry in stack.get("Outputs", [])},
+        tags={entry["Key"]: entry["Value"] for entry in stack.get("Tags", [])},
+    )
+
+
+def find(name: str) -> Stack | None:
+    """The stack, once CloudFormation has ended any operation on it."""
+    shown = None
+    while (stack := describe(name)) and stack.status.endswith("_IN_PROGRESS") and stack.status != EMPTY:
+        if stack.status != shown:
+            say(f"Waiting for the stack {name}, which is {stack.status}...")
+            shown = stack.status
+        time.sleep(POLL_SECONDS)
+    return stack
+
+
+def deploy(name: str, template: pathlib.Path, parameters: dict[str, str], tags: dict[str, str], bucket: str | None = None) -> Stack:
+    """Creates or updates a stack. Its other parameters and tags keep their values. A large template needs a `bucket`."""
+    earlier = find(name)
+    if earlier and earlier.status in NEVER_CREATED:
+        delete(earlier)
+    say(f"{'Updating' if earlier and earlier.was_created else 'Creating'} the stack {name}...")
+    command = ["aws", "cloudformation", "deploy", f"--stack-name={name}", f"--template-file={template}"]
+    command += ["--capabilities=CAPABILITY_IAM", "--no-fail-on-empty-changeset"]
+    if bucket:
+        command.append(f"--s3-bucket={bucket}")
+    # The AWS CLI always sends a list of tags, which replaces the stack's.
+    all_tags = {**earlier.tags, **tags} if earlier else tags
+    for option, values in (("--parameter-overrides", parameters), ("--tags", all_tags)):
+        if values:
+            command += [option, *(f"{key}={value}" for key, value in values.items())]
+    try:
+        output_of(*command)
+    except Failure as failure:
+        failed = find(name)
+        if failed and ("ROLLBACK" in failed.status or "FAILED" in failed.status):
+            raise Failure(f"{failure}\n\nThe stack {name} is {failed.status}. Its last failure was:{failed.failures()}") from failure
+        raise
+    stack = find(name)
+    if not stack:
+        raise Failure(f"The stack {name} was deleted while it was being deployed.")
+    return stack
+
+
+def delete(stack: Stack) -> None:
+    say(f"Deleting the stack {stack.name}...")
+    aws("cloudformation", "delete-stack", f"--stack-name={stack.id}")
+    if left := find(stack.name):
+        raise Failure(f"The stack {stack.name} could not be deleted, and is {left.status}.{left.failures()}")

@@ -1,0 +1,298 @@
+"""scripts/deploy and scripts/accept, judged by what the emulated account holds afterwards.
+
+    deploy_scripts.py FOLDER_WITH_PROGRAMS [CASE...]        inside `scripts/stand-ins run`, as tests/e2e/deploy-scripts starts it
+"""
+
+import json
+import pathlib
+import re
+import shutil
+import signal
+import sys
+import threading
+
+import trial
+from cloud import ACCOUNT, ROOT, client, until
+from scene import main
+from terminal import ARCHITECTURE, SESSION, Deployed, Fault, Terminal, statuses
+
+SETTINGS = "settings/deployment.toml"
+KILLED = -signal.SIGKILL
+# Each is a service, its request, and an expression for the names in the response.
+LISTINGS = [
+    ("s3", "list_buckets", "Buckets[].Name"),
+    ("kms", "list_keys", "Keys[].KeyId"),
+    ("iam", "list_roles", "Roles[].RoleName"),
+    ("iam", "list_policies", "Policies[?!contains(Arn, ':aws:policy/')].Arn"),
+    ("lambda", "list_functions", "Functions[].FunctionName"),
+    ("logs", "describe_log_groups", "logGroups[].logGroupName"),
+    ("stepfunctions", "list_state_machines", "stateMachines[].name"),
+    ("apigatewayv2", "get_apis", "Items[].ApiId"),
+    ("codebuild", "list_projects", "projects"),
+    ("sqs", "list_queues", "QueueUrls"),
+    ("sns", "list_topics", "Topics[].TopicArn"),
+    ("cloudwatch", "describe_alarms", "MetricAlarms[].AlarmName"),
+    ("scheduler", "list_schedules", "Schedules[].Name"),
+    ("events", "list_rules", "Rules[].Name"),
+    ("ssm", "describe_parameters", "Parameters[].Name"),
+    ("secretsmanager", "list_secrets", "SecretList[].Name"),
+]
+ALL_STEPS = ["Stack", "Trial", "First resource", "Stale plan", "Drift report", "Killed apply", "Cleanup"]
+
+
+def inventory():
+    """Everything in the account, from each service's own list."""
+    found = {("cloudformation", name) for name in statuses()}
+    for service, request, names in LISTINGS:
+        found |= {(service, name) for name in client(service).get_paginator(request).paginate().search(names) if name}
+    return found
+
+
+def snapshot(name):
+    """All that a person could lose of a stack. Its schedule may write to `runs/` at any time."""
+    cloud = Deployed(name)
+    versions = cloud.s3.list_object_versions(Bucket=cloud.bucket, Prefix="settings/")["Versions"]
+    return {
+        "parameters": cloud.parameters, "resources": cloud.resources, "tags": cloud.stack.get("Tags"),
+        "settings": [version["VersionId"] for version in versions], "records": cloud.listed("records/"),
+        "executions": {execution["name"] for execution in cloud.executions()},
+        "keys": [client("kms").describe_key(KeyId=cloud.resources[key])["KeyMetadata"]["KeyState"] for key in ("DataKey", "PlanKey")],
+    }
+
+
+def first_resource(name):
+    """The record of the first resource."""
+    [record] = [body for key, body in Deployed(name).objects("records/first/r/i/").items() if "time" in key]
+    assert b"rfc3339" in record, record
+    return record
+
+
+def real_stack(terminal):
+    if "plumbline" not in statuses():
+        one_command(terminal)
+
+
+def kill(terminal):
+    return lambda: terminal.signal(signal.SIGKILL)
+
+
+def signal_when(terminal, number, what, has_happened):
+    """Lets the command start, and signals it in the middle of its work."""
+    def wait_and_signal():
+        until(what, has_happened, pause=0.02)
+        terminal.signal(number)
+
+    return lambda: threading.Thread(target=wait_and_signal, daemon=True).start()
+
+
+def refusals(terminal):
+    other = {"Description": "The shop", "Resources": {"Queue": {"Type": "AWS::SQS::Queue"}}}
+    for name in ("shop", "taken-code", "plumbline-accept-0123abcd"):
+        client("cloudformation").create_stack(StackName=name, TemplateBody=json.dumps(other))
+    until("the other stacks", lambda: set(statuses().values()) <= {"CREATE_COMPLETE", "UPDATE_COMPLETE"})
+    damaged = shutil.copytree(terminal.folder / "dist" / "deploy", terminal.folder / "damaged")
+    (damaged / "api.zip").write_text("damaged")
+    truncated = terminal.folder / "truncated.tar.gz"
+    truncated.write_bytes(terminal.release.read_bytes()[:2000])
+    before = inventory()
+
+    def refused(script, *arguments, words, **options):
+        output = terminal.with_release(script, *arguments, status=1, **options)
+        assert words in output, output
+        assert all(re.match(r"aws (sts get|cloudformation describe|configure get|--version)|plumb version", it) for it in terminal.commands), terminal.commands
+        return output
+
+    for script, answer in (("deploy", "no\n"), ("deploy", ""), ("accept", "no\n")):
+        output = refused(script, answer=answer, words="Nothing was created")
+        assert f"Account:  {ACCOUNT}" in output.partition("Continue?")[0], output
+    refused("deploy", "--stack-name=shop", words="Choose another name")
+    refused("deploy", "--stack-name=taken", words="The stack taken-code exists")
+    refused("deploy", "--parameter=LongRuner=disabled", words="no parameter LongRuner")
+    refused("deploy", f"--parameter=Architecture={'arm64' if ARCHITECTURE == 'x86_64' else 'x86_64'}", words=f"are for {ARCHITECTURE}")
+    refused("deploy", f"--from={damaged}", words="api.zip in")
+    refused("deploy", f"--from={truncated}", words="not a complete release")
+    refused("deploy", environment={"AWS_REGION": ""}, words="Set AWS_REGION")
+    refused("deploy", fault=Fault("before", "aws sts", lambda: "The token has expired"), words="Log in to AWS")
+    refused("accept", "--delete=shop", words="does not delete it")
+    refused("accept", "--delete=plumbline-accept-0123abcd", words="lacks the tag")
+    assert inventory() == before and not list(terminal.home.glob("*.md"))
+    return "a no, a mistake or somebody else's stack ends the scripts before their first write"
+
+
+def one_command(terminal):
+    output = terminal.with_release("deploy")
+    assert output.count(" succeeded in ") == 5 and "Apply complete! Resources: 1 added" in output, output
+    assert f"BUCKET={Deployed('plumbline').bucket} " in output and first_resource("plumbline"), output
+    return "one command takes an account without a stack to an applied resource"
+
+
+def finished(terminal):
+    real_stack(terminal)
+    cloud = Deployed("plumbline")
+    cloud.wait_until_idle()
+
+    def run_again(*arguments, **options):
+        before = snapshot("plumbline")
+        terminal.run("deploy", "--yes", *arguments, answer="", **options)
+        assert not [command for command in terminal.commands if command.startswith(("plumb", "aws s3api put"))], terminal.commands
+        after = snapshot("plumbline")
+        return {part: after[part] for part in after if after[part] != before[part]}
+
+    release = f"--from={terminal.release}"
+    assert run_again(release) == {}
+    changed = {"DriftConcurrency": "7", "PlanRoleArns": f"arn:aws:iam::{ACCOUNT}:role/a,arn:aws:iam::*:role/b", "DriftScheduleExpression": ""}
+    assert run_again(release, *(f"--parameter={name}={value}" for name, value in changed.items()))["parameters"] == cloud.parameters | changed
+
+    cloud.s3.put_object(Bucket=cloud.bucket, Key=SETTINGS, Body=b"[estates.network]\n")
+    kept = [{"ParameterKey": name, "UsePreviousValue": True} for name in cloud.parameters]
+    client("cloudformation").update_stack(StackName="plumbline", UsePreviousTemplate=True, Parameters=kept, Tags=[{"Key": "Team", "Value": "a b"}],
+                                          Capabilities=["CAPABILITY_IAM", "CAPABILITY_AUTO_EXPAND"])
+    until("the tagged stack", lambda: statuses()["plumbline"] == "UPDATE_COMPLETE")
+    # A clone whose build is replaced by a copy of the release, with other defaults.
+    clone = terminal.folder / "clone"
+    shutil.copytree(ROOT / "scripts", clone / "scripts")
+    shutil.copy(ROOT / "template.yaml", clone)
+    built = shutil.copytree(terminal.folder / "dist" / "deploy", clone / "built")
+    template = (built / "template.yaml").read_text()
+    assert "Default: 3008" in template
+    (built / "template.yaml").write_text(template.replace("Default: 3008", "Default: 2048").replace("Applies a saved plan", "Applies a plan"))
+    (built / "SHA256SUMS").write_text(re.sub(r".* template.yaml\n", "", (built / "SHA256SUMS").read_text()))
+    (clone / "scripts" / "package").write_text(
+        f"import shutil, sys\nassert sys.argv[1] == {ARCHITECTURE!r}\nshutil.copytree({str(built)!r}, {str(clone / 'dist' / 'deploy')!r})\n")
+    assert run_again(root=clone) == {}
+    assert client("lambda").get_function_configuration(FunctionName=cloud.resources["ApplyFunction"])["Description"] == "Applies a plan"
+    return "on a finished stack, it keeps parameters, tags, settings and records, and starts no run, also with a newer template"
+
+
+def interruptions(terminal):
+    """Each attempt gets one stage further than the one before."""
+    name = "second"
+
+    def attempt(status, fault=None, *arguments):
+        return terminal.with_release("deploy", f"--stack-name={name}", *arguments, status=status, fault=fault)
+
+    def fail_and_kill(pattern):
+        assert "run this command again" in attempt(1, Fault("before", pattern, lambda: "The connection was reset"))
+        attempt(KILLED, Fault("after", pattern, kill(terminal)))
+
+    fail_and_kill(f"deploy --stack-name={name}-code ")
+    fail_and_kill("cloudformation package")
+
+    taken = f"/aws/vendedlogs/states/{name}"
+    client("logs").create_log_group(logGroupName=taken)
+    output = attempt(1)
+    assert statuses()[name] == "ROLLBACK_COMPLETE" and re.search(r"RunLog: .*already exists", output), output
+    client("logs").delete_log_group(logGroupName=taken)
+    creating = signal_when(terminal, signal.SIGKILL, "the creation", lambda: statuses().get(name, "").startswith("CREATE_"))
+    assert "whose creation has failed" in attempt(KILLED, Fault("before", f"deploy --stack-name={name} ", creating))
+    fail_and_kill("s3api put-object")
+
+    cloud = Deployed(name)
+    in_trial = signal_when(terminal, signal.SIGKILL, "the trial's second run", lambda: len(cloud.keys("runs/~origins/_7etrial/")) >= 2)
+    attempt(KILLED, Fault("before", "plumb doctor", in_trial))
+    (terminal.folder / "empty").mkdir()
+    assert "did not succeed. Correct" in attempt(1, None, f"--provider-mirror=file://{terminal.folder / 'empty'}")
+    attempt(KILLED, Fault("after", "plumb submit", kill(terminal)))
+    with trial.low_quota(None):
+        output = attempt(1)
+    assert "applied a resource, but the trial has failed" in output and "Concurrent executions" in output, output
+    record = first_resource(name)
+
+    # The administrator uploads settings while the last attempt runs.
+    own = b"[estates.network]\n"
+    attempt(0, Fault("before", "s3api list-objects-v2", lambda: upload_later(terminal, cloud, own)))
+    assert first_resource(name) == record and cloud.objects(SETTINGS)[SETTINGS] == own
+    assert not cloud.keys("runs/~origins/_7etrial/") and all(execution["status"] != "RUNNING" for execution in cloud.executions())
+    return "after a failure or a kill at each stage, the same command continues, and creates the resource once"
+
+
+def upload_later(terminal, cloud, settings):
+    """Uploads settings once the script has followed its own run."""
+    def upload():
+        cloud.wait_until_idle()
+        cloud.s3.put_object(Bucket=cloud.bucket, Key=SETTINGS, Body=settings)
+
+    terminal.fault = Fault("before", "s3api list-objects-v2", upload)
+
+
+def assert_only_named_is_left(before, output):
+    after = inventory()
+    assert before <= after, before - after
+    for service, name in after - before:
+        assert service == "kms" and name in output, (service, name)
+        assert client("kms").describe_key(KeyId=name)["KeyMetadata"]["KeyState"] == "PendingDeletion"
+
+
+def read_report(terminal, *secrets):
+    report = (terminal.home / "report.md").read_text()
+    for secret in (*terminal.credentials.values(), *secrets, "canary", ACCOUNT, SESSION, str(terminal.home)):
+        assert secret not in report, (secret, report)
+    return report, dict(re.findall(r"(?m)^- (.+): (passed|FAILED|interrupted|not run)", report))
+
+
+def accepted(terminal):
+    real_stack(terminal)
+    client("ssm").put_parameter(Name="/plumbline-accept-0123abcd/value", Type="String", Value="somebody else's", Overwrite=True)
+    before, real = inventory(), snapshot("plumbline")
+    terminal.with_release("accept", "--report=report.md")
+    report, results = read_report(terminal)
+    assert results == dict.fromkeys(ALL_STEPS, "passed"), report
+    assert_only_named_is_left(before, report)
+    assert snapshot("plumbline") == real
+    return "accept passes beside a real stack, leaves only the keys that it names, and reports no secret"
+
+
+def accept_fails(terminal):
+    real_stack(terminal)
+    before, real = inventory(), snapshot("plumbline")
+    keys = terminal.credentials
+    error = (f"SignatureDoesNotMatch for {keys['AWS_ACCESS_KEY_ID']} and {keys['AWS_SECRET_ACCESS_KEY']}\nx-amz-security-token:canary/1+=\n"
+             f"https://ada:canary@mirror.example.com/p?token=canary {keys['AWS_SESSION_TOKEN']} {terminal.home}/.aws/config")
+
+    def fail_all_of_plumb():
+        terminal.fault = Fault("before", "plumb submit", lambda: error)
+        return error
+
+    terminal.with_release("accept", "--report=report.md", status=1, fault=Fault("before", "plumb doctor", fail_all_of_plumb))
+    report, results = read_report(terminal)
+    assert [results[step] for step in ("Trial", "First resource", "Cleanup")] == ["FAILED", "FAILED", "passed"], report
+    assert "SignatureDoesNotMatch" in report and "The end of ApplyLog" in report, report
+    assert_only_named_is_left(before, report)
+
+    before = inventory()
+    waiting = Fault("before", "plumb doctor", lambda: interrupt_at(terminal, "plumb approve", signal.SIGINT))
+    terminal.with_release("accept", "--report=report.md", status=1, fault=waiting)
+    report, results = read_report(terminal)
+    assert (results["Stale plan"], results["Killed apply"], results["Cleanup"]) == ("interrupted", "not run", "passed"), report
+    assert_only_named_is_left(before, report)
+
+    before = inventory()
+    output = terminal.with_release("accept", status=KILLED, fault=Fault("after", "s3api put-object", kill(terminal)))
+    delete = re.search(r"delete what it has made with: scripts/accept (--delete) (\S+)", output).groups()
+    assert f"accept --delete {delete[1]}" in terminal.with_release("accept", status=1, answer="no\n")
+    outputs = [terminal.run("accept", *delete, status=KILLED, fault=Fault("after", pattern, kill(terminal)))
+               for pattern in ("delete-objects", "delete-stack", "delete-stack")]
+    outputs.append(terminal.run("accept", *delete))
+    assert_only_named_is_left(before, "".join(outputs))
+    assert snapshot("plumbline") == real
+    return "accept cleans up after a failure and after Ctrl-C, and with --delete after a kill, even if that is killed too"
+
+
+def interrupt_at(terminal, pattern, number):
+    """Skips the current command, to save time, and sends a signal before a later one."""
+    terminal.fault = Fault("before", pattern, lambda: terminal.signal(number))
+    return "This command is skipped."
+
+
+CASES = {"one-command": one_command, "refusals": refusals, "finished": finished, "interruptions": interruptions,
+         "accepted": accepted, "accept-fails": accept_fails}
+
+
+def run(programs, folder):
+    terminal = Terminal(pathlib.Path(programs), pathlib.Path(folder))
+    for name in sys.argv[2:] or CASES:
+        print(f"{name}: {CASES[name](terminal)}", flush=True)
+
+
+if __name__ == "__main__":
+    main(run)
