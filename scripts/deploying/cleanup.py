@@ -12,6 +12,7 @@ from deploying.commands import Failure, aws, say
 from deploying.release import code_stack_name
 
 PREFIX = "plumbline-accept-"
+NAME = re.compile(PREFIX + "[0-9a-f]{8}")
 # Each stack that scripts/accept makes has this tag, with the name of the main one.
 TAG = "plumbline-accept"
 # The most that one request can delete.
@@ -25,8 +26,8 @@ def policy_stack_name(stack_name: str) -> str:
 
 def own_stack(name: str, owner: str) -> stacks.Stack | None:
     stack = stacks.find(name)
-    # An empty stack has no tags yet.
-    if stack and stack.status != stacks.EMPTY and stack.tags.get(TAG) != owner:
+    # A stack that was never created may have no tags.
+    if stack and stack.was_created and stack.tags.get(TAG) != owner:
         raise Failure(f"The stack {name} lacks the tag {TAG}={owner}, so scripts/accept has not made it, and does not delete it.")
     return stack
 
@@ -34,11 +35,11 @@ def own_stack(name: str, owner: str) -> stacks.Stack | None:
 def leftovers() -> list[str]:
     """The names of other runs of scripts/accept whose stacks exist."""
     found = aws("cloudformation", "describe-stacks")["Stacks"]
-    return sorted({match[0] for stack in found if (match := re.match(rf"{PREFIX}[0-9a-f]{{8}}", stack["StackName"]))})
+    return sorted({match[0] for stack in found if (match := NAME.match(stack["StackName"]))})
 
 
 def delete_all(name: str, scratch: pathlib.Path) -> None:
-    if not re.fullmatch(rf"{PREFIX}[0-9a-f]{{8}}", name):
+    if not NAME.fullmatch(name):
         raise Failure(f"scripts/accept has not made {name}, and does not delete it. Its stacks have names such as {PREFIX}0123abcd.")
     main = own_stack(name, name)
     policies = own_stack(policy_stack_name(name), name)
@@ -59,15 +60,15 @@ def delete_stack(stack: stacks.Stack, scratch: pathlib.Path) -> None:
     if stack.status == stacks.EMPTY:
         stacks.delete(stack)
         return
-    for key in stack.resources("AWS::KMS::Key").values():
-        say(f"The KMS key {key} will be pending deletion for 30 days, at no cost.")
+    for key in stack.resources("AWS::KMS::Key", with_deleted=True).values():
+        say(f"The KMS key {key} will stay pending deletion for 30 days, at no cost.")
     # A schedule or a function that is still running can write to the bucket after it was emptied.
     for attempt in range(1, ATTEMPTS + 1):
-        for machine in stack.resources("AWS::StepFunctions::StateMachine").values():
-            stop_executions(machine)
-        for bucket in stack.resources("AWS::S3::Bucket").values():
-            empty_bucket(bucket, scratch)
         try:
+            for machine in stack.resources("AWS::StepFunctions::StateMachine").values():
+                stop_executions(machine)
+            for bucket in stack.resources("AWS::S3::Bucket").values():
+                empty_bucket(bucket, scratch)
             stacks.delete(stack)
             return
         except Failure as failure:

@@ -45,8 +45,12 @@ def succeeds(*command: str, folder: pathlib.Path) -> bool:
     with subprocess.Popen(
         command, cwd=folder, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, encoding="utf-8", errors="replace"
     ) as process:
-        for line in process.stdout or []:
-            say(line.rstrip("\n"))
+        try:
+            for line in process.stdout or []:
+                say(line.rstrip("\n"))
+        except KeyboardInterrupt:
+            process.terminate()
+            raise
     return process.returncode == 0
 
 

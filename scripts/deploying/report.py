@@ -20,6 +20,7 @@ SECRET_PATTERNS = (
     r"(?<=://)[^/\s]+(?=@)",
 )
 URL_QUERY = r"(://[^\s?]+\?)[^\s\"]+"
+IP_ADDRESS = r"\b(?:\d{1,3}\.){3}\d{1,3}\b"
 
 
 class Report:
@@ -53,12 +54,14 @@ class Report:
 
     def redact(self, text: str) -> str:
         """Removes credentials, and what names the account and the person."""
-        for name in SECRET_VARIABLES:
-            if value := os.environ.get(name):
+        text = text.replace(f"{pathlib.Path.home()}/", "~/")
+        person = self.account.caller.rpartition("/")[2]
+        for value in (person, *map(os.environ.get, SECRET_VARIABLES)):
+            if value:
                 text = re.sub(rf"(?<!\w){re.escape(value)}(?!\w)", "REDACTED", text)
         for pattern in SECRET_PATTERNS:
             text = re.sub(pattern, "REDACTED", text)
         text = re.sub(URL_QUERY, r"\1REDACTED", text)
-        text = re.sub(re.escape(self.account.principal).replace(r"\*", r"[\w+=,.@-]+"), "CALLER", text)
+        text = re.sub(IP_ADDRESS, "ADDRESS", text)
         text = re.sub(r"\w+(?=\.execute-api\.)", "API", text)
-        return text.replace(self.account.id, "ACCOUNT").replace(f"{pathlib.Path.home()}/", "~/")
+        return text.replace(self.account.id, "ACCOUNT")

@@ -20,7 +20,6 @@ class Stack:
     id: str
     name: str
     status: str
-    description: str
     parameters: dict[str, str]
     outputs: dict[str, str]
     tags: dict[str, str]
@@ -29,13 +28,17 @@ class Stack:
     def was_created(self) -> bool:
         return self.status not in (EMPTY, *NEVER_CREATED)
 
-    def resources(self, kind: str) -> dict[str, str]:
-        """The physical IDs of its existing resources of one type, by logical ID."""
+    def description(self) -> str:
+        return str(aws("cloudformation", "get-template-summary", f"--stack-name={self.id}").get("Description", ""))
+
+    def resources(self, kind: str, *, with_deleted: bool = False) -> dict[str, str]:
+        """The physical IDs of its resources of one type, by logical ID."""
         summaries = aws("cloudformation", "list-stack-resources", f"--stack-name={self.id}")["StackResourceSummaries"]
         return {
             summary["LogicalResourceId"]: summary["PhysicalResourceId"]
             for summary in summaries
-            if summary["ResourceType"] == kind and summary.get("PhysicalResourceId") and summary["ResourceStatus"] != "DELETE_COMPLETE"
+            if summary["ResourceType"] == kind and summary.get("PhysicalResourceId")
+            if with_deleted or summary["ResourceStatus"] != "DELETE_COMPLETE"
         }
 
     def failures(self) -> str:
@@ -63,7 +66,6 @@ def describe(name: str) -> Stack | None:
         id=stack["StackId"],
         name=name,
         status=stack["StackStatus"],
-        description=stack.get("Description", ""),
         parameters={entry["ParameterKey"]: entry.get("ParameterValue", "") for entry in stack.get("Parameters", [])},
         outputs={entry["OutputKey"]: entry["OutputValue"] for entry in stack.get("Outputs", [])},
         tags={entry["Key"]: entry["Value"] for entry in stack.get("Tags", [])},

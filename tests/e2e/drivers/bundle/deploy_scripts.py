@@ -99,7 +99,7 @@ def refusals(terminal):
     def refused(script, *arguments, words, **options):
         output = terminal.with_release(script, *arguments, status=1, **options)
         assert words in output, output
-        assert all(re.match(r"aws (sts get|cloudformation describe|configure get|--version)|plumb version", it) for it in terminal.commands), terminal.commands
+        assert all(re.match(r"aws (sts get|cloudformation (describe|get)|configure get|--version)|plumb version", it) for it in terminal.commands), terminal.commands
         return output
 
     for script, answer in (("deploy", "no\n"), ("deploy", ""), ("accept", "no\n")):
@@ -178,11 +178,13 @@ def interruptions(terminal):
     fail_and_kill(f"deploy --stack-name={name}-code ")
     fail_and_kill("cloudformation package")
 
-    taken = f"/aws/vendedlogs/states/{name}"
-    client("logs").create_log_group(logGroupName=taken)
+    taken = f"{name}-apply"
+    client("codebuild").create_project(
+        name=taken, source={"type": "NO_SOURCE", "buildspec": "version: 0.2"}, artifacts={"type": "NO_ARTIFACTS"}, serviceRole="nobody",
+        environment={"type": "LINUX_CONTAINER", "image": "none", "computeType": "BUILD_GENERAL1_SMALL"})
     output = attempt(1)
-    assert statuses()[name] == "ROLLBACK_COMPLETE" and re.search(r"RunLog: .*already exists", output), output
-    client("logs").delete_log_group(logGroupName=taken)
+    assert statuses()[name] == "ROLLBACK_COMPLETE" and re.search(r"ApplyLongRunner: .*already exists", output), output
+    client("codebuild").delete_project(name=taken)
     creating = signal_when(terminal, signal.SIGKILL, "the creation", lambda: statuses().get(name, "").startswith("CREATE_"))
     assert "whose creation has failed" in attempt(KILLED, Fault("before", f"deploy --stack-name={name} ", creating))
     fail_and_kill("s3api put-object")
@@ -223,9 +225,9 @@ def assert_only_named_is_left(before, output):
         assert client("kms").describe_key(KeyId=name)["KeyMetadata"]["KeyState"] == "PendingDeletion"
 
 
-def read_report(terminal, *secrets):
+def read_report(terminal):
     report = (terminal.home / "report.md").read_text()
-    for secret in (*terminal.credentials.values(), *secrets, "canary", ACCOUNT, SESSION, str(terminal.home)):
+    for secret in (*terminal.credentials.values(), "canary", "127.0.0.1", ACCOUNT, SESSION, str(terminal.home)):
         assert secret not in report, (secret, report)
     return report, dict(re.findall(r"(?m)^- (.+): (passed|FAILED|interrupted|not run)", report))
 

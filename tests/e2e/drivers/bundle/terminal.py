@@ -18,7 +18,19 @@ import threading
 import traceback
 from collections.abc import Callable
 
-from cloud import ACCOUNT, ENDPOINT, PATIENCE, REGION, ROOT, Cloud, Release, client, launcher, pack
+from botocore.exceptions import ClientError
+from cloud import (
+    ACCOUNT,
+    ENDPOINT,
+    PATIENCE,
+    REGION,
+    ROOT,
+    Cloud,
+    Release,
+    client,
+    launcher,
+    pack,
+)
 from credentials import allowing
 
 ARCHITECTURE = "arm64" if platform.machine() == "aarch64" else "x86_64"
@@ -136,9 +148,9 @@ class Terminal:
     def notice(self, moment, command):
         if moment == "before":
             self.commands.append(command)
-        if moment == "after" and (deployed := re.match(r"aws cloudformation deploy --stack-name=(\S+) .*--s3-bucket", command)):
-            if statuses().get(deployed[1]) in ("CREATE_COMPLETE", "UPDATE_COMPLETE"):
-                Deployed(deployed[1]).make_up_for_the_stand_in()
+        deployed = re.match(r"aws cloudformation deploy --stack-name=(\S+) .*--s3-bucket", command)
+        if moment == "after" and deployed and statuses().get(deployed[1]) in ("CREATE_COMPLETE", "UPDATE_COMPLETE"):
+            Deployed(deployed[1]).make_up_for_the_stand_in()
         if moment == "before" and (deleted := re.match(r"aws cloudformation delete-stack --stack-name=(\S+)", command)):
             assert_deletable(Deployed(deleted[1]))
         fault = self.fault
@@ -174,7 +186,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
     def do_POST(self):
         try:
             error = self.terminal.notice(**json.loads(self.rfile.read(int(self.headers["Content-Length"]))))
-        except Exception:
+        except (AssertionError, ClientError):
             error = traceback.format_exc()
             self.terminal.mistakes.append(error)
         try:
