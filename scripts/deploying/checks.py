@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+import json
 import time
 from typing import Any
 
 from deploying.commands import Failure, aws, say
-from deploying.deployment import FIRST_ESTATE, Estate, first_settings, provider_source
+from deploying.deployment import FIRST_ESTATE, Estate, provider_source
 from deploying.stacks import Stack
 
 ESTATE = "accept"
@@ -21,14 +22,21 @@ ENDED = ("applied", "nothing_to_do", "told", "failed", "rejected", "timed_out", 
 
 
 def settings(principal: str, mirror: str | None) -> str:
-    first = first_settings(principal, mirror).replace(f'["{FIRST_ESTATE}"]', '["*"]').replace('"developer"', '"approver"')
-    return f"""{first}
-{provider_source("aws", mirror)}
+    return f"""\
+[estates.{FIRST_ESTATE}]
+approvals = {{ required = false }}
+
 [estates.{ESTATE}]
 approvals = {{ author_may_approve = true }}
-# Otherwise a provisioner would move the apply to the long runner.
+# Otherwise the apply would move to the long runner.
 durations = {{ aws_ssm_parameter = "5s", terraform_data = "1s" }}
-"""
+
+[principals.{json.dumps(principal)}]
+estates = ["*"]
+actions = ["approver", "upload"]
+
+{provider_source("time", mirror)}
+{provider_source("aws", mirror)}"""
 
 
 def parameters_of(stack_name: str) -> dict[str, tuple[str, int]]:
@@ -68,7 +76,8 @@ class Checks:
         function = f"--function-name={self.stack.resources('AWS::Lambda::Function')['ApplyFunction']}"
         aws("lambda", "update-function-configuration", function, f"--timeout={APPLY_TIMEOUT_SECONDS}")
         aws("lambda", "wait", "function-updated", function)
-        self.approve(self.plan(self.chain(KILL)), "failed", "apply")
+        if "Provisioners were interrupted" not in self.approve(self.plan(self.chain(KILL)), "failed", "apply"):
+            raise Failure("The run has failed, but does not report that it was interrupted.")
         self.expect_parameter("before", "before", writes=1)
         self.expect_parameter("after", None, writes=0)
         say("The next run must finish the work.")
@@ -98,9 +107,12 @@ resource "terraform_data" "between" {{
     def plan(self, resources: str) -> Any:
         return self.wait(self.estate.submit(PROVIDER + resources, "-apply"), "waiting_for_approval")
 
-    def approve(self, planned: Any, status: str, code: str | None = None) -> None:
+    def approve(self, planned: Any, status: str, code: str | None = None) -> str:
+        """Returns the run's output once it has ended with this status."""
         self.estate.plumb("approve", f"-digest={planned['plan_digest']}", planned["run"])
-        say(self.wait(planned["run"], status, code)["text"])
+        text = str(self.wait(planned["run"], status, code)["text"])
+        say(text)
+        return text
 
     def wait(self, run: str, status: str, code: str | None = None) -> Any:
         """Returns the run once it has this status, and fails if it ends otherwise."""

@@ -153,6 +153,7 @@ class Terminal:
             Deployed(deployed[1]).make_up_for_the_stand_in()
         if moment == "before" and (deleted := re.match(r"aws cloudformation delete-stack --stack-name=(\S+)", command)):
             assert_deletable(Deployed(deleted[1]))
+            delete_build_logs(Deployed(deleted[1]).stack["StackName"])
         fault = self.fault
         if fault and not fault.has_struck and fault.moment == moment and re.search(fault.pattern, command):
             fault.has_struck = True
@@ -168,6 +169,14 @@ def assert_deletable(cloud):
         listed = cloud.s3.list_object_versions(Bucket=cloud.bucket)
         assert not listed.get("Versions") and not listed.get("DeleteMarkers"), listed
     assert not cloud.machine or all(execution["status"] != "RUNNING" for execution in cloud.executions())
+
+
+def delete_build_logs(stack_name):
+    """The emulator ignores a project's LogsConfig, and creates a log group that AWS would not."""
+    template, logs = (ROOT / "template.yaml").read_text(), client("logs")
+    assert template.count("Type: AWS::CodeBuild::Project") == template.count("LogsConfig: {CloudWatchLogs: {Status: ENABLED, GroupName: {Ref:")
+    for group in logs.describe_log_groups(logGroupNamePrefix=f"/aws/codebuild/{stack_name}-")["logGroups"]:
+        logs.delete_log_group(logGroupName=group["logGroupName"])
 
 
 def administrator():
