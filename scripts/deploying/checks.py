@@ -7,7 +7,7 @@ import time
 from typing import Any
 
 from deploying.commands import Failure, aws, say
-from deploying.deployment import FIRST_ESTATE, Estate, provider_source
+from deploying.deployment import ENDED, FIRST_ESTATE, Estate, provider_source
 from deploying.stacks import Stack
 
 ESTATE = "accept"
@@ -18,7 +18,6 @@ KILL = 'provisioner "local-exec" { command = "kill -9 $PPID" }'
 APPLY_TIMEOUT_SECONDS = 120
 PATIENCE_SECONDS = 20 * 60
 POLL_SECONDS = 3
-ENDED = ("applied", "nothing_to_do", "told", "failed", "rejected", "timed_out", "cancelled", "declined", "superseded")
 
 
 def settings(principal: str, mirror: str | None) -> str:
@@ -53,7 +52,7 @@ class Checks:
         self.estate = estate
 
     def stale_plan(self) -> None:
-        say("Two plans create one parameter with different values. The second must be refused after the first is applied.")
+        say("\n== Stale plan\nTwo plans create one parameter with different values. The second must be refused after the first is applied.")
         first = self.plan(self.parameter("value", "first"))
         second = self.plan(self.parameter("value", "second"))
         self.approve(first, "applied")
@@ -61,7 +60,7 @@ class Checks:
         self.expect_parameter("value", "first", writes=1)
 
     def drift_report(self) -> None:
-        say("The parameter is changed outside Plumbline. The stack must report that, and change nothing.")
+        say("\n== Drift report\nThe parameter is changed outside Plumbline. The stack must report that, and change nothing.")
         aws("ssm", "put-parameter", f"--name=/{self.stack.name}/value", "--type=String", "--value=edited", "--overwrite")
         # A scheduled check needs a repository, so this is a refresh-only plan of an upload.
         run = self.estate.submit(PROVIDER + self.parameter("value", "first"), "-refresh-only")
@@ -72,7 +71,7 @@ class Checks:
         self.expect_parameter("value", "edited", writes=2)
 
     def killed_apply(self) -> None:
-        say("The apply function is killed between two creates. Each parameter must be recorded, and created only once.")
+        say("\n== Killed apply\nThe apply function is killed between two creates. Each parameter must be recorded, and created only once.")
         function = f"--function-name={self.stack.resources('AWS::Lambda::Function')['ApplyFunction']}"
         aws("lambda", "update-function-configuration", function, f"--timeout={APPLY_TIMEOUT_SECONDS}")
         aws("lambda", "wait", "function-updated", function)

@@ -13,6 +13,7 @@ from deploying.stacks import Stack
 SETTINGS_KEY = "settings/deployment.toml"
 FIRST_ESTATE = "first"
 FIRST_CONFIGURATION = 'resource "time_static" "first" {}\n'
+ENDED = ("applied", "nothing_to_do", "told", "failed", "rejected", "timed_out", "cancelled", "declined", "superseded")
 PLATFORMS = {"arm64": "linux_arm64", "x86_64": "linux_amd64"}
 
 
@@ -63,10 +64,11 @@ class Deployment:
         """The trial runs no provider. This shows that the functions can download one for their architecture, and run it."""
         say("\n== Applying one resource with hashicorp/time")
         estate = self.estate(FIRST_ESTATE)
-        # An interrupted script may have left a run, which would make the new plan stale. The list starts with the newest.
-        for earlier in estate.plumb("runs list")["runs"][:1]:
-            say(f"Waiting for the earlier run {earlier['run']}...")
-            estate.follow(earlier["run"])
+        # An interrupted script may have left a run, which would make the new plan stale.
+        for earlier in estate.plumb("runs list")["runs"]:
+            if earlier["status"] not in ENDED:
+                say(f"Waiting for the earlier run {earlier['run']}...")
+                estate.follow(earlier["run"])
         run = estate.submit(FIRST_CONFIGURATION, "-apply")
         if not estate.follow(run):
             raise Failure(f"The run {run} did not succeed. Correct what its output names. See docs/guides/troubleshooting.md.")
