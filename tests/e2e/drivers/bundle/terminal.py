@@ -99,6 +99,8 @@ class Fault:
 
 class Terminal:
     def __init__(self, programs, folder):
+        # In a background job, the scripts would inherit an ignored SIGINT.
+        signal.signal(signal.SIGINT, signal.default_int_handler)
         self.folder, self.home = folder, folder / "home"
         self.release, self.mirror = write_release(programs, folder), write_mirror(folder / "mirror")
         self.process, self.fault, self.commands, self.mistakes = None, None, [], []
