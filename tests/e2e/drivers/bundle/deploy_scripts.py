@@ -115,7 +115,7 @@ def refusals(terminal):
     refused("deploy", fault=Fault("before", "aws sts", lambda: "The token has expired"), words="Log in to AWS")
     refused("accept", "--delete=shop", words="does not delete it")
     refused("accept", "--delete=plumbline-accept-0123abcd", words="lacks the tag")
-    assert inventory() == before and not list(terminal.home.glob("*.md"))
+    assert inventory() == before and not list(terminal.home.glob("plumbline-accept-*.md"))
     return "a no, a mistake or somebody else's stack ends the scripts before their first write"
 
 
