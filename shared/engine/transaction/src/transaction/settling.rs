@@ -54,7 +54,7 @@ impl From<Settled> for Settlement {
 #[async_trait]
 pub trait Reservation: Send + Sync {
     /// Returns whether the update may be sent now. The caller holds the instance's
-    /// [turn](engine_model::turns::Turn::finishing) from before this call until the update has ended.
+    /// [turn](engine_model::turns::Turn::finishing) from before this call until the update ends.
     async fn reserve(&self) -> bool;
 
     /// All records as the takeover read them, which is more recently than its own plan did.

@@ -1,6 +1,6 @@
 //! The inputs that a deployment gives to an estate: values, references to secrets, and roles.
 
-use super::{DeployedEstate, StepProfile};
+use super::DeployedEstate;
 use providers::services::HostName;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -33,6 +33,13 @@ pub enum Input {
         /// Its name or ARN.
         parameter: String,
     },
+}
+
+/// A profile as one step has it.
+#[derive(Clone, Debug, PartialEq)]
+pub struct StepProfile {
+    pub role: String,
+    pub region: Option<String>,
 }
 
 /// The credentials, environment and variables of an estate, either for planning or for applying.

@@ -35,13 +35,11 @@ pub use chat::{ChatEvent, ChatService, ChatTable};
 pub use drift::{DriftTable, MuteRule};
 pub use host_kind::HostKind;
 pub use identity::Identity;
-pub use inputs::{ACCESS_KEY, AccessTable, GitLoginTable, Input, ModulesTable};
+pub use inputs::{ACCESS_KEY, AccessTable, GitLoginTable, Input, ModulesTable, StepProfile};
 pub use login::{LoginTable, is_protected};
 pub use plans::{PlanExpiry, PlansTable};
 pub use principals::{Action, PrincipalTable, principal_entry};
-pub use profiles::{
-    DEFAULT_PROFILE, PROFILE_VARIABLES, ProfileTable, REGION_VARIABLES, RolePair, StepProfile,
-};
+pub use profiles::{DEFAULT_PROFILE, PROFILE_VARIABLES, ProfileTable, REGION_VARIABLES, RolePair};
 pub use programs::{CommandTable, Sha256, Tool, ToolLocation, ToolTable, is_inside};
 pub use provider_source::ProviderSource;
 pub use schedule::DriftSchedule;

@@ -1,6 +1,6 @@
 //! The named AWS profiles of an estate.
 
-use super::{ACCESS_KEY, DeployedEstate, Input};
+use super::{ACCESS_KEY, DeployedEstate, Input, StepProfile};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use std::collections::BTreeSet;
@@ -25,13 +25,6 @@ pub struct ProfileTable {
     /// The ARN of its role in `apply`.
     pub apply_role: String,
     /// Its region. Without one, whatever uses the profile must name a region.
-    pub region: Option<String>,
-}
-
-/// A profile as one step has it.
-#[derive(Clone, Debug, PartialEq)]
-pub struct StepProfile {
-    pub role: String,
     pub region: Option<String>,
 }
 
