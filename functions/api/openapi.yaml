@@ -1002,7 +1002,12 @@ components:
   parameters:
     run: {name: run, in: path, required: true, schema: {type: string}}
     plan: {name: plan, in: path, required: true, schema: {type: string}}
-    estate: {name: estate, in: path, required: true, schema: {type: string}}
+    estate:
+      name: estate
+      in: path
+      required: true
+      description: The estate's name. If it has a slash or a percent sign, write `-` here, and the name in the query parameter `estate`
+      schema: {type: string}
     estateQuery: {name: estate, in: query, required: true, schema: {type: string}}
   schemas:
     StartRun:

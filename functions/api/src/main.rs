@@ -1,14 +1,15 @@
 //! The API function: handles webhooks, requests, schedules and CloudTrail events, and starts
 //! executions.
 
-use aws_lambda_events::apigw::{ApiGatewayV2httpRequest, ApiGatewayV2httpResponse};
+use aws_lambda_events::apigw::ApiGatewayV2httpResponse;
 use aws_lambda_events::encodings::Body;
 use aws_lambda_events::http::header::{HeaderMap, HeaderValue};
 use backends::aws::secrets::SecretsManager;
-use bootstrap::{Failure, Function};
-use lambda_runtime::{Context, LambdaEvent};
+use bootstrap::{Function, Handled, unavailable};
+use lambda_runtime::LambdaEvent;
 use run_api::{Api, ApiError, ApiRequest, ApiResponse};
 use run_step::environment::function::FunctionEnvironmentError;
+use run_step::logging::Outcome;
 use serde_json::Value;
 use state_machine::executions::StepFunctions;
 use std::process::ExitCode;
@@ -27,33 +28,40 @@ const API_VARIABLE: &str = "PLUMB_API";
 const ISSUER_TIMEOUT: Duration = Duration::from_secs(8);
 
 fn main() -> ExitCode {
-    bootstrap::serve(handle)
+    bootstrap::serve(Trigger::subject, handle)
 }
 
-async fn handle(function: Arc<Function>, event: LambdaEvent<Value>) -> Result<Value, Failure> {
-    let (payload, context) = event.into_parts();
+async fn handle(function: Arc<Function>, event: LambdaEvent<Trigger>) -> Handled<Value> {
     let sdk = function.aws().await;
     let machine = function.environment.variables.get(STATE_MACHINE_VARIABLE);
     let executions = StepFunctions::of(&sdk, machine.cloned().unwrap_or_default());
     let secrets = SecretsManager::of(&sdk);
     let open = || Api::open(&function.environment, &executions, &secrets);
-    match Trigger::from_payload(payload) {
+    match event.payload {
         Trigger::CloudTrail(events) => {
             let environment = &function.environment;
-            let states =
-                environment.run_states().await.map_err(|error| unavailable(&error.into()))?;
-            let receipt = run_api::intake::receive(environment, &states, &executions, &events)
-                .await
-                .map_err(|error| unavailable(&error))?;
-            tracing::info!(?receipt, "CloudTrail events handled");
-            Ok(Value::Null)
+            let received = async {
+                let states = environment.run_states().await?;
+                run_api::intake::receive(environment, &states, &executions, &events).await
+            };
+            match received.await {
+                Ok(receipt) => {
+                    (Ok(Value::Null), Outcome::success().with_detail(format!("{receipt:?}")))
+                }
+                Err(error) => unavailable(&error),
+            }
         }
         Trigger::Schedule(payload) => start_scans(open().await, &payload).await,
-        Trigger::Request(payload) => respond(&function, open().await, payload, &context).await,
+        Trigger::Request { request, has_verified_token } => {
+            respond(&function, open().await, *request, has_verified_token).await
+        }
+        Trigger::Unknown(error) => {
+            unavailable(&format!("the event is not an API Gateway HTTP API request: {error}"))
+        }
     }
 }
 
-async fn start_scans(api: Result<Api<'_>, ApiError>, payload: &Value) -> Result<Value, Failure> {
+async fn start_scans(api: Result<Api<'_>, ApiError>, payload: &Value) -> Handled<Value> {
     let time = payload["time"].as_str().unwrap_or_default();
     let begun = async {
         let api = api?;
@@ -66,38 +74,27 @@ async fn start_scans(api: Result<Api<'_>, ApiError>, payload: &Value) -> Result<
         reconciled.and(runs)
     };
     match begun.await {
-        Ok(runs) if runs.is_empty() => Ok(Value::Null),
         Ok(runs) => {
-            tracing::info!(runs = runs.len(), "drift scan started");
-            Ok(Value::Null)
+            let detail = format!("{} drift checks started", runs.len());
+            (Ok(Value::Null), Outcome::success().with_detail(detail))
         }
         // A rate schedule first fires when the stack is created, before its settings can be
         // uploaded.
         Err(ApiError::Environment(error))
             if matches!(*error, FunctionEnvironmentError::NoDeployment { .. }) =>
         {
-            tracing::warn!("drift scan skipped: {error}");
-            Ok(Value::Null)
+            (Ok(Value::Null), Outcome::new("nothing_to_do").with_detail(error.to_string()))
         }
-        Err(error) => Err(unavailable(&error)),
+        Err(error) => unavailable(&error),
     }
 }
 
 async fn respond(
     function: &Function,
     api: Result<Api<'_>, ApiError>,
-    payload: Value,
-    context: &Context,
-) -> Result<Value, Failure> {
-    let request: ApiGatewayV2httpRequest = match serde_json::from_value(payload) {
-        Ok(request) => request,
-        Err(error) => {
-            tracing::error!("the event is not an API Gateway HTTP API request: {error}");
-            return Err(Failure::Unavailable);
-        }
-    };
-    let has_verified_token = request::has_verified_token(&request);
-    let mut request = request::from_event(request);
+    mut request: ApiRequest,
+    has_verified_token: bool,
+) -> Handled<Value> {
     let answer = async {
         let mut api = api?;
         if has_verified_token {
@@ -112,28 +109,15 @@ async fn respond(
         }
         api.handle(&request).await
     };
-    let response = answer.await.unwrap_or_else(|error| refused(&error, &request));
-    tracing::info!(
-        request_id = %context.request_id,
-        method = %request.method,
-        path = %request.path,
-        status = response.status,
-        "request handled"
-    );
-    encoded(response)
+    let result = answer.await;
+    let (response, outcome) = run_api::logging::conclude(&request, result);
+    match encoded(response) {
+        Ok(response) => (Ok(response), outcome),
+        Err(error) => unavailable(&format!("cannot encode the response as JSON: {error}")),
+    }
 }
 
-fn refused(error: &ApiError, request: &ApiRequest) -> ApiResponse {
-    tracing::warn!("{error}");
-    error.response(request)
-}
-
-fn unavailable(error: &ApiError) -> Failure {
-    tracing::error!("{error}");
-    Failure::Unavailable
-}
-
-fn encoded(response: ApiResponse) -> Result<Value, Failure> {
+fn encoded(response: ApiResponse) -> serde_json::Result<Value> {
     let mut headers = HeaderMap::new();
     let mut cookies = Vec::new();
     for (name, value) in response.headers() {
@@ -148,8 +132,5 @@ fn encoded(response: ApiResponse) -> Result<Value, Failure> {
     answer.headers = headers;
     answer.cookies = cookies;
     answer.body = Some(Body::Text(response.body));
-    serde_json::to_value(answer).map_err(|error| {
-        tracing::error!("cannot encode the response as JSON: {error}");
-        Failure::Unavailable
-    })
+    serde_json::to_value(answer)
 }

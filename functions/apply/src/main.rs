@@ -3,5 +3,5 @@
 use std::process::ExitCode;
 
 fn main() -> ExitCode {
-    bootstrap::serve_step(run_worker::apply::apply_on)
+    bootstrap::serve_step("apply", run_worker::apply::apply_on)
 }

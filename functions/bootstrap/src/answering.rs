@@ -6,13 +6,11 @@ use engine_model::environment::clock::Clock;
 use engine_model::environment::stop::Deadline;
 use jiff::{SignedDuration, Timestamp};
 use lambda_runtime::{Context, Diagnostic};
-use run_model::reference::{Answer, RunReference};
-use run_model::runner::StepAnswer;
 use run_step::error::StepError;
-use run_step::workload::{Workload, measured};
+use run_step::logging::{AwsIds, Outcome, Subject, logged};
+use run_step::workload::measured;
 use std::io::Write;
-use std::time::Duration;
-use tracing::Instrument;
+use std::time::{Duration, Instant};
 
 /// The time that is reserved at the end of an invocation for sending the response.
 const RESERVE: SignedDuration = SignedDuration::from_secs(2);
@@ -48,21 +46,47 @@ impl From<Failure> for Diagnostic {
     }
 }
 
+/// A function's response, and the outcome to log.
+pub type Handled<A> = (Result<A, Failure>, Outcome);
+
+/// Converts the result of a step. `outcome` describes its response.
+pub fn conclude<A>(
+    result: Result<A, StepError>,
+    outcome: impl FnOnce(&A) -> Outcome,
+) -> Handled<A> {
+    match result {
+        Ok(response) => {
+            let outcome = outcome(&response);
+            (Ok(response), outcome)
+        }
+        Err(error) => {
+            let failure = match error {
+                StepError::Cancelled { .. } => Failure::Cancelled,
+                StepError::Superseded { .. } => Failure::Superseded,
+                _ => Failure::Unavailable,
+            };
+            (Err(failure), Outcome::from_error(&error))
+        }
+    }
+}
+
+/// Fails an invocation so that its caller repeats it.
+pub fn unavailable<A>(error: &impl ToString) -> Handled<A> {
+    (Err(Failure::Unavailable), Outcome::unavailable(error))
+}
+
 /// Identifies an invocation or a build in logs and metrics.
 #[derive(Clone, Copy)]
 pub(crate) struct Origin<'a> {
     pub(crate) function: &'a str,
-    pub(crate) request_id: &'a str,
-    pub(crate) trace_id: &'a str,
+    pub(crate) ids: AwsIds<'a>,
 }
 
 impl<'a> From<&'a Context> for Origin<'a> {
     fn from(context: &'a Context) -> Origin<'a> {
-        Origin {
-            function: &context.env_config.function_name,
-            request_id: &context.request_id,
-            trace_id: context.xray_trace_id.as_deref().unwrap_or_default(),
-        }
+        let ids =
+            AwsIds { request: Some(&context.request_id), trace: context.xray_trace_id.as_deref() };
+        Origin { function: &context.env_config.function_name, ids }
     }
 }
 
@@ -79,129 +103,29 @@ pub fn deadline(context: &Context, clock: &dyn Clock) -> Deadline {
     Deadline { end, threshold: time_left.div_f64(2.0).min(Deadline::THRESHOLD) }
 }
 
-/// Runs a step, and logs its result and its metrics.
-///
-/// # Errors
-/// If the step failed and may be retried, or the run was stopped.
-pub async fn observed(
-    context: &Context,
-    run: &RunReference,
-    step: impl Future<Output = Result<Answer, StepError>>,
-) -> Result<Answer, Failure> {
-    observe(context.into(), run, step, kind).await
-}
-
-/// Like [`observed`], for a step whose response wraps an [`Answer`]. `answer` extracts it.
-///
-/// # Errors
-/// As [`observed`].
-pub async fn observed_response<A>(
-    context: &Context,
-    run: &RunReference,
-    step: impl Future<Output = Result<A, StepError>>,
-    answer: fn(&A) -> Option<&Answer>,
-) -> Result<A, Failure> {
-    observe(context.into(), run, step, |response| answer(response).map_or(("success", ""), kind))
-        .await
-}
-
-/// Like [`observed`], for a step that can move to CodeBuild (the long runner).
-pub(crate) async fn observed_step<A: std::borrow::Borrow<StepAnswer>>(
+/// Runs an invocation, and logs its outcome and its metrics.
+pub(crate) async fn observed<A>(
     origin: Origin<'_>,
-    run: &RunReference,
-    step: impl Future<Output = Result<A, StepError>>,
+    subject: &Subject,
+    invocation: impl Future<Output = Handled<A>>,
 ) -> Result<A, Failure> {
-    observe(origin, run, step, |answer| match A::borrow(answer) {
-        StepAnswer::LongRunner { .. } => ("long_runner", ""),
-        StepAnswer::Other(answer) => kind(answer),
-    })
-    .await
-}
-
-async fn observe<A>(
-    origin: Origin<'_>,
-    run: &RunReference,
-    step: impl Future<Output = Result<A, StepError>>,
-    kind: impl Fn(&A) -> (&'static str, &str),
-) -> Result<A, Failure> {
-    let span = tracing::info_span!(
-        "step",
-        run = %run.run,
-        estate = %run.estate.0,
-        mode = %run.mode,
-        request_id = %origin.request_id,
-        trace_id = origin.trace_id,
-    );
-    async {
-        let begun = std::time::Instant::now();
-        let (answer, workload) = measured(Box::pin(step)).await;
-        let milliseconds = u64::try_from(begun.elapsed().as_millis()).unwrap_or(u64::MAX);
-        let came_to = match &answer {
-            Ok(answer) => kind(answer).0,
-            Err(StepError::Cancelled { .. }) => "cancelled",
-            Err(StepError::Superseded { .. }) => "superseded",
-            Err(_) => "unavailable",
+    let begun = Instant::now();
+    let invocation = logged(subject, origin.ids, Box::pin(invocation));
+    let ((response, outcome), workload) = measured(invocation).await;
+    if subject.has_metrics {
+        let metrics = StepMetrics {
+            function: origin.function,
+            estate: subject.estate.as_deref().unwrap_or_default(),
+            answer: outcome.answer,
+            milliseconds: u64::try_from(begun.elapsed().as_millis()).unwrap_or(u64::MAX),
+            workload,
+            at: Timestamp::now().as_millisecond(),
         };
-        measure(origin, run, came_to, milliseconds, workload);
-        match answer {
-            Ok(answer) => {
-                let (answer_kind, code) = kind(&answer);
-                tracing::info!(answer = answer_kind, code, milliseconds, "step finished");
-                Ok(answer)
-            }
-            Err(error @ StepError::Cancelled { .. }) => {
-                tracing::info!(code = error.code(), milliseconds, "step skipped: {error}");
-                Err(Failure::Cancelled)
-            }
-            Err(error @ StepError::Superseded { .. }) => {
-                tracing::info!(code = error.code(), milliseconds, "step skipped: {error}");
-                Err(Failure::Superseded)
-            }
-            Err(error) => {
-                tracing::warn!(
-                    code = error.code(),
-                    milliseconds,
-                    "the step will be retried: {error}"
-                );
-                Err(Failure::Unavailable)
-            }
-        }
+        let line = format!("{}\n", metrics.line());
+        #[expect(clippy::let_underscore_must_use, reason = "the log goes to the same output")]
+        let _ = std::io::stdout().lock().write_all(line.as_bytes());
     }
-    .instrument(span)
-    .await
-}
-
-/// Writes the metrics of a step to the log.
-fn measure(
-    origin: Origin<'_>,
-    run: &RunReference,
-    answer: &str,
-    milliseconds: u64,
-    workload: Workload,
-) {
-    let metrics = StepMetrics {
-        function: origin.function,
-        estate: run.estate.0.as_str(),
-        answer,
-        milliseconds,
-        workload,
-        at: Timestamp::now().as_millisecond(),
-    };
-    let line = format!("{}\n", metrics.line());
-    // A failure to write metrics must not fail the step.
-    let _ = std::io::stdout().lock().write_all(line.as_bytes());
-}
-
-fn kind(answer: &Answer) -> (&'static str, &str) {
-    match answer {
-        Answer::Success { .. } => ("success", ""),
-        Answer::ApprovalRequired { .. } => ("approval_required", ""),
-        Answer::NothingToDo { .. } => ("nothing_to_do", ""),
-        Answer::Rejected { code, .. } => ("rejected", code),
-        Answer::Continue { .. } => ("continue", ""),
-        Answer::Busy { until, .. } => ("busy", until),
-        Answer::Failed { code, .. } => ("failed", code),
-    }
+    response
 }
 
 #[cfg(test)]

@@ -2,6 +2,7 @@
 //! invocations. No other function code reads the process's environment.
 
 #![allow(missing_docs, reason = "internal: items have a comment if it adds something")]
+#![warn(clippy::let_underscore_must_use, clippy::unused_result_ok)]
 
 mod answering;
 mod build_time;
@@ -10,7 +11,7 @@ mod function;
 mod long_runner;
 mod metrics;
 
-pub use answering::{Failure, deadline, observed, observed_response};
+pub use answering::{Failure, Handled, conclude, deadline, unavailable};
 pub use function::Function;
 
 use futures::FutureExt;
@@ -20,6 +21,7 @@ use run_model::runner::{Compute, Runner, StepAnswer};
 use run_step::environment::function::FunctionEnvironment;
 use run_step::environment::{built_in, invocation_settings};
 use run_step::error::StepError;
+use run_step::logging::{self, Outcome, Subject};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use std::borrow::Borrow;
@@ -28,7 +30,6 @@ use std::panic::AssertUnwindSafe;
 use std::path::Path;
 use std::process::ExitCode;
 use std::sync::Arc;
-use tracing::Level;
 use tracing_subscriber::Layer;
 use tracing_subscriber::filter::{LevelFilter, filter_fn};
 use tracing_subscriber::layer::SubscriberExt;
@@ -37,22 +38,18 @@ use tracing_subscriber::util::SubscriberInitExt;
 /// The hidden argument that runs this program as the watchdog of its provider processes.
 const WATCHDOG: &str = "__watchdog";
 
-/// The log target of providers' own output. It is not logged, because it may contain secrets. A
-/// provider's error includes the last lines of it.
-const PROVIDER_LOG_TARGET: &str = "provider";
-
-/// Sets up logging to standard output, with one line of JSON for each event.
+/// Sets up logging to standard output, with one line of JSON for each event or panic.
 fn log() {
-    let lines = tracing_subscriber::fmt::layer().json().flatten_event(true).with_current_span(true);
-    let log_filter =
-        filter_fn(|event| event.target() != PROVIDER_LOG_TARGET && *event.level() <= Level::INFO);
-    let log_filter = log_filter.with_max_level_hint(LevelFilter::INFO);
+    let lines = tracing_subscriber::fmt::layer().json().flatten_event(true).with_span_list(false);
+    let log_filter = filter_fn(logging::is_logged).with_max_level_hint(LevelFilter::INFO);
     tracing_subscriber::registry().with(lines.with_filter(log_filter)).init();
+    std::panic::set_hook(Box::new(|panic| tracing::error!("{panic}")));
 }
 
 /// Serves a step either as a Lambda function or, if the CodeBuild buildspec has started this
 /// program, once in that build.
 pub fn serve_step<I, A>(
+    name: &'static str,
     step: impl AsyncFn(&FunctionEnvironment, I, &Runner) -> Result<A, StepError>,
 ) -> ExitCode
 where
@@ -69,35 +66,40 @@ where
                 async |environment: &FunctionEnvironment, run: Invocation, runner: &Runner| {
                     step(environment, run.into(), runner).await
                 };
-            run(async |function| long_runner::run_step(&function, Path::new(answer), step).await)
+            run(async |function| {
+                long_runner::run_step(&function, name, Path::new(answer), step).await
+            })
         }
-        _ => serve(|function, event| invoke_step(function, event, &step)),
+        _ => serve(
+            |payload: &I| Subject::for_step(name, payload.as_ref()),
+            |function, event| invoke_step(function, event, &step),
+        ),
     }
 }
 
-async fn invoke_step<I: AsRef<RunReference>, A: Borrow<StepAnswer>>(
+async fn invoke_step<I, A: Borrow<StepAnswer>>(
     function: Arc<Function>,
     event: LambdaEvent<I>,
     step: &impl AsyncFn(&FunctionEnvironment, I, &Runner) -> Result<A, StepError>,
-) -> Result<A, Failure> {
+) -> Handled<A> {
     let environment = &function.environment;
-    let run = event.payload.as_ref().clone();
     let clock = &*environment.clock;
     let mut runner = Runner::new(Compute::Lambda, clock.now(), deadline(&event.context, clock));
     if let Some(time) = long_runner::step_time(environment) {
         runner = runner.with_long_runner(time);
     }
-    let step = Box::pin(step(environment, event.payload, &runner));
-    answering::observed_step((&event.context).into(), &run, step).await
+    let result = Box::pin(step(environment, event.payload, &runner)).await;
+    conclude(result, |answer| Outcome::from_step_answer(A::borrow(answer)))
 }
 
-/// Serves Lambda invocations one at a time, until the process ends.
-pub fn serve<P, A, H, F>(handle: H) -> ExitCode
+/// Serves Lambda invocations one at a time, until the process ends. `subject` says what a payload
+/// is about, for the log.
+pub fn serve<P, A, H, F>(subject: impl Fn(&P) -> Subject, handle: H) -> ExitCode
 where
     P: DeserializeOwned,
     A: Serialize,
     H: Fn(Arc<Function>, LambdaEvent<P>) -> F,
-    F: Future<Output = Result<A, Failure>>,
+    F: Future<Output = Handled<A>>,
 {
     let arguments: Vec<OsString> = std::env::args_os().skip(1).collect();
     if let Some((first, rest)) = arguments.split_first()
@@ -112,17 +114,18 @@ where
         return function::run_built_in(rest);
     }
     run(async |function| {
-        let invoked = service_fn(|event: LambdaEvent<P>| {
-            let answer = function.begin_invocation().map(|()| handle(function.clone(), event));
-            async {
-                let answer = answer.map_err(|error| {
-                    tracing::error!("{error}");
-                    Failure::Unavailable
-                })?;
-                let answer = invocation_settings::scope(answer);
-                // A panic's text stays in the log, and out of the execution's history.
-                AssertUnwindSafe(answer).catch_unwind().await.unwrap_or(Err(Failure::Panicked))
-            }
+        let invoked = service_fn(|event: LambdaEvent<P>| async {
+            let context = event.context.clone();
+            let subject = subject(&event.payload);
+            let invocation = async {
+                match function.begin_invocation() {
+                    Ok(()) => invocation_settings::scope(handle(function.clone(), event)).await,
+                    Err(error) => unavailable(&error),
+                }
+            };
+            let response = answering::observed((&context).into(), &subject, invocation);
+            // A panic's text stays in the log, and out of the execution's history.
+            AssertUnwindSafe(response).catch_unwind().await.unwrap_or(Err(Failure::Panicked))
         });
         lambda_runtime::run(invoked).await.map_err(|error| error.to_string())
     })

@@ -2,13 +2,14 @@
 //! `template.yaml` downloads the function and starts it as
 //! `bootstrap long-runner CONFIGURATION ANSWER`.
 
-use crate::answering::{Origin, observed_step};
+use crate::answering::{Origin, conclude, observed};
 use crate::{Function, build_time};
 use engine_model::environment::stop::Deadline;
 use run_model::reference::Invocation;
 use run_model::runner::{Compute, Runner, StepAnswer};
 use run_step::environment::function::FunctionEnvironment;
 use run_step::error::StepError;
+use run_step::logging::{AwsIds, Outcome, Subject};
 use std::borrow::Borrow;
 use std::collections::BTreeMap;
 use std::ffi::OsStr;
@@ -67,6 +68,7 @@ fn function_variables(configuration: &Path) -> Result<BTreeMap<String, String>, 
 /// then retries.
 pub(crate) async fn run_step<A: Borrow<StepAnswer> + serde::Serialize>(
     function: &Function,
+    name: &'static str,
     answer_file: &Path,
     step: impl AsyncFn(&FunctionEnvironment, Invocation, &Runner) -> Result<A, StepError>,
 ) -> Result<(), String> {
@@ -83,10 +85,14 @@ pub(crate) async fn run_step<A: Borrow<StepAnswer> + serde::Serialize>(
     let deadline = Deadline::at(started.checked_add(time).map_err(|error| error.to_string())?);
     let runner = Runner::new(Compute::CodeBuild { build: build.clone() }, started, deadline)
         .with_build_timeout(timeout);
-    let origin = Origin { function: variable(FUNCTION_VARIABLE)?, request_id: build, trace_id: "" };
-    let run = invocation.run.clone();
-    let step = Box::pin(step(environment, invocation, &runner));
-    let answer = observed_step(origin, &run, step)
+    let ids = AwsIds { request: Some(build), trace: None };
+    let origin = Origin { function: variable(FUNCTION_VARIABLE)?, ids };
+    let subject = Subject::for_step(name, &invocation.run);
+    let step = async {
+        let result = Box::pin(step(environment, invocation, &runner)).await;
+        conclude(result, |answer| Outcome::from_step_answer(A::borrow(answer)))
+    };
+    let answer = observed(origin, &subject, step)
         .await
         .map_err(|_| "the step has to be retried".to_owned())?;
     let answer = serde_json::to_vec(&answer).map_err(|error| error.to_string())?;

@@ -1,6 +1,9 @@
-//! Debug logging, controlled by `TF_LOG`, `TF_LOG_CORE`, `TF_LOG_PROVIDER` and `TF_LOG_PATH`.
+//! Debug logging, controlled by `TF_LOG`, `TF_LOG_CORE`, `TF_LOG_PROVIDER` and `TF_LOG_PATH`, and
+//! the log of `plumb serve`.
 
 use crate::environment::ProcessEnvironment;
+use crate::invocation::Invocation;
+use crate::serve::EventLines;
 use serde_json::{Map, Value as Json};
 use std::fs::{File, OpenOptions};
 use std::os::unix::fs::OpenOptionsExt;
@@ -17,12 +20,27 @@ use tracing_subscriber::fmt::{FmtContext, FormatEvent, FormatFields};
 use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::registry::LookupSpan;
 use tracing_subscriber::util::SubscriberInitExt;
+use tracing_subscriber::{Layer, Registry};
 
 /// The target of the events that hold a provider's output.
 const PROVIDER: &str = "provider";
 
-/// Starts logging if a level is set. If the log file cannot be opened, logs to standard error.
-pub(crate) fn start(environment: &ProcessEnvironment) {
+type Log = Box<dyn Layer<Registry> + Send + Sync>;
+
+/// Starts the logs that the environment and the command ask for.
+pub(crate) fn start(environment: &ProcessEnvironment, invocation: &Invocation) {
+    let mut logs = Vec::from_iter(debug_log(environment));
+    if invocation.command == ["serve"] {
+        let filter = filter_fn(run_step::logging::is_logged).with_max_level_hint(LevelFilter::INFO);
+        logs.push(EventLines.with_filter(filter).boxed());
+    }
+    if !logs.is_empty() {
+        tracing_subscriber::registry().with(logs).init();
+    }
+}
+
+/// The debug log, if a level is set. If its file cannot be opened, it goes to standard error.
+fn debug_log(environment: &ProcessEnvironment) -> Option<Log> {
     // As in Terraform, `TF_LOG` overrides `TF_LOG_CORE`, but not `TF_LOG_PROVIDER`.
     let core = environment.get("TF_LOG").or(environment.get("TF_LOG_CORE"));
     let provider = environment.get("TF_LOG_PROVIDER").or(environment.get("TF_LOG"));
@@ -31,7 +49,7 @@ pub(crate) fn start(environment: &ProcessEnvironment) {
     let provider = level(provider);
     let most_detailed = core.max(provider);
     if most_detailed == LevelFilter::OFF {
-        return;
+        return None;
     }
     let filter = filter_fn(move |event| {
         *event.level() <= if event.target() == PROVIDER { provider } else { core }
@@ -43,12 +61,8 @@ pub(crate) fn start(environment: &ProcessEnvironment) {
     // Reporting a failed write would panic if standard error is a terminal that has been closed.
     let log = tracing_subscriber::fmt::layer().log_internal_errors(false);
     let log = log.with_ansi(false).with_writer(writer);
-    let filtered = tracing_subscriber::registry().with(filter.with_max_level_hint(most_detailed));
-    if is_json {
-        filtered.with(log.event_format(JsonLines)).init();
-    } else {
-        filtered.with(log).init();
-    }
+    let log = if is_json { log.event_format(JsonLines).boxed() } else { log.boxed() };
+    Some(log.with_filter(filter.with_max_level_hint(most_detailed)).boxed())
 }
 
 fn level(setting: Option<&str>) -> LevelFilter {

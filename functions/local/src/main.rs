@@ -75,9 +75,9 @@ fn main() -> ExitCode {
         return run_built_in(rest, &environment);
     }
     operating_system::raise_open_file_limit();
-    logging::start(&environment);
     match Invocation::parse(arguments, &environment) {
         Ok(invocation) => {
+            logging::start(&environment, &invocation);
             let code = commands::run(&invocation, environment);
             terminal::finish();
             ExitCode::from(code)

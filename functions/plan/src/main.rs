@@ -3,5 +3,5 @@
 use std::process::ExitCode;
 
 fn main() -> ExitCode {
-    bootstrap::serve_step(run_worker::early_plan::plan_early_or_finally)
+    bootstrap::serve_step("plan", run_worker::early_plan::plan_early_or_finally)
 }

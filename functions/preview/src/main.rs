@@ -3,5 +3,5 @@
 use std::process::ExitCode;
 
 fn main() -> ExitCode {
-    bootstrap::serve_step(run_worker::preview::preview_on)
+    bootstrap::serve_step("preview", run_worker::preview::preview_on)
 }

@@ -1,7 +1,7 @@
 //! The report function: orders runs across estates, renders their plans, starts drift checks for
 //! CloudTrail events, and sends notifications.
 
-use bootstrap::{Failure, Function, observed_response};
+use bootstrap::{Failure, Function, Handled, conclude};
 use lambda_runtime::LambdaEvent;
 use run_control::dispatch::{Dispatcher, Request, Response, WithMachine};
 use run_control::network::repository_hosts;
@@ -15,36 +15,34 @@ use std::process::ExitCode;
 use std::sync::Arc;
 
 fn main() -> ExitCode {
-    bootstrap::serve(handle)
+    bootstrap::serve(Request::subject, handle)
 }
 
 async fn handle(
     function: Arc<Function>,
     event: LambdaEvent<Request>,
-) -> Result<WithWorkers<Response>, Failure> {
-    let (request, context) = event.into_parts();
+) -> Handled<WithWorkers<Response>> {
+    let request = event.payload;
     let run = match &request {
         Request::Render(RenderInvocation { run, .. })
         | Request::RenderEarly(EarlyRenderInvocation { run, .. })
         | Request::Report(WithMachine { invocation: ReportInvocation { run, .. }, .. }) => {
-            let run = run.clone();
-            let step = dispatch(&function, request);
-            let response = observed_response(&context, &run, step, Response::answer).await?;
-            return Ok(WithWorkers::for_run(response, &run, &function.environment));
+            Some(run.clone())
         }
-        Request::Order(invocation) => Some(invocation.run.run.to_string()),
-        Request::Refusal(invocation) => Some(invocation.run.run.to_string()),
-        Request::Announce(invocation) => Some(invocation.announce.run.to_string()),
         _ => None,
     };
-    let response = dispatch(&function, request).await.map_err(|error| {
-        tracing::warn!(run, code = error.code(), "the request will be retried: {error}");
-        Failure::Unavailable
-    })?;
-    if let Response::Sweep(answer) = &response {
-        tracing::info!(request_id = %context.request_id, ?answer, "step finished");
-    }
-    Ok(WithWorkers::unselected(response))
+    let result = Box::pin(dispatch(&function, request)).await;
+    let (response, outcome) = conclude(result, Response::outcome);
+    let response = match (response, run) {
+        (Ok(response), Some(run)) => {
+            Ok(WithWorkers::for_run(response, &run, &function.environment))
+        }
+        (Ok(response), None) => Ok(WithWorkers::unselected(response)),
+        (Err(failure), Some(_)) => Err(failure),
+        // The state machine expects only the steps of a run to end as cancelled or superseded.
+        (Err(_), None) => Err(Failure::Unavailable),
+    };
+    (response, outcome)
 }
 
 async fn dispatch(function: &Function, request: Request) -> Result<Response, StepError> {

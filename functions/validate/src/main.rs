@@ -3,5 +3,5 @@
 use std::process::ExitCode;
 
 fn main() -> ExitCode {
-    bootstrap::serve_step(run_worker::validate::validate_on)
+    bootstrap::serve_step("validate", run_worker::validate::validate_on)
 }

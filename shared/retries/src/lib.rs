@@ -3,10 +3,12 @@
 //!
 //! This crate is internal: its interface may change in any release.
 
+mod aws_failure;
 mod policy;
 mod transient;
 mod wording;
 
+pub use aws_failure::AwsFailure;
 pub use policy::{FIRST_PAUSE, Idempotent, Retries, jitter};
 pub use transient::{Cause, Transient, is_transient, retry_after};
 pub use wording::{ADVICE, advice, causes, server_of};

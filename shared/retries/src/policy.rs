@@ -66,11 +66,12 @@ impl Retries {
     }
 
     /// Whether to send the request again after an attempt that ended with `failure`. If so, this
-    /// returns after the pause.
-    pub async fn again(&mut self, failure: Option<Transient>) -> bool {
-        let Some(pause) = failure.and_then(|failure| self.pause_after(failure)) else {
-            return false;
-        };
+    /// logs the retry and returns after the pause. `request` names the request in the log, so it
+    /// must not be a whole URL, which may hold secrets.
+    pub async fn again(&mut self, failure: Option<Transient>, request: &str) -> bool {
+        let Some(failure) = failure else { return false };
+        let Some(pause) = self.pause_after(failure) else { return false };
+        tracing::info!(request, cause = ?failure.cause, ?pause, "retrying a request");
         tokio::time::sleep(pause).await;
         true
     }

@@ -5,6 +5,8 @@
 //! [`LocalExecutions`] stores an execution before and after each step, so that another process can
 //! resume it.
 
+#![warn(clippy::let_underscore_must_use, clippy::unused_result_ok)]
+
 mod definition;
 mod execution;
 pub mod executions;

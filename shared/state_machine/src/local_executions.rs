@@ -412,7 +412,7 @@ impl Inner {
     }
 
     async fn stop_requested(&self) {
-        // This cannot fail, because `self` owns the sender.
+        #[expect(clippy::let_underscore_must_use, reason = "`self` owns the sender")]
         let _ = self.stopping.subscribe().wait_for(|stopping| *stopping).await;
     }
 

@@ -133,7 +133,6 @@ async fn serve(session: &Session, flags: &Flags) -> Result<u8, Failure> {
         secrets: Arc::new(local.secrets()),
         tokens,
         https: Arc::new(session.https(REQUEST_TIMEOUT)),
-        log: log.clone(),
         api,
     });
     let server = tokio::spawn(HttpServer { listener, responder }.serve(stopping));

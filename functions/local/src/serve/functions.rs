@@ -1,5 +1,6 @@
 //! Runs the state machine's tasks in this process, in place of Lambda functions and CodeBuild.
 
+use super::call::Call;
 use super::log::Log;
 use super::slots::{Slot, Slots};
 use async_trait::async_trait;
@@ -11,15 +12,20 @@ use providers::https::Https;
 use records::Key;
 use run_control::dispatch::{Dispatcher, Request, Response};
 use run_model::reference::{Answer, Invocation, Outcome};
-use run_model::runner::{Compute, Runner};
+use run_model::runner::{Compute, Runner, StepAnswer};
 use run_step::environment::function::FunctionEnvironment;
 use run_step::environment::local::SecretFiles;
 use run_step::error::StepError;
+use run_step::logging::{self, AwsIds};
 use run_store::states::RunStateError;
+use run_worker::apply::apply_on;
 use run_worker::early_plan::plan_early_or_finally;
-use serde::de::DeserializeOwned;
+use run_worker::preview::preview_on;
+use run_worker::validate::validate_on;
+use serde::Serialize;
 use serde_json::{Value, json};
 use state_machine::{LocalExecutions, Resources, TaskError, TaskRequest};
+use std::borrow::Borrow;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
@@ -36,12 +42,6 @@ const LONG_INVOCATION: Duration = Duration::from_secs(36 * 60 * 60);
 
 /// The label that replaces the estate's name in log lines about a drift scan.
 const DRIFT: &str = "drift";
-/// The label for log lines about delivering a stored message to a repository host.
-const MESSAGE: &str = "message";
-/// The label for log lines about comparing branches with their estates.
-const BRANCHES: &str = "branches";
-/// The label for log lines about starting the runs of a webhook.
-const WEBHOOK: &str = "webhook";
 /// The stack size of a step's thread in bytes, the same as that of a Lambda function's process.
 const STACK: usize = 8 << 20;
 
@@ -93,41 +93,21 @@ impl Resources for LocalFunctions {
                 Ok(serde_json::to_value(list).unwrap_or_default())
             }
             TaskRequest::Invoke { function, payload } => {
-                let (estate, run) = named(&payload);
+                let call = Call::parse(&function, payload).map_err(|error| {
+                    self.log.line(&format!("Failed to invoke {function}: {error}"));
+                    TaskError("Unavailable".to_owned())
+                })?;
+                let call = call.ok_or(TaskError("Lambda.ResourceNotFoundException".to_owned()))?;
                 let slot = self.slots.take().await.ok_or_else(TaskError::not_begun)?;
-                let step = match payload["order"].as_str() {
-                    Some("check") => "check upstream estates",
-                    Some("wait") => "wait for an upstream estate",
-                    Some(_) => "follow up",
-                    None if payload.get("announce").is_some() => "set the pending status",
-                    None if is_render(&payload) => "render",
-                    None if payload["early"] == true => "plan early",
-                    None if is_window(&payload) => "collect events",
-                    None if is_webhook(&payload) => "start the affected estates",
-                    None => word(&function),
+                let answer = tokio::time::timeout(time, self.invoked(slot, function, call)).await;
+                let error = match answer.map_err(|_| TaskError::late())?? {
+                    Ok(Some(answer)) => return Ok(answer),
+                    Ok(None) => "Lambda.ResourceNotFoundException",
+                    Err(StepError::Cancelled { .. }) => "Cancelled",
+                    Err(StepError::Superseded { .. }) => "Superseded",
+                    Err(_) => "Unavailable",
                 };
-                // Branches are checked every five minutes, so only failures of that are logged.
-                if !is_reconcile(&payload) {
-                    self.log.for_run(&estate, &run, step);
-                }
-                let answer =
-                    tokio::time::timeout(time, self.invoked(slot, function, payload)).await;
-                match answer.map_err(|_| TaskError::late())?? {
-                    Ok(Some(answer)) => Ok(answer),
-                    Ok(None) => Err(TaskError("Lambda.ResourceNotFoundException".to_owned())),
-                    Err(error @ StepError::Cancelled { .. }) => {
-                        self.log.for_run(&estate, &run, &error.to_string());
-                        Err(TaskError("Cancelled".to_owned()))
-                    }
-                    Err(error @ StepError::Superseded { .. }) => {
-                        self.log.for_run(&estate, &run, &error.to_string());
-                        Err(TaskError("Superseded".to_owned()))
-                    }
-                    Err(error) => {
-                        self.log.for_run(&estate, &run, &format!("will be retried: {error}"));
-                        Err(TaskError("Unavailable".to_owned()))
-                    }
-                }
+                Err(TaskError(error.to_owned()))
             }
         }
     }
@@ -148,7 +128,7 @@ impl LocalFunctions {
         &self,
         slot: Slot,
         function: String,
-        payload: Value,
+        call: Call,
     ) -> Result<Result<Option<Value>, StepError>, TaskError> {
         let steps = self.steps.clone();
         let runtime = Handle::current();
@@ -157,7 +137,7 @@ impl LocalFunctions {
         let work = move || {
             let answer = runtime.block_on(async {
                 tokio::select! {
-                    answer = steps.invoke(&slot.environment, &function, payload) => Some(answer),
+                    answer = steps.invoke(&slot.environment, &function, call) => Some(answer),
                     _ = nobody_waits => None,
                 }
             });
@@ -193,46 +173,56 @@ impl LocalFunctions {
 }
 
 impl Steps {
+    /// Runs a step and logs it. Returns `None` if the state machine does not exist yet.
     async fn invoke(
         &self,
         environment: &FunctionEnvironment,
         function: &str,
-        payload: Value,
+        call: Call,
     ) -> Result<Option<Value>, StepError> {
+        let Some(executions) = self.executions.get() else { return Ok(None) };
         let runner = self.runner(function);
-        Ok(Some(match function {
-            "ReportFunction" => {
-                let Some(executions) = self.executions.get() else { return Ok(None) };
-                json!(self.report(environment, executions, payload).await?)
+        let subject = call.subject();
+        self.log.started(&subject, &runner);
+        let step = async {
+            match Box::pin(self.dispatch(environment, executions, &runner, call)).await {
+                Ok((response, outcome)) => (Ok(Some(response)), outcome),
+                Err(error) => {
+                    let outcome = logging::Outcome::from_error(&error);
+                    (Err(error), outcome)
+                }
             }
-            "FetchFunction" => json!(self.fetch(environment, parse_payload(payload)?).await?),
-            "PlanFunction" | "PlanLongRunner" => {
-                json!(plan_early_or_finally(environment, parse_payload(payload)?, &runner).await?)
+        };
+        logging::logged(&subject, AwsIds::default(), step).await.0
+    }
+
+    async fn dispatch(
+        &self,
+        environment: &FunctionEnvironment,
+        executions: &LocalExecutions,
+        runner: &Runner,
+        call: Call,
+    ) -> Result<(Value, logging::Outcome), StepError> {
+        Ok(match call {
+            Call::Report(request) => {
+                let response = self.report(environment, executions, *request).await?;
+                (json!(response), response.outcome())
             }
-            "PreviewFunction" | "PreviewLongRunner" => {
-                json!(
-                    run_worker::preview::preview_on(environment, parse_payload(payload)?, &runner)
-                        .await?
-                )
+            Call::Fetch(invocation) => {
+                let answer = self.fetch(environment, invocation).await?;
+                (json!(answer), logging::Outcome::from_answer(&answer))
             }
-            "ValidateFunction" | "ValidateLongRunner" => {
-                json!(
-                    run_worker::validate::validate_on(
-                        environment,
-                        parse_payload(payload)?,
-                        &runner
-                    )
-                    .await?
-                )
+            Call::Plan(invocation) => {
+                encoded(&plan_early_or_finally(environment, invocation, runner).await?)
             }
-            "ApplyFunction" | "ApplyLongRunner" => {
-                json!(
-                    run_worker::apply::apply_on(environment, parse_payload(payload)?, &runner)
-                        .await?
-                )
+            Call::Preview(invocation) => {
+                encoded(&preview_on(environment, invocation, runner).await?)
             }
-            _ => return Ok(None),
-        }))
+            Call::Validate(invocation) => {
+                encoded(&validate_on(environment, invocation, runner).await?)
+            }
+            Call::Apply(invocation) => encoded(&apply_on(environment, invocation, runner).await?),
+        })
     }
 
     /// An invocation that starts now, with the time limit that it would have in a stack.
@@ -250,14 +240,14 @@ impl Steps {
         &self,
         environment: &FunctionEnvironment,
         executions: &LocalExecutions,
-        payload: Value,
+        request: Request,
     ) -> Result<Response, StepError> {
-        let (estate, run) = named(&payload);
-        let request = parse_payload(payload)?;
-        let waits = matches!(
-            &request,
-            Request::Report(report) if report.invocation.outcome == Outcome::Waiting
-        );
+        let waiting = match &request {
+            Request::Report(report) if report.invocation.outcome == Outcome::Waiting => {
+                Some(report.invocation.run.clone())
+            }
+            _ => None,
+        };
         let hosts = &self.hosts(environment).await?;
         let repositories = &clones(environment, hosts);
         let sdk = &self.sdk(hosts).await;
@@ -265,16 +255,18 @@ impl Steps {
         let dispatcher = Dispatcher { environment, hosts, repositories, executions, sdk, api };
         let (response, failures) = dispatcher.handle(request).await?;
         for failure in failures {
-            self.log.for_run(&estate, &run, &failure.to_string());
+            tracing::warn!("{failure}");
         }
-        if waits {
-            let directory = self.directories.get(&estate).map(|path| path.display());
+        if let Some(waiting) = waiting {
+            let estate = waiting.estate.0.as_str();
+            let run = waiting.run.as_str();
+            let directory = self.directories.get(estate).map(|path| path.display());
             let chdir = directory.map(|path| format!(" -chdir={path}")).unwrap_or_default();
             let advice = format!(
                 "waiting for approval: plumb{chdir} -estate={estate} approve -remote={} {run}",
                 self.api
             );
-            self.log.for_run(&estate, &run, &advice);
+            self.log.for_run(estate, run, &advice);
         }
         Ok(response)
     }
@@ -313,69 +305,6 @@ fn clones<'a>(environment: &FunctionEnvironment, hosts: &'a RepositoryHosts) -> 
     Clones { deployment: &hosts.deployment, environment: environment.inherited.clone(), hosts }
 }
 
-/// The estate and run ID to log a payload under, or a label and ID if it is not about a run.
-fn named(payload: &Value) -> (String, String) {
-    if let Some(message) = payload["delivery"]["id"].as_str() {
-        return (MESSAGE.to_owned(), message.to_owned());
-    }
-    if let Some(id) = payload["reconcile"]["id"].as_str() {
-        return (BRANCHES.to_owned(), id.to_owned());
-    }
-    if let Some(id) = payload["start_runs"].as_str() {
-        return (WEBHOOK.to_owned(), id.to_owned());
-    }
-    if let Some(sweep) = payload["drift"]["id"].as_str() {
-        return (DRIFT.to_owned(), sweep.to_owned());
-    }
-    if let Some(window) = payload["window"]["id"].as_str() {
-        let estate = payload["window"]["estate"].as_str().unwrap_or_default();
-        return (estate.to_owned(), window.to_owned());
-    }
-    let run = ["render", "render_early", "announce"]
-        .into_iter()
-        .find_map(|key| payload.get(key))
-        .unwrap_or(&payload["run"]);
-    let text = |name: &str| run[name].as_str().unwrap_or_default().to_owned();
-    (text("estate"), text("run"))
-}
-
-/// Whether the report function is invoked to render a plan.
-fn is_render(payload: &Value) -> bool {
-    payload.get("render").or(payload.get("render_early")).is_some()
-}
-
-/// Whether the report function is invoked for a window of events.
-fn is_window(payload: &Value) -> bool {
-    payload.get("window").is_some()
-}
-
-/// Whether the report function is invoked to compare branches with their estates.
-fn is_reconcile(payload: &Value) -> bool {
-    payload.get("reconcile").is_some()
-}
-
-/// Whether the report function is invoked to start the runs of a webhook.
-fn is_webhook(payload: &Value) -> bool {
-    payload.get("start_runs").is_some()
-}
-
-/// The name of a function's step, for the log.
-fn word(function: &str) -> &str {
-    match function {
-        "FetchFunction" => "fetch",
-        "PlanFunction" => "plan",
-        "PreviewFunction" => "preview",
-        "PreviewLongRunner" => "preview, on the long runner",
-        "ValidateFunction" => "validate",
-        "ApplyFunction" => "apply",
-        "PlanLongRunner" => "plan, on the long runner",
-        "ValidateLongRunner" => "validate, on the long runner",
-        "ApplyLongRunner" => "apply, on the long runner",
-        "ReportFunction" => "report",
-        other => other,
-    }
-}
-
-fn parse_payload<T: DeserializeOwned>(payload: Value) -> Result<T, StepError> {
-    serde_json::from_value(payload).map_err(|_| StepError::MissingReference { what: "run" })
+fn encoded(response: &(impl Serialize + Borrow<StepAnswer>)) -> (Value, logging::Outcome) {
+    (json!(response), logging::Outcome::from_step_answer(response.borrow()))
 }

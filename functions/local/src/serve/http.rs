@@ -1,7 +1,6 @@
 //! The HTTP server for the API.
 
 use super::authorization;
-use super::log::Log;
 use bytes::Bytes;
 use http_body_util::{BodyExt, Full, Limited};
 use hyper::body::Incoming;
@@ -16,6 +15,7 @@ use providers::https::Https;
 use run_api::{Api, ApiError, ApiRequest, ApiResponse, Route};
 use run_step::environment::function::FunctionEnvironment;
 use run_step::environment::local::AccessTokens;
+use run_step::logging::{AwsIds, logged};
 use state_machine::executions::Executions;
 use std::collections::BTreeMap;
 use std::convert::Infallible;
@@ -45,7 +45,6 @@ pub(crate) struct Responder {
     pub(crate) tokens: AccessTokens,
     /// The client for the login issuer.
     pub(crate) https: Arc<dyn Https>,
-    pub(crate) log: Arc<Log>,
     /// The public URL of the server.
     pub(crate) api: String,
 }
@@ -121,13 +120,12 @@ async fn respond(
     // has been stored must also wake its run.
     let answer = tokio::spawn(async move {
         let mut request = api_request(&head, &responder.api);
-        let answer = responder.answer(&mut request, &head, body).await;
-        answer.unwrap_or_else(|error| {
-            if error.status() == 503 {
-                responder.log.line(&format!("{} {}: {error}", request.method, request.path));
-            }
-            error.response(&request)
-        })
+        let subject = run_api::logging::subject(&request);
+        let handling = async {
+            let result = responder.answer(&mut request, &head, body).await;
+            run_api::logging::conclude(&request, result)
+        };
+        logged(&subject, AwsIds::default(), Box::pin(handling)).await.0
     });
     let answer = answer
         .await

@@ -2,6 +2,9 @@
 
 use crate::reporter::Reporter;
 use records::StoreError;
+use run_control::dispatch::CHECK_BRANCHES;
+use run_model::runner::Runner;
+use run_step::logging::Subject;
 use state_machine::ExecutionObserver;
 use std::sync::Arc;
 
@@ -16,6 +19,17 @@ impl Log {
     /// Logs a line about a run.
     pub(super) fn for_run(&self, estate: &str, run: &str, text: &str) {
         self.line(&format!("{estate} {run}: {text}"));
+    }
+
+    /// Logs the start of a step, as Lambda does. The check of branches repeats too often for that.
+    pub(super) fn started(&self, subject: &Subject, runner: &Runner) {
+        let Subject { step, estate, run, .. } = subject;
+        if *step != CHECK_BRANCHES {
+            let names: Vec<&str> =
+                [estate, run].into_iter().flatten().map(String::as_str).collect();
+            let place = if runner.compute.is_long() { ", on the long runner" } else { "" };
+            self.line(&format!("{}: {step}{place}", names.join(" ")));
+        }
     }
 }
 

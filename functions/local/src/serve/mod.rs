@@ -1,12 +1,15 @@
 //! `plumb serve`: the API, the functions and the state machine in one process.
 
 mod authorization;
+mod call;
+mod events;
 mod functions;
 mod http;
 mod log;
 mod schedules;
 mod slots;
 
+pub(crate) use events::EventLines;
 pub(crate) use functions::{LocalFunctions, Steps};
 pub(crate) use http::{HttpServer, Responder};
 pub(crate) use log::Log;

@@ -11,6 +11,7 @@ mod from_ci;
 mod in_order;
 mod interruptions;
 mod kept;
+mod log;
 mod look_ups;
 mod programs;
 mod released;

@@ -88,6 +88,20 @@ fn records_that_move_next_to_the_state_are_encrypted() {
 }
 
 #[test]
+fn a_custom_endpoint_gets_checksums_only_on_request() {
+    let team = Team::s3("default", "");
+    let scene = team.checkout(NEXT_TO_STATE);
+    let has_checksum = |upload: &Received| header(upload, "x-amz-checksum-crc32").is_some();
+    scene.succeed(&["migrate"]);
+    assert!(!uploads(team.bucket()).iter().any(has_checksum));
+
+    let environment = [("AWS_REQUEST_CHECKSUM_CALCULATION", "when_supported")];
+    let applied = scene.run_with(&["apply", "-auto-approve", "-var=v=1"], &environment, "");
+    assert_eq!(applied.code, 0, "{}", applied.stderr);
+    assert!(uploads(team.bucket()).iter().all(has_checksum));
+}
+
+#[test]
 fn a_key_without_encrypt_has_no_effect() {
     let team =
         Team::s3("default", "kms_key_id = \"arn:aws:kms:us-east-1:111122223333:key/unused\"");

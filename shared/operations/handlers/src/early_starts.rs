@@ -68,6 +68,7 @@ impl EarlyStarts {
 
     fn request(&self, address: &ProviderAddress) {
         // This fails only if the operation is stopping.
+        #[expect(clippy::let_underscore_must_use, reason = "an early start only saves time")]
         let _ = self.0.unbounded_send(address.clone());
     }
 }

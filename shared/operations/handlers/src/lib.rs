@@ -7,6 +7,7 @@
 //! stable items.
 
 #![allow(missing_docs, reason = "internal: items have a comment if it adds something")]
+#![warn(clippy::let_underscore_must_use, clippy::unused_result_ok)]
 
 pub mod apply;
 pub mod bucket_upkeep;

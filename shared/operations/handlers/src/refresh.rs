@@ -116,7 +116,13 @@ impl RefreshSettings {
             return None;
         }
         // An index that cannot be read only makes the plan read more.
-        let stored = context.estate.clean_index().await.ok().flatten();
+        let stored = context
+            .estate
+            .clean_index()
+            .await
+            .inspect_err(|error| tracing::warn!(%error, "cannot read which objects were unchanged"))
+            .ok()
+            .flatten();
         let mut index =
             stored.or_else(|| (self.scope != RefreshScope::All).then(CleanIndex::default))?;
         for (address, record) in &reading.records {

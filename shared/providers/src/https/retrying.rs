@@ -52,7 +52,7 @@ pub(crate) async fn send_with(
 ) -> Result<Response<Bytes>, HttpsError> {
     loop {
         let outcome = https.send(request.clone(), limit).await;
-        if !retries.again(transient(&outcome)).await {
+        if !retries.again(transient(&outcome), request.uri().host().unwrap_or_default()).await {
             return outcome;
         }
     }
@@ -71,7 +71,7 @@ pub async fn download(
     loop {
         let mut content = Vec::new();
         let outcome = https.download(request.clone(), limit, &mut content).await;
-        if !retries.again(transient(&outcome)).await {
+        if !retries.again(transient(&outcome), request.uri().host().unwrap_or_default()).await {
             return Ok(outcome?.map(|_| content.into()));
         }
     }

@@ -310,7 +310,7 @@ pub(super) async fn fetch(
         };
         // A write that is still in flight must not reach the file of the next attempt.
         drop(to.into_std().await);
-        if !retries.again(transient).await {
+        if !retries.again(transient, "the download of a provider").await {
             return Err(FetchFailure::Download(error));
         }
     }

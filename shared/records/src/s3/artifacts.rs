@@ -84,9 +84,8 @@ impl S3Artifacts {
             let Err(failure) = self.objects.put_once(&name, content, None).await else {
                 return Ok(());
             };
-            match retries.after(failure.meaning, failure.retry_after) {
-                Some(wait) => tokio::time::sleep(wait).await,
-                None => return Err(self.objects.error("PutObject", Some(key), true, failure)),
+            if !retries.again(failure.meaning, &failure).await {
+                return Err(self.objects.error("PutObject", Some(key), true, failure));
             }
         }
     }
@@ -129,9 +128,8 @@ impl ArtifactStore for S3Artifacts {
                 Err(failure) if failure.meaning == Meaning::NoSuchKey => return Ok(()),
                 Err(failure) => failure,
             };
-            match retries.after(failure.meaning, failure.retry_after) {
-                Some(wait) => tokio::time::sleep(wait).await,
-                None => return Err(self.objects.error("DeleteObject", Some(key), true, failure)),
+            if !retries.again(failure.meaning, &failure).await {
+                return Err(self.objects.error("DeleteObject", Some(key), true, failure));
             }
         }
     }

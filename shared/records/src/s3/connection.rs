@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use aws_config::SdkConfig;
 use aws_config::retry::RetryConfig;
 use aws_config::timeout::TimeoutConfig;
-use aws_sdk_s3::config::{Region, RequestChecksumCalculation, ResponseChecksumValidation};
+use aws_sdk_s3::config::{Builder, Region, RequestChecksumCalculation, ResponseChecksumValidation};
 use aws_types::service_config::ServiceConfigKey;
 use tokio::sync::OnceCell;
 
@@ -60,16 +60,26 @@ fn endpoint_of(sdk: &SdkConfig, service: &str) -> Option<String> {
     if sdk.get_origin("endpoint_url").is_client_config() {
         return every_service();
     }
-    let key = ServiceConfigKey::builder()
-        .service_id(service)
-        .env("AWS_ENDPOINT_URL")
-        .profile("endpoint_url")
-        .build()
-        .ok();
-    sdk.service_config()
-        .zip(key)
-        .and_then(|(config, key)| config.load_config(key))
-        .or_else(every_service)
+    configured(sdk, service, "AWS_ENDPOINT_URL", "endpoint_url").or_else(every_service)
+}
+
+/// The value of an SDK setting, if the environment or the profile has one.
+fn configured(sdk: &SdkConfig, service: &str, variable: &str, setting: &str) -> Option<String> {
+    let key = ServiceConfigKey::builder().service_id(service).env(variable).profile(setting);
+    sdk.service_config()?.load_config(key.build().ok()?)
+}
+
+/// Many S3-compatible servers reject the checksums and chunked uploads that the SDK uses by
+/// default, so they get them only if the SDK's own settings ask for that.
+fn without_default_checksums(mut s3: Builder, sdk: &SdkConfig) -> Builder {
+    let is_set = |variable, setting| configured(sdk, "S3", variable, setting).is_some();
+    if !is_set("AWS_REQUEST_CHECKSUM_CALCULATION", "request_checksum_calculation") {
+        s3 = s3.request_checksum_calculation(RequestChecksumCalculation::WhenRequired);
+    }
+    if !is_set("AWS_RESPONSE_CHECKSUM_VALIDATION", "response_checksum_validation") {
+        s3 = s3.response_checksum_validation(ResponseChecksumValidation::WhenRequired);
+    }
+    s3
 }
 
 impl S3Connection {
@@ -104,7 +114,7 @@ impl S3Connection {
             .build();
         let sdk = sdk.to_builder().region(Region::new(region)).timeout_config(timeouts).build();
         let clock = ServerClock::new();
-        let mut s3 = aws_sdk_s3::config::Builder::from(&sdk)
+        let mut s3 = Builder::from(&sdk)
             .retry_config(retries)
             .interceptor(clock.clone())
             .force_path_style(settings.path_style)
@@ -112,11 +122,7 @@ impl S3Connection {
         let mut kms = aws_sdk_kms::config::Builder::from(&sdk);
         let mut sts = aws_sdk_sts::config::Builder::from(&sdk);
         if endpoint.is_some() {
-            // Many S3-compatible servers reject the checksums that the SDK now sends with every
-            // request.
-            s3 = s3
-                .request_checksum_calculation(RequestChecksumCalculation::WhenRequired)
-                .response_checksum_validation(ResponseChecksumValidation::WhenRequired);
+            s3 = without_default_checksums(s3, &sdk);
         }
         // Override an endpoint only if the settings have one. Otherwise keep the SDK
         // configuration's.

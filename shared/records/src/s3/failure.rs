@@ -12,7 +12,7 @@ use std::fmt;
 
 use aws_credential_types::provider::error::CredentialsError;
 use aws_sdk_s3::error::ConnectorError;
-use retries::{ADVICE, causes, server_of};
+use retries::{ADVICE, AwsFailure, causes, server_of};
 
 use super::answer::{Failure, Meaning};
 use super::commands::Commands;
@@ -50,6 +50,8 @@ pub(crate) fn to_store_error(
         Ok(error) => return *error,
         Err(source) => source,
     };
+    let cause = cause(connection, request, &failure);
+    log(connection, request, &failure, cause.as_ref());
     if failure.has_code("NoSuchBucket") {
         let region = connection.region().unwrap_or_else(|| "us-east-1".to_owned());
         let remedy = Commands::for_settings(connection.settings()).create_bucket(&region);
@@ -59,7 +61,7 @@ pub(crate) fn to_store_error(
     // A write that may have happened is reported as `Unanswered`, whatever the cause.
     let may_have_written = request.is_write && failure.meaning.leaves_doubt();
     let in_doubt = if may_have_written { request.key } else { None };
-    match (cause(connection, request, &failure), in_doubt) {
+    match (cause, in_doubt) {
         (Some(cause), None) => {
             StoreError::Refused(Box::new(refusal(connection, request, cause, failure)))
         }
@@ -68,6 +70,37 @@ pub(crate) fn to_store_error(
         }
         (None, Some(key)) => unanswered(key, Box::new(unexplained(connection, request, failure))),
         (None, None) => unexplained(connection, request, failure),
+    }
+}
+
+fn log(
+    connection: &S3Connection,
+    request: Request<'_>,
+    failure: &Failure,
+    cause: Option<&RefusalCause>,
+) {
+    // A denial may name another action than the request's, such as one on the bucket's key.
+    let denial = match cause {
+        Some(RefusalCause::AccessDenied(denial) | RefusalCause::KeyDenied(denial)) => {
+            denial.clone()
+        }
+        _ => Denial::default(),
+    };
+    AwsFailure {
+        action: &denial.action.unwrap_or_else(|| action(request.operation)),
+        resource: Some(&denial.resource.unwrap_or_else(|| resource(connection, request))),
+        code: failure.code.as_deref(),
+        request_id: failure.request_id.as_deref(),
+    }
+    .log();
+}
+
+/// The ARN of the request's object, or else of the bucket.
+fn resource(connection: &S3Connection, request: Request<'_>) -> String {
+    let bucket = Commands::for_settings(connection.settings()).bucket_arn();
+    match request.key {
+        Some(key) => format!("{bucket}/{}{key}", connection.settings().prefix),
+        None => bucket,
     }
 }
 
@@ -210,18 +243,11 @@ fn denied(connection: &S3Connection, request: Request<'_>, words: &str) -> Refus
         Some(pinned) if !connection.is_owner_confirmed() => {
             RefusalCause::OwnerMismatch { bucket: connection.bucket().to_owned(), pinned }
         }
-        _ => {
-            let bucket = Commands::for_settings(connection.settings()).bucket_arn();
-            let resource = match request.key {
-                Some(key) => format!("{bucket}/{}{key}", connection.settings().prefix),
-                None => bucket,
-            };
-            RefusalCause::AccessDenied(Denial {
-                action: Some(action(request.operation)),
-                resource: Some(resource),
-                ..Denial::default()
-            })
-        }
+        _ => RefusalCause::AccessDenied(Denial {
+            action: Some(action(request.operation)),
+            resource: Some(resource(connection, request)),
+            ..Denial::default()
+        }),
     }
 }
 

@@ -328,9 +328,8 @@ impl Objects {
                 Ok(answer) => return Ok(answer),
                 Err(failure) => failure,
             };
-            match retries.after(failure.meaning, failure.retry_after) {
-                Some(wait) => tokio::time::sleep(wait).await,
-                None => return Err(failure),
+            if !retries.again(failure.meaning, &failure).await {
+                return Err(failure);
             }
         }
     }

@@ -8,7 +8,7 @@ use retries::jitter;
 use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio::time::Instant;
 
-use super::answer::Meaning;
+use super::answer::{Failure, Meaning};
 
 /// The default number of concurrent requests per core.
 const PER_CORE: usize = 8;
@@ -132,13 +132,23 @@ impl Retries {
         Self { began: Instant::now(), time_limit, unanswered: 0, throttled: 0, concurrent: 0 }
     }
 
+    /// Whether to send the request again. If so, this logs the retry and returns after the delay.
+    pub(super) async fn again(&mut self, meaning: Meaning, failure: &Failure) -> bool {
+        let Some(pause) = self.after(meaning, failure.retry_after) else { return false };
+        tracing::info!(
+            cause = ?meaning,
+            aws_code = failure.code,
+            aws_request_id = failure.request_id,
+            ?pause,
+            "retrying a request to S3"
+        );
+        tokio::time::sleep(pause).await;
+        true
+    }
+
     /// Returns the delay before the next attempt, or `None` to give up. It is at least `requested`,
     /// the service's `Retry-After`.
-    pub(super) fn after(
-        &mut self,
-        meaning: Meaning,
-        requested: Option<Duration>,
-    ) -> Option<Duration> {
+    fn after(&mut self, meaning: Meaning, requested: Option<Duration>) -> Option<Duration> {
         let (count, most, first) = match meaning {
             Meaning::Unanswered => (&mut self.unanswered, 3, Duration::from_millis(50)),
             Meaning::Throttled => (&mut self.throttled, 8, Duration::from_millis(100)),

@@ -213,12 +213,10 @@ impl Attempts {
             }
             meaning => meaning,
         };
-        match self.retries.after(meaning, failure.retry_after) {
-            Some(wait) => {
-                tokio::time::sleep(wait).await;
-                Ok(())
-            }
-            None => Err(self.final_error(objects, operation, key, failure)),
+        if self.retries.again(meaning, &failure).await {
+            Ok(())
+        } else {
+            Err(self.final_error(objects, operation, key, failure))
         }
     }
 

@@ -116,6 +116,10 @@ impl Api<'_> {
             Err(
                 error @ (ApprovalError::OwnChange { .. } | ApprovalError::UnmappedApprover { .. }),
             ) => Some(error.to_string()),
+            Err(ApprovalError::Store(error)) => {
+                tracing::warn!(%error, "cannot check whether the user may approve");
+                None
+            }
             Ok(_) | Err(_) => None,
         }
     }

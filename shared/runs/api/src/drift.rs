@@ -118,7 +118,7 @@ fn encode(request: &ApiRequest, report: &DriftReport) -> ApiResponse {
         return ApiResponse::json(200, report);
     }
     let mut page = Vec::new();
-    // Writing to memory does not fail.
+    #[expect(clippy::let_underscore_must_use, reason = "writing to memory does not fail")]
     let _ = write_drift_page(report, PageOptions { room: PAGE_ROOM }, &mut page);
     ApiResponse::page(200, page, Sends::Nothing)
 }

@@ -327,7 +327,7 @@ impl ApiError {
             };
         }
         let mut page = Vec::new();
-        // Writing to memory does not fail.
+        #[expect(clippy::let_underscore_must_use, reason = "writing to memory does not fail")]
         let _ = write_refusal_page(&message, back, &mut page);
         ApiResponse::page(status, page, Sends::Nothing)
     }

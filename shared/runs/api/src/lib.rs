@@ -5,6 +5,7 @@
 //! items.
 
 #![allow(missing_docs, reason = "internal: items have a comment if it adds something")]
+#![warn(clippy::let_underscore_must_use, clippy::unused_result_ok)]
 
 mod acknowledging;
 mod browser;
@@ -19,6 +20,7 @@ mod events;
 mod finishing;
 pub mod intake;
 mod lambda_quota;
+pub mod logging;
 mod login;
 mod login_error;
 mod names;
@@ -195,7 +197,7 @@ impl<'a> Api<'a> {
         request: &'r ApiRequest,
     ) -> BoxFuture<'r, Result<ApiResponse, ApiError>> {
         Box::pin(async move {
-            let route = Route::parse(&request.method, &request.path)?;
+            let route = Route::from_request(request)?;
             // A webhook is authenticated by its own secret, which no page can make a browser send.
             if request.method != "GET" && !route.is_webhook() {
                 request.check_site()?;

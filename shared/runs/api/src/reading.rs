@@ -27,7 +27,9 @@ impl Api<'_> {
         self.permitted(request, Action::Read, &estate)?;
         let states = self.states.newest_runs(&estate, LISTED).await?;
         // A failure here must not hide the list. The next request retries the work.
-        let _ = self.finish_of(&states, RecoveryAge::AFTER_TIMEOUT).await;
+        if let Err(error) = self.finish_of(&states, RecoveryAge::AFTER_TIMEOUT).await {
+            tracing::warn!(%error, "cannot finish an interrupted request");
+        }
         let states = self.states.with_event_checks(&estate, states, LISTED).await?;
         let LedgerView { standing, hold, .. } = self.states.ledger_view(&estate).await?;
         let hold = HoldNotice::new(&hold, &self.deployment, &estate);
@@ -105,7 +107,9 @@ impl Api<'_> {
     ) -> Result<Run, RunStateError> {
         let state = self.states.read_with_rendering(estate, run).await?;
         // A failure here must not hide the run. The next request retries the work.
-        let _ = self.finish_one(&state).await;
+        if let Err(error) = self.finish_one(&state).await {
+            tracing::warn!(%error, "cannot finish an interrupted request");
+        }
         Ok(state)
     }
 

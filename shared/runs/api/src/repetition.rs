@@ -17,7 +17,12 @@ impl ApiRequest {
         let principal = self.principal.as_ref()?;
         let key = self.header(KEY_HEADER)?;
         let body = String::from_utf8_lossy(&self.body);
-        Some(derived_id(&[KEY_HEADER, principal.as_str(), key, &self.path, &body]))
+        let mut parts = vec![KEY_HEADER, principal.as_str(), key, &self.path, &body];
+        // The query may name the estate in place of the path.
+        if self.path.starts_with("/estates/") {
+            parts.extend(self.query.get("estate").map(String::as_str));
+        }
+        Some(derived_id(&parts))
     }
 
     /// Whether an earlier attempt may have taken effect.

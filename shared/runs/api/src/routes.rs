@@ -1,6 +1,8 @@
 //! The API's routes.
 
+use super::ApiRequest;
 use super::error::ApiError;
+use views::page::ESTATE_IN_QUERY;
 
 /// Every method and path, as in the stack template and the OpenAPI description.
 pub const ROUTES: [(&str, &str); 33] = [
@@ -119,6 +121,47 @@ impl Route {
     /// Whether it is a repository host's webhook, which is authenticated by its own secret.
     pub fn is_webhook(&self) -> bool {
         matches!(self, Route::GitHubWebhook | Route::GitLabWebhook | Route::GiteaWebhook)
+    }
+
+    /// The route of a request, whose query may name the estate in place of its path.
+    pub(crate) fn from_request(request: &ApiRequest) -> Result<Route, ApiError> {
+        let mut route = Route::parse(&request.method, &request.path)?;
+        if let Some(estate) = route.estate_mut()
+            && estate == ESTATE_IN_QUERY
+            && let Some(name) = request.query.get("estate")
+        {
+            estate.clone_from(name);
+        }
+        Ok(route)
+    }
+
+    /// The estate in the path, if there is one.
+    pub(crate) fn estate_mut(&mut self) -> Option<&mut String> {
+        match self {
+            Route::ShowDrift { estate }
+            | Route::CheckDrift { estate }
+            | Route::AcknowledgeFinding { estate, .. }
+            | Route::ShowOutputs { estate }
+            | Route::ListResources { estate }
+            | Route::ShowResource { estate }
+            | Route::ShowDependencies { estate }
+            | Route::ShowJournal { estate }
+            | Route::ShowEstate { estate } => Some(estate),
+            _ => None,
+        }
+    }
+
+    /// The run in the path, if there is one.
+    pub(crate) fn run(&self) -> Option<&str> {
+        match self {
+            Route::ShowRun { run }
+            | Route::ApproveRun { run }
+            | Route::RejectRun { run }
+            | Route::CancelRun { run }
+            | Route::StopRun { run }
+            | Route::RetryRun { run } => Some(run),
+            _ => None,
+        }
     }
 
     /// The route of a method and path.

@@ -220,7 +220,9 @@ impl Api<'_> {
         }
         self.execute(&state).await?;
         // This run has started, so a failure here is ignored. The next request retries the work.
-        let _ = self.finish(&state.estate).await;
+        if let Err(error) = self.finish(&state.estate).await {
+            tracing::warn!(%error, "cannot finish an interrupted request");
+        }
         Ok(state)
     }
 
@@ -341,7 +343,9 @@ impl Api<'_> {
         let (state, _) = states.begin_run(new).await?;
         self.execute(&state).await?;
         // This run has started, so a failure here is ignored. The next request retries the work.
-        let _ = self.finish(&state.estate).await;
+        if let Err(error) = self.finish(&state.estate).await {
+            tracing::warn!(%error, "cannot finish an interrupted request");
+        }
         Ok(ApiResponse::json(202, &Started { run: state.id.to_string() }))
     }
 }

@@ -148,7 +148,9 @@ impl Api<'_> {
         self.executions.start(sweep.id.as_str(), &input).await?;
         // The scan has started, so a failure here is ignored. The next request or scan retries the
         // work.
-        let _ = self.finish_many(estates_of_looks, RecoveryAge::AFTER_TIMEOUT).await;
+        if let Err(error) = self.finish_many(estates_of_looks, RecoveryAge::AFTER_TIMEOUT).await {
+            tracing::warn!(%error, "cannot finish an interrupted request");
+        }
         Ok(runs)
     }
 }

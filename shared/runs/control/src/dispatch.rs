@@ -18,10 +18,11 @@ use crate::window::{WindowAnswer, WindowInvocation, Windows};
 use aws_config::SdkConfig;
 use run_model::reference::{Answer, Mode, Outcome, ReportInvocation, RunReference};
 use run_model::runner::StepAnswer;
-use run_model::sweep::{SweepAnswer, SweepInvocation};
+use run_model::sweep::{SweepAnswer, SweepEnd, SweepInvocation};
 use run_model::trial::is_trial;
 use run_step::environment::function::FunctionEnvironment;
 use run_step::error::StepError;
+use run_step::logging::{self, Subject};
 use run_store::tally::EventKind;
 use serde::{Deserialize, Serialize};
 use state_machine::executions::Executions;
@@ -67,7 +68,46 @@ pub struct WithMachine<T> {
     pub invocation: T,
 }
 
+/// The step that compares branches with their estates every five minutes.
+pub const CHECK_BRANCHES: &str = "check branches";
+
 impl Request {
+    pub fn subject(&self) -> Subject {
+        match self {
+            Request::Announce(request) => {
+                Subject::for_run("set the pending status", &request.announce)
+            }
+            Request::Render(RenderInvocation { run, .. })
+            | Request::RenderEarly(EarlyRenderInvocation { run, .. }) => {
+                Subject::for_step("render", run)
+            }
+            Request::Order(OrderInvocation { order, run, .. }) => {
+                let step = match order {
+                    OrderAction::Check => "check upstream estates",
+                    OrderAction::Wait => "wait for an upstream estate",
+                    OrderAction::FollowUp => "follow up",
+                };
+                Subject::for_run(step, run)
+            }
+            Request::Report(request) => Subject::for_step("report", &request.invocation.run),
+            Request::Sweep(request) => {
+                Subject::for_task("report the drift scan", &request.drift.id)
+            }
+            Request::Delivery(request) => {
+                Subject::for_task("deliver a message", &request.invocation.delivery.id)
+            }
+            Request::Window(WindowInvocation { window, .. }) => Subject {
+                estate: Some(window.estate.0.to_string()),
+                ..Subject::for_task("collect events", &window.id)
+            },
+            Request::Reconcile(request) => Subject::for_task(CHECK_BRANCHES, &request.reconcile.id),
+            Request::StartRuns(request) => {
+                Subject::for_task("start the affected estates", &request.start_runs)
+            }
+            Request::Refusal(request) => Subject::for_run("handle a refused build", &request.run),
+        }
+    }
+
     /// The ARN of the state machine, if the request may start or wake executions.
     pub fn machine(&self) -> Option<&str> {
         match self {
@@ -113,17 +153,31 @@ pub enum Response {
 }
 
 impl Response {
-    /// The result of the run's step. `None` if the request was not for a step of a run, for example
-    /// if it was for a drift scan's report.
-    pub fn answer(&self) -> Option<&Answer> {
+    pub fn outcome(&self) -> logging::Outcome {
+        use logging::Outcome;
         match self {
-            Response::Step(answer) | Response::AwaitApproval { answer, .. } => Some(answer),
-            Response::Outbox(response) => response.answer.as_ref(),
-            Response::Order(_)
-            | Response::PlanEarly { .. }
-            | Response::Sweep(_)
-            | Response::Window(_)
-            | Response::Refusal(_) => None,
+            Response::Step(answer) | Response::AwaitApproval { answer, .. } => {
+                Outcome::from_answer(answer)
+            }
+            Response::Outbox(response) => {
+                response.answer.as_ref().map_or_else(Outcome::success, Outcome::from_answer)
+            }
+            Response::Order(answer) | Response::PlanEarly { answer, .. } => match answer {
+                OrderAnswer::Success => Outcome::success(),
+                OrderAnswer::Waiting => Outcome::new("waiting"),
+                OrderAnswer::Failed { code } => Outcome::new("failed").with_code(code),
+            },
+            Response::Sweep(SweepAnswer { answer, estates, drifted, not_checked }) => {
+                let answer = if *answer == SweepEnd::Success { "success" } else { "failed" };
+                let counts =
+                    format!("{estates} estates, {drifted} drifted, {not_checked} not checked");
+                Outcome::new(answer).with_detail(counts)
+            }
+            Response::Window(WindowAnswer::Success) => Outcome::success(),
+            Response::Window(WindowAnswer::Waiting { until }) => {
+                Outcome::new("waiting").with_detail(format!("until {until}"))
+            }
+            Response::Refusal(answer) => Outcome::from_step_answer(answer),
         }
     }
 }

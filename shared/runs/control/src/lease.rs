@@ -70,7 +70,11 @@ impl<'a, R: Leased> HeldLease<'a, R> {
     pub(crate) async fn release(mut self) {
         self.record.set_lease(self.holder, 0);
         // If this write fails, the lease expires by itself.
-        let _ = write_unless_changed(self.states, self.key, &self.record, &self.version).await;
+        if let Err(error) =
+            write_unless_changed(self.states, self.key, &self.record, &self.version).await
+        {
+            tracing::warn!(%error, "cannot release a lease");
+        }
     }
 
     /// Ends the lease by replacing its record. Returns false, and writes nothing, if the lease was

@@ -168,6 +168,9 @@ async fn render_signed(
         needs_approval = needs_approval
             && !automatic_revert::approves(step, deployment, plan, &masks, &reference).await?;
     }
+    for reason in step.origin()?.hold.iter() {
+        tracing::info!(%reason, "the run is held");
+    }
     let basis = PlanBasis::from_plan(&masked);
     drop(masked);
     step.states.record_plan_basis(&step.run.estate, &step.run.run, &basis).await?;

@@ -14,6 +14,7 @@ use run_model::run::Run;
 use run_model::status::Status;
 use run_step::environment::function::FunctionEnvironment;
 use run_step::error::StepError;
+use run_step::logging::loggable;
 use run_step::step::refuse_stopped;
 use run_store::events;
 use run_store::states::RunStates;
@@ -57,11 +58,18 @@ where
     if outcome == Outcome::Applied {
         // Ignore a failure to render the plan. The apply has already happened, so it must be
         // reported even if its plan cannot be shown.
-        let _ = ensure_rendered(environment, &run).await;
+        if let Err(error) = ensure_rendered(environment, &run).await {
+            tracing::warn!(error = loggable(&error), "cannot render the applied plan");
+        }
     }
     if outcome == Outcome::Failed {
         // The run must end even if the explanation cannot be stored.
-        let _ = changed_protection::explain(environment, &states, &run).await;
+        if let Err(error) = changed_protection::explain(environment, &states, &run).await {
+            tracing::warn!(
+                error = loggable(&error),
+                "cannot check whether the estate's protection has changed"
+            );
+        }
     }
     usage::at_end(environment, &states, &run, outcome).await?;
     let state = run_status::record(&states, &run, outcome, code, task_token).await?;

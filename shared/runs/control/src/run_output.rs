@@ -18,7 +18,11 @@ use views::run_report::{Fingerprints, Message, RunReport, StepReport, Tone};
 /// The approval or rejection of a run's plan, if there is one. A record that cannot be read counts
 /// as none, so that the run can still be reported.
 pub async fn find_approval(states: &RunStates, state: &Run) -> Option<Approval> {
-    approval::find(states, &state.estate, &state.id).await.ok().flatten()
+    approval::find(states, &state.estate, &state.id)
+        .await
+        .inspect_err(|error| tracing::warn!(%error, "cannot read the run's approval"))
+        .ok()
+        .flatten()
 }
 
 /// The full report of a run. A step's report that cannot be read is left out.
@@ -48,7 +52,10 @@ pub async fn details(
 /// The structured report of the plan that a run made while waiting for other estates. `None` if
 /// there is none or it cannot be read.
 pub async fn early_part(plan: &EarlyPlan, stores: &Stores) -> Option<StepReport> {
-    let part = artifact::get(&*stores.artifacts, &plan.rendering.as_ref()?.part).await.ok()?;
+    let part = artifact::get(&*stores.artifacts, &plan.rendering.as_ref()?.part)
+        .await
+        .inspect_err(|error| tracing::warn!(%error, "cannot read the early plan"))
+        .ok()?;
     serde_json::from_slice(&part).ok()
 }
 
@@ -63,7 +70,13 @@ pub async fn fingerprints(
         Some(early) => &early.rendering.as_ref()?.part,
         None => run.progress.parts.iter().rfind(|part| is_rendered(part))?,
     };
-    serde_json::from_slice(&artifact::get(&*stores.artifacts, part).await.ok()?).ok()
+    serde_json::from_slice(
+        &artifact::get(&*stores.artifacts, part)
+            .await
+            .inspect_err(|error| tracing::warn!(%error, "cannot read the plan's fingerprints"))
+            .ok()?,
+    )
+    .ok()
 }
 
 /// The text of the plan that a run made while waiting for other estates. Errors and warnings go
@@ -119,7 +132,10 @@ pub(crate) async fn note_text(note: &ArtifactReference, stores: &Stores) -> Stri
 }
 
 pub(crate) async fn read_note(note: &ArtifactReference, stores: &Stores) -> Option<String> {
-    let note = artifact::get(&*stores.artifacts, note).await.ok()?;
+    let note = artifact::get(&*stores.artifacts, note)
+        .await
+        .inspect_err(|error| tracing::warn!(%error, "cannot read the output of a step"))
+        .ok()?;
     Some(without_controls(&String::from_utf8_lossy(&note)))
 }
 

@@ -72,7 +72,10 @@ pub(crate) async fn shared<T: Clone + Serialize + DeserializeOwned, E>(
     let Ok(key) = key else { return request.await };
     let mut turns_at_start = None;
     for poll in 1..=POLLS {
-        let Ok((stored, version)) = read_if_intact(states.store(), &key).await else { break };
+        let read = read_if_intact(states.store(), &key)
+            .await
+            .inspect_err(|error| tracing::warn!(%error, "cannot read a shared response"));
+        let Ok((stored, version)) = read else { break };
         let mut stored: Stored<T> = stored.unwrap_or_else(Stored::empty);
         let now = states.clock().seconds();
         let earlier_turns = *turns_at_start.get_or_insert(stored.turns);
@@ -91,7 +94,10 @@ pub(crate) async fn shared<T: Clone + Serialize + DeserializeOwned, E>(
         let mut lease = match HeldLease::take(states, &key, stored, &version, holder, now).await {
             Ok(Some(lease)) => lease,
             Ok(None) => continue,
-            Err(_) => break,
+            Err(error) => {
+                tracing::warn!(%error, "cannot take the lease of a shared response");
+                break;
+            }
         };
         let result = request.await;
         if let Ok(value) = &result {

@@ -63,7 +63,9 @@ pub async fn report_sweep(
     // too.
     let budget = ReadBudget::for_scan(&*environment.clock);
     let reader = DriftReader { environment, states: &states, budget };
-    let _ = reader.read(&Vec::from_iter(estates)).await;
+    if let Err(error) = reader.read(&Vec::from_iter(estates)).await {
+        tracing::warn!(%error, "cannot fill the caches of the drift report");
+    }
     // A failed scan raises an alarm. A check that gave way to an apply or a person is no failure.
     let has_failed = looks
         .iter()

@@ -5,11 +5,13 @@
 //! items.
 
 #![allow(missing_docs, reason = "internal: items have a comment if it adds something")]
+#![warn(clippy::let_underscore_must_use, clippy::unused_result_ok)]
 
 pub mod dry_run;
 pub mod environment;
 pub mod error;
 pub mod identity;
+pub mod logging;
 pub mod masks;
 pub mod output;
 pub mod parse_cache;

@@ -8,6 +8,7 @@
 use crate::environment::estate_inputs::{EstateInputs, Session, SessionName};
 use crate::environment::function::{FunctionEnvironment, FunctionEnvironmentError, OpenBundle};
 use crate::error::StepError;
+use crate::logging;
 use crate::output::{FinishedProgress, StepOutput};
 use crate::preview_result::Draft;
 use crate::run_settings::{Phase, RunSettings};
@@ -278,7 +279,12 @@ impl Step<'_> {
     async fn store_progress(&self) -> Option<(ProgressLog, usize)> {
         let progress = self.progress.as_ref().filter(|progress| !progress.text.is_empty())?;
         let mut log = ProgressLog::new(progress.step, self.state.progress.notes.len());
-        log.parts.push(self.kept(&progress.text).await.ok()?);
+        log.parts.push(
+            self.kept(&progress.text)
+                .await
+                .inspect_err(|error| tracing::warn!(%error, "cannot store the step's progress"))
+                .ok()?,
+        );
         Some((log, progress.position))
     }
 
@@ -361,17 +367,30 @@ pub async fn step<'a>(
         };
     // A failure to store the note must not hide the original error.
     if error.is_retryable() {
-        if let Ok(step) = step {
-            let _ = step.held_up(&format!("{}\n", step.describe(&error))).await;
-        }
+        let noted = match step {
+            Ok(step) => step.held_up(&format!("{}\n", step.describe(&error))).await,
+            Err(unopened) => Err(unopened),
+        };
+        log_lost_note(noted);
         return Err(error);
     }
     let code = error.code();
-    if let Ok(mut step) = step {
-        let output = StepOutput::error(step.describe(&error));
-        let _ = step.failed(&code, output).await;
-    }
+    logging::log_failure(&error, step.as_ref().ok().map(|step| &step.redactor));
+    let noted = match step {
+        Ok(mut step) => step.failed(&code, StepOutput::error(step.describe(&error))).await,
+        Err(unopened) => Err(unopened),
+    };
+    log_lost_note(noted);
     Ok(Answer::Failed { run, code })
+}
+
+fn log_lost_note<T>(noted: Result<T, StepError>) {
+    if let Err(error) = noted {
+        tracing::warn!(
+            error = logging::loggable(&error),
+            "cannot add the error to the run's output"
+        );
+    }
 }
 
 /// Runs `work` unless the run is stopped or expired, and counts its requests to the record store.

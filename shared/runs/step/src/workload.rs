@@ -22,5 +22,6 @@ pub async fn measured<T>(step: impl Future<Output = T>) -> (T, Workload) {
 
 /// Updates the current step's workload. Does nothing outside [`measured`].
 pub fn note(change: impl FnOnce(Workload) -> Workload) {
+    #[expect(clippy::let_underscore_must_use, reason = "no step is being measured")]
     let _ = WORKLOAD.try_with(|workload| workload.update(change));
 }

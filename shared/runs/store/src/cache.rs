@@ -96,7 +96,12 @@ where
     cache.extend(fresh.into_iter().flatten());
     if is_worth_saving {
         // If another reader has written first, its copies are as good.
-        let _ = store.put_if_version(&source.cache, encode(&cache), &cache_version).await;
+        if let Err(error) =
+            store.put_if_version(&source.cache, encode(&cache), &cache_version).await
+            && !error.is_conflict()
+        {
+            tracing::warn!(%error, "cannot write a cache");
+        }
     }
     let entries = estates.iter().filter_map(|estate| cache.remove_entry(estate));
     Ok(entries.map(|(estate, (_, value))| (estate, value)).collect())

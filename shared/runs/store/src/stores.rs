@@ -6,6 +6,7 @@
 //! in the artifacts bucket. With a directory store they are folders in the project.
 
 use backends::StoreEnvironment;
+use backends::aws::retrying::log_failure;
 use backends::stores::{StoresError, connect, prefix_of};
 use project_settings::{ArtifactsTable, Project, S3Table, StoreTable};
 use records::s3::{S3Artifacts, S3Store};
@@ -104,9 +105,15 @@ impl<'a> DeploymentStores<'a> {
     /// The protected estates, as the bucket's policy enforces them. `None` if it cannot be read.
     pub async fn protected_estates(&self) -> Option<ProtectedEstates> {
         let Some(table) = self.bucket() else { return Some(ProtectedEstates::default()) };
-        let connection = connect(table, SETTINGS, self.store_environment).await.ok()?;
+        let connection = connect(table, SETTINGS, self.store_environment)
+            .await
+            .inspect_err(|error| tracing::warn!(%error, "cannot open the bucket"))
+            .ok()?;
         let request = connection.s3().get_bucket_policy().bucket(&table.bucket);
-        let policy = serde_json::from_str(request.send().await.ok()?.policy()?).ok()?;
+        let response = request.send().await;
+        let response =
+            response.inspect_err(|error| log_failure("s3:GetBucketPolicy", &table.bucket, error));
+        let policy = serde_json::from_str(response.ok()?.policy()?).ok()?;
         Some(ProtectedEstates::from_bucket_policy(&policy))
     }
 

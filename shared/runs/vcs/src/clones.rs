@@ -118,7 +118,11 @@ impl Repository for LocalClone {
             "--",
         ];
         // Commits without a common ancestor have no such diff.
-        let names = self.git(&diff, LISTING).await.ok();
+        let names = self
+            .git(&diff, LISTING)
+            .await
+            .inspect_err(|error| tracing::info!(%error, "cannot list the changed files"))
+            .ok();
         Ok(Comparison::Ahead { files: names.map(|names| records(&names).collect()) })
     }
 

@@ -4,6 +4,7 @@
 //! items.
 
 #![allow(missing_docs, reason = "internal: items have a comment if it adds something")]
+#![warn(clippy::let_underscore_must_use, clippy::unused_result_ok)]
 
 pub mod clones;
 pub mod commits;

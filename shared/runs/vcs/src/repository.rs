@@ -225,7 +225,11 @@ pub async fn proposed_files(
     match compared.await {
         Ok(Comparison::Ahead { files }) => Ok(files),
         Err(error) if error.is_retryable() => Err(error.into()),
-        Ok(Comparison::Contained) | Err(_) => Ok(None),
+        Err(error) => {
+            tracing::warn!(%error, "cannot compare the commit with its branch");
+            Ok(None)
+        }
+        Ok(Comparison::Contained) => Ok(None),
     }
 }
 

@@ -103,6 +103,7 @@ async fn work(step: &mut Step<'_>, runner: &Runner) -> Result<Answer, StepError>
     let mut outcome = match outcome {
         Ok(outcome) => outcome,
         Err(RunError::Transaction(TransactionError::Busy { until, .. })) => {
+            tracing::info!("the apply waits until the lease of its earlier invocation expires");
             return Ok(Answer::Busy { run: step.run.clone(), until: instant(until) });
         }
         Err(error) => return Err(error.into()),

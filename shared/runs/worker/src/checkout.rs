@@ -99,7 +99,7 @@ impl Checkout {
         let kind = if step.state.kind() == RunKind::Preview { "previewed" } else { "prepared" };
         let folder = local.scratch().join(kind).join(encode(estate.as_str()));
         self.turn = Some(path_lock::lock(&folder).await);
-        // Errors are ignored: if the removal fails, the move below fails too.
+        #[expect(clippy::let_underscore_must_use, reason = "the move below then fails too")]
         let _ = std::fs::remove_dir_all(&folder);
         let root = folder.join("bundle");
         std::fs::create_dir_all(&folder)

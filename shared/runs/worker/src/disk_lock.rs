@@ -34,9 +34,9 @@ impl DiskLock {
     pub(crate) async fn take(access: DiskAccess) -> DiskLock {
         let permits = if access == DiskAccess::Exclusive { PERMITS } else { 1 };
         // The semaphore is never closed.
-        let permit = LOCK.acquire_many(permits).await.ok();
+        let permit = LOCK.acquire_many(permits).await;
         TAKEN.fetch_add(1, SeqCst);
-        DiskLock { released_before: RELEASED.load(SeqCst), _permit: permit }
+        DiskLock { released_before: RELEASED.load(SeqCst), _permit: permit.ok() }
     }
 
     /// Whether another step has held the lock at any time since this one took it.

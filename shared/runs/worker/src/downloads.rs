@@ -77,6 +77,7 @@ impl Downloads {
         };
         // Terragrunt copies what it needs from here into the checkout.
         let copy = bundle.root.with_file_name("unit-source");
+        #[expect(clippy::let_underscore_must_use, reason = "there usually is no copy yet")]
         let _ = std::fs::remove_dir_all(&copy);
         self.0.download(&remote.package, &copy).await.map_err(|error| {
             let text = format!(

@@ -60,7 +60,7 @@ pub(crate) async fn conclude(
     if !drift_findings.is_empty() {
         let mut text = b"\nFindings:\n".to_vec();
         let revert = format!("{} {REVERT_FLAGS}", Remedy::Submit);
-        // Writing to memory does not fail.
+        #[expect(clippy::let_underscore_must_use, reason = "writing to memory does not fail")]
         let _ =
             findings::write_text_with(&drift_findings, &revert, QuietFindings::Counted, &mut text);
         output = output.line(String::from_utf8_lossy(&text).trim_end());

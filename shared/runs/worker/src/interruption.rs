@@ -14,8 +14,26 @@ pub(crate) async fn requester(step: &Step<'_>, name: StepName) -> Option<Princip
         // state, which any function that runs providers can write.
         StepName::Apply => match &step.state.request.stopped_by {
             Some(known) => Some(known.clone()),
-            None => step.states.origin(estate, run).await.ok()??.stopped_by,
+            None => {
+                step.states
+                    .origin(estate, run)
+                    .await
+                    .inspect_err(
+                        |error| tracing::warn!(%error, "cannot check whether the run was stopped"),
+                    )
+                    .ok()??
+                    .stopped_by
+            }
         },
-        _ => step.states.stored_run(estate, run).await.ok()?.cancelled_by().cloned(),
+        _ => step
+            .states
+            .stored_run(estate, run)
+            .await
+            .inspect_err(
+                |error| tracing::warn!(%error, "cannot check whether the run was cancelled"),
+            )
+            .ok()?
+            .cancelled_by()
+            .cloned(),
     }
 }

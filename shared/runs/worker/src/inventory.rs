@@ -81,7 +81,11 @@ pub(crate) async fn publish(
     plan: &Plan,
 ) -> Option<EstateReading> {
     let now = estate.now();
-    let reading = estate.read().await.ok()?;
+    let reading = estate
+        .read()
+        .await
+        .inspect_err(|error| tracing::warn!(%error, "cannot read the records for the inventory"))
+        .ok()?;
     // An output may repeat a sensitive output of another estate, which only the record of its
     // remote state reveals.
     let mut redactor = step.redactor.clone();
@@ -92,11 +96,26 @@ pub(crate) async fn publish(
     let name = &step.run.estate;
     let catalog = async {
         let run = &step.run.run;
-        let history = &estate.history_outline().await.ok()?;
+        let history = &estate
+            .history_outline()
+            .await
+            .inspect_err(|error| tracing::warn!(%error, "cannot read the history for the catalog"))
+            .ok()?;
         let publication =
             Publication { run, now, reading: &reading, history, plan, redactor: &redactor };
-        publication.publish(states, name).await.ok()
+        publication
+            .publish(states, name)
+            .await
+            .inspect_err(|error| tracing::warn!(%error, "cannot publish the catalog"))
+            .ok()
     };
-    let _ = futures::join!(inventory.publish(states, name), index.publish(states, name), catalog);
+    let (inventory, index, _) =
+        futures::join!(inventory.publish(states, name), index.publish(states, name), catalog);
+    if let Err(error) = inventory {
+        tracing::warn!(%error, "cannot publish the inventory");
+    }
+    if let Err(error) = index {
+        tracing::warn!(%error, "cannot publish the index of resources");
+    }
     Some(reading)
 }

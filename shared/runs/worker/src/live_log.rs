@@ -132,8 +132,11 @@ impl LiveLog {
             }
             self.redact_new_lines(&mut stored.redacted, inputs, redactor);
             // A failure must not affect the work. The next batch includes these lines.
-            if published < stored.redacted.text.len() && stored.write(step).await.is_ok() {
-                published = stored.redacted.text.len();
+            if published < stored.redacted.text.len() {
+                match stored.write(step).await {
+                    Ok(()) => published = stored.redacted.text.len(),
+                    Err(error) => tracing::warn!(%error, "cannot publish the step's progress"),
+                }
             }
         }
     }

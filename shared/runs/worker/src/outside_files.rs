@@ -130,7 +130,9 @@ impl OutsideFiles {
         for file in self.stored {
             if let Some(real) = disk.outside(&file.path) {
                 // After a failure, the engine's check of the digest names the file and the remedy.
-                let _ = file.write(&real);
+                if let Err(error) = file.write(&real) {
+                    tracing::warn!(%error, "cannot restore a file outside the checkout");
+                }
             }
         }
     }

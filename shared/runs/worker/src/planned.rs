@@ -54,7 +54,10 @@ pub(crate) async fn planned(
         tokio::select! {
             biased;
             () = checkout.lock_disk(step, access) => {}
-            () = step.environment.clock.sleep(MAX_DISK_WAIT) => return Ok(None),
+            () = step.environment.clock.sleep(MAX_DISK_WAIT) => {
+                tracing::info!("the run waits for another step that uses the disk");
+                return Ok(None);
+            }
         }
     }
     outside.restore(&step.environment.disk(&checkout.bundle));

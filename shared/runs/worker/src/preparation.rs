@@ -75,6 +75,7 @@ pub(crate) async fn finish(
         // Terragrunt does not copy the modules that `fetch` installed for the unit's own files, if
         // there are any.
         let [from, to] = [&checkout.bundle.directory, &checkout.bundle.root.join(&unit.directory)];
+        #[expect(clippy::let_underscore_must_use, reason = "the unit may have no modules")]
         let _ = std::fs::rename(from.join(".terraform"), to.join(".terraform"));
         checkout.preparation.unit = Some(unit);
         checkout.enter_unit()?;

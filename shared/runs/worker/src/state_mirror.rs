@@ -27,7 +27,11 @@ pub(crate) async fn recognize(
     };
     let recognized =
         async { state_mirror::recognize(&context.estate, &connect(object, inputs).await?).await };
-    let _ = tokio::time::timeout(RECOGNIZE_WITHIN, recognized).await;
+    match tokio::time::timeout(RECOGNIZE_WITHIN, recognized).await {
+        Ok(Ok(_)) => {}
+        Ok(Err(error)) => tracing::warn!(%error, "cannot compare the mirror with the records"),
+        Err(_) => tracing::warn!("the comparison of the mirror with the records timed out"),
+    }
 }
 
 async fn connect(

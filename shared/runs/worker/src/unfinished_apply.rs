@@ -53,6 +53,7 @@ pub(crate) async fn resume(
         StepOutput::default()
     };
     step.note(output, |_| {}).await?;
+    tracing::warn!(attempts, "the apply made no progress, and is tried again");
     // Other applies may take over a paused transaction after the margin, so most of that is left
     // for the next invocation to start.
     let wait = (context.terms.margin / 3).min(MAX_WAIT_SECONDS);

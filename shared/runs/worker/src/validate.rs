@@ -107,6 +107,7 @@ async fn work(step: &mut Step<'_>) -> Result<Answer, StepError> {
     }
     if is_only_busy(&outcome.verdicts) {
         step.note(step_output, |_| {}).await?;
+        tracing::info!("the run waits for another that changes the same records");
         let until = retry_at(step).await?;
         return Ok(Answer::Busy { run: step.run.clone(), until });
     }

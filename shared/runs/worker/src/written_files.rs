@@ -120,6 +120,7 @@ fn change(
             .map_err(|source| StepError::Machine { what: "a file that was deleted", source })?;
         let mut folders = path.ancestors().skip(1).filter(|folder| !folder.as_os_str().is_empty());
         // Stops at the first directory that is not empty.
+        #[expect(clippy::let_underscore_must_use, reason = "a directory is not empty")]
         let _ = folders.try_for_each(|folder| std::fs::remove_dir(root.join(folder)));
     }
     for (path, _) in written.iter() {

@@ -57,6 +57,8 @@ pub use rollout_plans::{RolloutEstate, RolloutOffer};
 pub use run_list::RunRow;
 #[doc(hidden)]
 pub use search::{SearchPage, SearchRow};
+#[doc(hidden)]
+pub use site::{ESTATE_IN_QUERY, estate_path};
 pub use site::{Link, ServedPage, Site};
 
 use crate::headline::Headline;

@@ -56,7 +56,7 @@ enum Target {
 impl Link {
     /// A link to an estate's page.
     pub fn estate(text: &str, estate: &str) -> Link {
-        let path = format!("estates/{}", percent_encoded(estate));
+        let path = estate_path(estate, "");
         Link { text: text.to_owned(), target: Target::Page(path) }
     }
 
@@ -95,9 +95,7 @@ impl Link {
     /// A link to a resource's page. The address is in the query, because gateways do not keep an
     /// encoded slash in a path.
     pub(super) fn resource(estate: &str, address: &str) -> Link {
-        let estate = percent_encoded(estate);
-        let query = percent_encoded(address);
-        let path = format!("estates/{estate}/resource?address={query}");
+        let path = estate_path(estate, &format!("/resource?address={}", percent_encoded(address)));
         Link { text: address.to_owned(), target: Target::Page(path) }
     }
 
@@ -105,6 +103,24 @@ impl Link {
     pub fn external(text: &str, url: &str) -> Link {
         Link { text: text.to_owned(), target: Target::External(url.to_owned()) }
     }
+}
+
+/// The path segment that stands for the estate which the query names.
+#[doc(hidden)]
+pub const ESTATE_IN_QUERY: &str = "-";
+
+/// The relative address of an estate's route. `rest` follows the estate, and may have a query.
+///
+/// A gateway decodes a path before it selects the route, so a name that has a slash or a percent
+/// sign goes into the query.
+#[doc(hidden)]
+pub fn estate_path(estate: &str, rest: &str) -> String {
+    let name = percent_encoded(estate);
+    if !estate.contains(['/', '%']) {
+        return format!("estates/{name}{rest}");
+    }
+    let separator = if rest.contains('?') { '&' } else { '?' };
+    format!("estates/{ESTATE_IN_QUERY}{rest}{separator}estate={name}")
 }
 
 /// The path of a run's page. Naming the estate saves the server a look-up.

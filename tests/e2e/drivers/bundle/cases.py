@@ -10,6 +10,7 @@ import tarfile
 import credentials
 import hosts
 import isolation
+import logs
 import long_runner
 import team
 import trial
@@ -377,6 +378,9 @@ def mirrored(scene, estate):
     [run] = scene.push(estate, sha, branch=estate)[1]["runs"]
     scene.wait(estate, scene.approve(scene.wait(estate, run, "waiting_for_approval")), "applied")
     assert scene.cloud.keys("providers/registry.terraform.io/acme/")
+    # A package is uploaded in chunks, with its checksum at the end, and a record in one piece.
+    for key in (*scene.cloud.keys("providers/registry.terraform.io/acme/"), f"runs/{estate}/{run}/state"):
+        assert "ChecksumCRC32" in scene.cloud.s3.head_object(Bucket=scene.cloud.bucket, Key=key, ChecksumMode="ENABLED"), key
     return "fetch mirrors a provider, and keeps what a preview asked for apart"
 
 
@@ -464,6 +468,7 @@ CASES = {
     "ordered": (team.story, None),
     "mirrored": (mirrored, f'branch = "mirrored"\n{FAST}[[provider_sources]]\ninclude = ["registry.terraform.io/acme/*"]\nmirror = "file://FOLDER/mirror"\n'),
     "scheduled": (scheduled, ""),
+    "logs": (logs.story, ""),
     "bundles": (named_like_a_folder, ""),
     "confined": (confined, ""),
     "lacking": (lacking, ""),

@@ -4,6 +4,7 @@ import json
 
 import boto3
 
+import logs
 from cloud import ACCOUNT, ENDPOINT, REGION, client, plan_contents
 from scene import CANARIES, REFERRED
 
@@ -110,4 +111,5 @@ def denied(scene, estate):
     run, _ = scene.pushed(estate, "")
     failed = scene.wait(estate, run, "failed")
     assert failed["code"] == "credentials" and "is not allowed to read it" in failed["text"], failed
+    logs.assert_denial(scene, "secretsmanager:GetSecretValue", "apply/denied", step="plan", estate=estate, run=run)
     return "plan may not read a secret that is for apply"

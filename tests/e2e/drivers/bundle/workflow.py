@@ -29,12 +29,12 @@ AT_ONCE = 4
 # Cases that need the timeout of apply to pass.
 HURRIED = {"four", "killed", "overrun"}
 # Cases that change the functions or the stack, so that each runs by itself.
-ALONE = ["unconfigured", "scheduled", "preview-role", "plan-role", "reads", "quotas", "off"]
+ALONE = ["logs", "unconfigured", "scheduled", "preview-role", "plan-role", "reads", "quotas", "off"]
 # Cases that run only if they are named, because they need a stack in which no other run waits.
 TRIALS = ["trial", "trial-each"]
 # Cases that run only if named, in scripts/soak or with EVERY_CASE, each with the case or suite that covers its mechanism in the gate.
 REPETITIONS = {"stale": "busy", "four": "killed", "limited": "hosts", "whole": "overrun", "failing": "secrets", "bundles": "main",
-               "units": "tests/e2e/terragrunt"}
+               "units": "tests/e2e/terragrunt", "logs": "denied"}
 # The estates of the drift scan: one that has drifted, those with secrets, some that cannot be checked, a Terragrunt unit, and those of
 # `plumb setup`. The others would repeat the first, so they have a schedule that no case makes due, except in scripts/soak.
 SCANNED = {"main", "secrets", "credentials", "denied", "scheduled", "units", team.UPSTREAM, team.DOWNSTREAM}
@@ -199,8 +199,8 @@ def assert_discreet(scene):
 def assert_permitted():
     """Functions ignore the failure of some writes, so a missing permission might not fail any case."""
     denied = pathlib.Path(os.environ["DENIED_REQUESTS"]).read_text().splitlines()
-    # A plan tries to create a new estate's record, and does without it if it may only read.
-    expected = re.compile(f"/{SESSION} |:user/eve |-PlanRole-.* s3:PutObject .*/records/[^/]+/estate$")
+    # A plan tries to create a new estate's record, and does without it if it may only read. The case `logs` plants a denial.
+    expected = re.compile(f"/{SESSION} |:user/eve |-PlanRole-.* s3:PutObject .*/records/[^/]+/estate$|-ApplyRole-.* .*/records/logs/r/")
     of_functions = sorted({line for line in denied if not expected.search(line)})
     assert not of_functions, "\n".join(of_functions)
     return "no function was denied a request to the bucket"

@@ -12,6 +12,7 @@ use run_api::responses::{EstateDependencies, EstateJournal, EstateOutputs};
 use serde::Deserialize;
 use values::quote::percent_encoded;
 use values::remedy::PLUMB;
+use views::page::estate_path;
 
 fn unpublished() -> String {
     format!(
@@ -29,9 +30,9 @@ pub(in crate::commands) async fn inspect(
 async fn print(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     let words: Vec<&str> = flags.positional.iter().map(String::as_str).collect();
     let get = async |path: &str| {
-        let estate = percent_encoded(super::estate(session)?.as_str());
+        let path = estate_path(super::estate(session)?.as_str(), &format!("/{path}"));
         let api = api(session, flags).await?;
-        api.get(&format!("/estates/{estate}/{path}")).await.map_err(refused)
+        api.get(&format!("/{path}")).await.map_err(refused)
     };
     match words[..] {
         ["outputs"] => show(session, flags, &get("outputs").await?, outputs)?,

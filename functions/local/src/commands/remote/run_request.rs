@@ -11,8 +11,8 @@ use run_api::client::RemoteApi;
 use run_api::{ApiError, LARGEST_UPLOAD};
 use run_model::source::RevisionName;
 use serde_json::{Map, Value, json};
-use values::quote::percent_encoded;
 use values::remedy::PLUMB;
+use views::page::estate_path;
 
 /// The flags that a drift check takes.
 const DRIFT_FLAGS: [&str; 6] = ["drift", "all", "remote", "follow", "json", "no-color"];
@@ -50,7 +50,7 @@ fn drift_path(flags: &Flags, estate: &str) -> Result<String, Failure> {
         let detail = "A drift check reads the estate's branch and changes nothing, so it takes no revision and no planning options. To record the drift, use -refresh-only -apply instead.";
         return Err(UsageError::other("Invalid arguments for -drift", detail).into());
     }
-    Ok(format!("/estates/{}/drift", percent_encoded(estate)))
+    Ok(format!("/{}", estate_path(estate, "/drift")))
 }
 
 fn run_body(flags: &Flags, estate: &str, revision: Option<&str>) -> Result<Value, Failure> {

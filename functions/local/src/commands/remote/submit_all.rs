@@ -22,7 +22,7 @@ use run_model::status::Status;
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
-use values::quote::percent_encoded;
+use views::page::estate_path;
 
 /// The flags that work with `-all`. The others name parts of one estate, or are too dangerous for
 /// all at once.
@@ -177,7 +177,7 @@ async fn upstream(
 ) -> Result<Upstream, Failure> {
     let mut upstream = Upstream::new();
     for EstateView { name, repository, stage_position, .. } in estates {
-        let path = format!("/estates/{}/dependencies", percent_encoded(name));
+        let path = format!("/{}", estate_path(name, "/dependencies"));
         let dependencies: EstateDependencies = parse(&api.get(&path).await.map_err(refused)?)?;
         let declared =
             project.estates.get(name).into_iter().flat_map(|table| table.depends_on.clone());

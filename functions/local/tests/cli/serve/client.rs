@@ -29,6 +29,32 @@ fn plumb_is_its_client() {
     serving.reaches(&run, &laptop.token("grace"), "nothing_to_do");
 }
 
+#[test]
+fn a_name_with_a_slash_goes_into_the_query() {
+    let scene = Scene::new(&[("plumb.toml", "[estates.\"prod/app\"]\ndirectory = \".\"\n")]);
+    let api = Site::start_plain();
+    let remote = api.url("");
+    let environment = [("PLUMB_TOKEN", "token"), ("PLUMB_REMOTE", remote.as_str())];
+    scene.run_with(&["inspect", "journal", "2026-01"], &environment, "");
+    scene.run_with(&["submit", "-drift"], &environment, "");
+    let paths: Vec<String> = api.take_visits().into_iter().map(|visit| visit.path).collect();
+    let journal = "/estates/-/journal?month=2026-01&estate=prod%2Fapp";
+    assert_eq!(paths, [journal, "/estates/-/drift?estate=prod%2Fapp"]);
+}
+
+#[test]
+fn the_query_may_name_the_estate() {
+    let laptop = Laptop::new(CONFIGURATION);
+    let serving = laptop.serve();
+    let bearer = format!("Bearer {}", laptop.token("grace"));
+    let get = |path| serving.request("GET", path, &[("authorization", &bearer)], "");
+    let direct = get("/estates/network/dependencies");
+    assert_eq!(direct.0, 200);
+    assert_eq!(get("/estates/-/dependencies?estate=network"), direct);
+    assert_eq!(get("/estates/network/dependencies?estate=other"), direct);
+    assert_eq!(get("/estates/-/dependencies?estate=other").0, 403);
+}
+
 /// Collects the API's requests until `count` of them have this path.
 fn visits_until(api: &Site, path: &str, count: usize) -> Vec<Visit> {
     let mut visits = Vec::<Visit>::new();

@@ -102,7 +102,9 @@ impl ApplyWalk {
             Outcome::Failed { detail, .. }
                 if provisioner.on_failure == ProvisionerOnFailure::Continue =>
             {
-                tracing::warn!(%address, "a provisioner failed, and the apply continues as configured: {detail}");
+                tracing::warn!(%address, "a provisioner failed, and on_failure is continue");
+                // This quotes the command and its output, which a deployment must not log.
+                tracing::debug!(%address, "{detail}");
                 return Ok(());
             }
             Outcome::Failed { summary, detail } => Diagnostic::error(summary, detail),

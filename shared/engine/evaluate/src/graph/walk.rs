@@ -6,6 +6,7 @@ use std::future::Future;
 use std::hash::Hash;
 use std::sync::Arc;
 use tokio::task::JoinSet;
+use tracing::Instrument;
 use values::remedy;
 
 /// How the visit of one vertex ended.
@@ -76,7 +77,7 @@ pub async fn walk<V, S, F>(
     // finished visit would have to wake.
     let mut scheduling = JoinSet::new();
     let audience = remedy::current();
-    scheduling.spawn(async move {
+    let scheduler = async move {
         let mut schedule = Schedule::new(&graph, parallelism, role);
         let mut running = JoinSet::new();
         let at_once = parallelism.saturating_add(waiting);
@@ -86,12 +87,13 @@ pub async fn walk<V, S, F>(
             {
                 let visited = visit(shared.clone(), graph.vertex(id).clone());
                 let visited = remedy::scope(audience.clone(), visited);
-                running.spawn(async move { (id, visited.await) });
+                running.spawn(async move { (id, visited.await) }.in_current_span());
             }
             let Some((id, outcome)) = next_to_end(&mut running).await else { return };
             schedule.release(id, outcome);
         }
-    });
+    };
+    scheduling.spawn(scheduler.in_current_span());
     next_to_end(&mut scheduling).await;
 }
 

@@ -63,7 +63,8 @@ impl PlanAnswer {
         // A null plan is not tolerated even from the legacy SDK, because it would be applied as a
         // deletion.
         if !violations.is_empty() && self.response.legacy_type_system && !planned.is_null() {
-            tracing::warn!(
+            // Most resources of such a provider do this in every plan.
+            tracing::debug!(
                 %address,
                 provider = %provider.address(),
                 problems = violations.len(),

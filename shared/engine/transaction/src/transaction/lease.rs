@@ -15,6 +15,7 @@ use std::sync::{Arc, Mutex as StdMutex, PoisonError};
 use std::time::Duration;
 use tokio::sync::Mutex;
 use tokio::task::AbortHandle;
+use tracing::Instrument;
 
 /// How many times a taken lock is tried. Another process may hold it only briefly, to check whether
 /// the transaction is alive.
@@ -136,7 +137,7 @@ impl Lease {
         });
         let heartbeat = fixed_end.is_none().then(|| {
             let shared = shared.clone();
-            tokio::spawn(async move { shared.beat().await }).abort_handle()
+            tokio::spawn(async move { shared.beat().await }.in_current_span()).abort_handle()
         });
         Ok(Lease { shared, heartbeat })
     }
@@ -225,7 +226,14 @@ impl Lease {
             let current = shared.current.lock().await;
             (current.0.attempt, current.0.phase)
         };
-        let stored = shared.estate.store.get(&shared.key).await.ok().flatten();
+        let stored = shared
+            .estate
+            .store
+            .get(&shared.key)
+            .await
+            .inspect_err(|error| tracing::warn!(%error, "cannot read the transaction's record"))
+            .ok()
+            .flatten();
         let ours = stored
             .and_then(|record| decode::<TransactionBody>(&shared.key, &record.body).ok())
             .is_some_and(|body| (body.attempt, body.phase) == (attempt, phase));

@@ -136,6 +136,11 @@ impl AssumedRole {
 }
 
 impl SessionRequest {
+    /// The permissions that the request needs.
+    fn action(&self) -> &'static str {
+        if self.tags.is_empty() { "sts:AssumeRole" } else { "sts:AssumeRole, sts:TagSession" }
+    }
+
     async fn send(&self) -> Result<Session, RoleError> {
         let failed = |problem, may_pass| RoleError { role: self.role.clone(), problem, may_pass };
         let expires = self.clock.seconds() + i64::from(SESSION);
@@ -146,6 +151,7 @@ impl SessionRequest {
             .set_tags(Some(self.tags.clone()).filter(|tags| !tags.is_empty()))
             .duration_seconds(SESSION);
         let answer = request.send().await.map_err(|error| {
+            super::retrying::log_failure(self.action(), &self.role, &error);
             let status = error.raw_response().map(|answer| answer.status().as_u16());
             match (status, error.code().unwrap_or_default()) {
                 (None, _) => failed(format!("no response: {}", DisplayErrorContext(&error)), true),

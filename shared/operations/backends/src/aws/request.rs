@@ -7,9 +7,9 @@ use aws_credential_types::provider::error::CredentialsError;
 use aws_sigv4::http_request::{SignableBody, SignableRequest, SigningSettings, sign};
 use aws_sigv4::sign::v4::SigningParams;
 use bytes::Bytes;
-use http::{Request, Response};
+use http::{HeaderMap, Request, Response};
 use providers::https::{Https, HttpsError, retrying};
-use retries::ADVICE;
+use retries::{ADVICE, AwsFailure};
 use serde_json::Value;
 use std::error::Error;
 use std::time::Duration;
@@ -149,16 +149,33 @@ impl<'a> AwsService<'a> {
                 Ok(response) => {
                     let status = response.status();
                     let code = error_code(&response);
+                    self.log_failure(&request, &response, &code);
                     let transient = retrying::failure_of(status, Some(&code), response.headers());
                     (transient, AwsRequestError::Refused { status: status.as_u16(), code })
                 }
                 Err(error) => (error.transient(), error.into()),
             };
-            if !retries.again(transient).await {
+            if !retries.again(transient, self.name).await {
                 return Err(error);
             }
         }
     }
+
+    fn log_failure(&self, request: &Request<Bytes>, response: &Response<Bytes>, code: &str) {
+        // A JSON service names the operation in a header, and a REST service by method and path.
+        let target = header(request.headers(), "x-amz-target");
+        let (operation, resource) = match target.and_then(|target| target.split_once('.')) {
+            Some((_, operation)) => (operation, None),
+            None => (request.method().as_str(), Some(request.uri().path())),
+        };
+        let action = &format!("{}:{operation}", self.name);
+        let request_id = header(response.headers(), "x-amzn-requestid");
+        AwsFailure { action, resource, code: Some(code), request_id }.log();
+    }
+}
+
+fn header<'h>(headers: &'h HeaderMap, name: &str) -> Option<&'h str> {
+    headers.get(name)?.to_str().ok()
 }
 
 fn json(response: &Response<Bytes>) -> Value {
@@ -168,8 +185,8 @@ fn json(response: &Response<Bytes>) -> Value {
 /// The format of an error's type is `NAMESPACE#CODE:URL`. The namespace and the URL are optional.
 fn error_code(response: &Response<Bytes>) -> String {
     let content = json(response);
-    let header = response.headers().get("x-amzn-errortype").and_then(|value| value.to_str().ok());
-    let error_type = content["__type"].as_str().or(header).unwrap_or_default();
+    let in_header = header(response.headers(), "x-amzn-errortype");
+    let error_type = content["__type"].as_str().or(in_header).unwrap_or_default();
     let code = error_type.split(':').next().and_then(|name| name.rsplit('#').next());
     code.unwrap_or_default().to_owned()
 }

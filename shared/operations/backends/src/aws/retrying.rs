@@ -3,7 +3,8 @@
 
 use super::transport::Server;
 use aws_sdk_sts::error::{ProvideErrorMetadata, SdkError};
-use retries::{ADVICE, Retries, Transient, causes};
+use aws_sdk_sts::operation::RequestId;
+use retries::{ADVICE, AwsFailure, Retries, Transient, causes};
 use std::error::Error;
 use std::fmt;
 
@@ -68,6 +69,12 @@ fn without_response<E: Error + 'static>(error: &SdkError<E>) -> SdkFailure {
     SdkFailure { status: None, code: None, transient, message: causes(cause.unwrap_or(error)) }
 }
 
+/// Logs the failed request of any SDK client.
+pub fn log_failure<E: ProvideErrorMetadata>(action: &str, resource: &str, error: &SdkError<E>) {
+    let resource = Some(resource);
+    AwsFailure { action, resource, code: error.code(), request_id: error.request_id() }.log();
+}
+
 /// Makes attempts until one succeeds or `retries` gives up.
 pub async fn send<T, F>(mut retries: Retries, attempt: impl Fn() -> F) -> Result<T, SdkFailure>
 where
@@ -78,7 +85,7 @@ where
             Ok(output) => return Ok(output),
             Err(failure) => failure,
         };
-        if !retries.again(failure.transient).await {
+        if !retries.again(failure.transient, &failure.message).await {
             return Err(failure);
         }
     }

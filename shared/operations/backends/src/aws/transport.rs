@@ -20,7 +20,7 @@ use hyper_util::client::legacy::Client;
 use hyper_util::client::legacy::connect::capture_connection;
 use hyper_util::rt::{TokioExecutor, TokioTimer};
 use providers::https::{HttpsClient, HttpsError, Proxies};
-use retries::{causes, server_of};
+use retries::{Transient, causes, server_of};
 use rustls::RootCertStore;
 use std::collections::HashMap;
 use std::error::Error;
@@ -193,6 +193,7 @@ impl HttpConnector for Router {
         let Router { transport, settings } = self.clone();
         HttpConnectorFuture::new(async move {
             let server = server_of(request.uri()).to_owned();
+            let is_retried_by_sdk = is_retried_by_sdk(&request);
             let request =
                 request.try_into_http1x().map_err(|error| ConnectorError::user(error.into()))?;
             let proxy = transport
@@ -200,13 +201,37 @@ impl HttpConnector for Router {
                 .proxies
                 .url_for(request.uri())
                 .map_err(|problem| ConnectorError::user(problem.into()))?;
-            let mut response = transport
-                .send(request, proxy.clone(), &settings)
-                .await
-                .map_err(|error| transport.named(error, &server, proxy.as_ref()))?;
+            let response = transport.send(request, proxy.clone(), &settings).await;
+            if is_retried_by_sdk {
+                log_if_transient(&server, &response);
+            }
+            let mut response =
+                response.map_err(|error| transport.named(error, &server, proxy.as_ref()))?;
             response.add_extension(Server(server));
             Ok(response)
         })
+    }
+}
+
+/// Whether the client has the SDK's own retries. The other clients log theirs.
+fn is_retried_by_sdk(request: &HttpRequest) -> bool {
+    request.headers().get("amz-sdk-request").is_some_and(|attempts| !attempts.ends_with("max=1"))
+}
+
+/// Logs an attempt that the SDK will repeat, unless it was the last.
+fn log_if_transient(server: &str, response: &Result<HttpResponse, BoxError>) {
+    let response = match response {
+        Ok(response) => response,
+        Err(error) => {
+            return tracing::info!(server, error = causes(&**error), "an attempt got no response");
+        }
+    };
+    let status = response.status().as_u16();
+    let header = |name: &str| response.headers().get(name);
+    let aws_code = header("x-amzn-errortype").and_then(|kind| kind.split(':').next());
+    if Transient::from_response(status, aws_code, header).is_some() {
+        let aws_request_id = header("x-amzn-requestid");
+        tracing::info!(server, status, aws_code, aws_request_id, "an attempt failed");
     }
 }
 

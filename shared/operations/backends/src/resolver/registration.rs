@@ -119,7 +119,11 @@ impl<'a> Registration<'a> {
             if !lookup.resolution.location.is_next_to_state() {
                 // Readers complete the index themselves, and this identity may have only its
                 // estate.
-                let _ = lookup.caller.owners().record(estate.name(), &header.origin()).await;
+                if let Err(error) =
+                    lookup.caller.owners().record(estate.name(), &header.origin()).await
+                {
+                    tracing::info!(%error, "cannot add the estate to the index of owners");
+                }
             }
             Ok(missing)
         })

@@ -1,6 +1,7 @@
 //! A plan key in AWS KMS. The role that plans can generate MACs, the roles that validate and apply
 //! can only verify them, and no role can read the key.
 
+use crate::aws::retrying::log_failure;
 use async_trait::async_trait;
 use aws_sdk_kms::Client;
 use aws_sdk_kms::error::{DisplayErrorContext, ProvideErrorMetadata, SdkError};
@@ -44,6 +45,7 @@ impl KmsKey {
         E: ProvideErrorMetadata + StdError + Send + Sync + 'static,
     {
         let key = &self.key;
+        log_failure(&format!("kms:{action}"), key, &error);
         let message = match error.code() {
             Some("AccessDeniedException") => format!(
                 "kms:{action} on {key} was denied; grant that permission to the caller's role, in its IAM policy or in the key policy"

@@ -222,7 +222,9 @@ impl<'a> Attempt<'a> {
                 Ok(rejected(self.saved, self.verdicts))
             }
             Refusal::NoVerdict(error) => {
-                let _ = transaction.put_off().await;
+                if let Err(error) = transaction.put_off().await {
+                    tracing::warn!(%error, "cannot postpone the transaction");
+                }
                 without_verdict(self.saved, error, self.context.stop.cause())
             }
             Refusal::Rejected(diagnostics) => {
@@ -234,7 +236,9 @@ impl<'a> Attempt<'a> {
                 Ok(ApplyOutcome { diagnostics, ..rejected(self.saved, self.verdicts) })
             }
             Refusal::NotRegistered(error) => {
-                let _ = transaction.put_off().await;
+                if let Err(error) = transaction.put_off().await {
+                    tracing::warn!(%error, "cannot postpone the transaction");
+                }
                 Err(error)
             }
         }

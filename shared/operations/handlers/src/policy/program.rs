@@ -89,7 +89,7 @@ impl Program<'_> {
         let stderr = child.stderr.take();
         let feed = async {
             if let Some(mut stdin) = stdin {
-                // The program may close its input before reading all of it.
+                #[expect(clippy::let_underscore_must_use, reason = "the program may stop reading")]
                 let _ = stdin.write_all(&input).await;
             }
             Ok(())

@@ -128,7 +128,9 @@ impl Editor<'_> {
             }
             Err(error) => {
                 // Release the claims, but report the original error even if that fails too.
-                let _ = transaction.reject().await;
+                if let Err(error) = transaction.reject().await {
+                    tracing::warn!(%error, "cannot release the claims of the edit");
+                }
                 Err(error.into())
             }
         }

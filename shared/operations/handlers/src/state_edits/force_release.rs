@@ -75,7 +75,9 @@ pub async fn force_release(editor: &Editor<'_>, plan: &PlanId) -> Result<Release
         }
         Err(error) => {
             // Report the original error even if the cleanup fails too.
-            let _ = transaction.reject().await;
+            if let Err(error) = transaction.reject().await {
+                tracing::warn!(%error, "cannot release the claims of the edit");
+            }
             Err(error.into())
         }
     }

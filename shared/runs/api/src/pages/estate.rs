@@ -58,7 +58,14 @@ impl Api<'_> {
             });
         }
         // A damaged ledger must not take down the page.
-        let ledger = self.states.stored_ledger(&estate).await.ok().flatten().unwrap_or_default();
+        let ledger = self
+            .states
+            .stored_ledger(&estate)
+            .await
+            .inspect_err(|error| tracing::warn!(%error, "cannot read the estate's ledger"))
+            .ok()
+            .flatten()
+            .unwrap_or_default();
         let earlier = earlier_commits(&ledger, &states);
         // A user may settle doubts without the permission to list resources.
         let inventory = Inventory::read(&self.states, &estate).await?;

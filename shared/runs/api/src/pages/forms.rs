@@ -8,7 +8,7 @@ use run_store::inventory::Inventory;
 use std::collections::BTreeSet;
 use values::quote::percent_encoded;
 use views::findings::{Finding, FindingKind};
-use views::page::{FieldKind, FindingActions, FormField, OperationForm};
+use views::page::{FieldKind, FindingActions, FormField, OperationForm, estate_path};
 
 const NO_REPOSITORY: &str =
     "There are no repair buttons because this estate has no repository in deployment.toml.";
@@ -156,12 +156,11 @@ impl Forms<'_> {
     }
 
     fn acknowledge(&self, finding: &Finding) -> OperationForm {
-        let estate = percent_encoded(self.estate);
         let id = percent_encoded(&finding.id);
         OperationForm {
             title: "Acknowledge".to_owned(),
             description: "Silences it until then, or until its value changes.".to_owned(),
-            path: format!("estates/{estate}/findings/{id}/acknowledge"),
+            path: estate_path(self.estate, &format!("/findings/{id}/acknowledge")),
             fields: vec![
                 hidden("fingerprint", &finding.fingerprint),
                 field("reason", "Reason", FieldKind::Required),
@@ -177,7 +176,7 @@ impl Forms<'_> {
             title: "Check for drift".to_owned(),
             description: "Compares the state with real infrastructure. Nothing is changed."
                 .to_owned(),
-            path: format!("estates/{}/drift", percent_encoded(self.estate)),
+            path: estate_path(self.estate, "/drift"),
             button: "Check now".to_owned(),
             ..OperationForm::default()
         }

@@ -11,6 +11,7 @@ use run_model::ledger::Impact;
 use run_model::reference::Mode;
 use run_model::source::{Commit, RunSource};
 use run_step::error::StepError;
+use run_step::logging::loggable;
 use run_step::step::Step;
 use std::sync::Arc;
 use vcs::range::CommitRange;
@@ -143,7 +144,10 @@ pub(super) async fn declarations_of_branch(
     match cache::get_or_download(step, &name, &[&commit.sha], read).await {
         Ok(encoded) => Ok(serde_json::from_slice(&encoded).unwrap_or_default()),
         Err(error) if error.is_retryable() => Err(error),
-        Err(_) => Ok(None),
+        Err(error) => {
+            tracing::warn!(error = loggable(&error), "cannot read the estates of the branch");
+            Ok(None)
+        }
     }
 }
 

@@ -16,6 +16,7 @@ use run_model::source::Commit;
 use run_model::used_paths::Links;
 use run_step::environment::function::OpenBundle;
 use run_step::error::StepError;
+use run_step::logging::loggable;
 use run_step::programs;
 use run_step::step::Step;
 use run_step::used_paths::{self, settings_files};
@@ -79,7 +80,10 @@ pub(super) async fn examine_unrelated(
         Ok(((files, _), _)) => Declarations::from_files(&files),
         Err(error) if error.is_retryable() => return Err(error),
         // The run itself does not need the files.
-        Err(_) => None,
+        Err(error) => {
+            tracing::warn!(error = loggable(&error), "cannot read the estates of the pull request");
+            None
+        }
     };
     Proposal { repository, commit, declarations }.record_new_estates(step).await
 }

@@ -57,6 +57,9 @@ async fn look_up(
         Ok(serde_json::to_vec(&title_and_author).unwrap_or_default().into())
     };
     let name = format!("{} description", commit.repository);
-    let cached = cache::get_or_download(step, &name, &[&commit.sha], download).await.ok()?;
+    let cached = cache::get_or_download(step, &name, &[&commit.sha], download)
+        .await
+        .inspect_err(|error| tracing::warn!(%error, "cannot read the commit's title"))
+        .ok()?;
     serde_json::from_slice(&cached).ok()
 }

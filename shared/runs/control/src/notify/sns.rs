@@ -7,6 +7,7 @@ use super::sweep_report::SweepReport;
 use async_trait::async_trait;
 use aws_sdk_sns::Client;
 use aws_sdk_sns::error::DisplayErrorContext;
+use backends::aws::retrying::log_failure;
 use serde::Serialize;
 
 /// SNS's limit for a subject.
@@ -36,6 +37,7 @@ impl Topic {
         let message = serde_json::to_string(report).map_err(|error| failed(error.to_string()))?;
         let sent = self.client.publish().topic_arn(&self.arn).subject(subject.collect::<String>());
         let sent = sent.message(message).send().await;
+        let sent = sent.inspect_err(|error| log_failure("sns:Publish", &self.arn, error));
         sent.map(drop).map_err(|error| failed(DisplayErrorContext(&error).to_string()))
     }
 }

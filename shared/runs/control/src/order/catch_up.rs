@@ -33,7 +33,7 @@ const FETCHED_WITHIN: i64 = 60 * 60;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ReconcileInvocation {
-    reconcile: ReconcileRequest,
+    pub(crate) reconcile: ReconcileRequest,
     /// The ARN of the state machine.
     pub machine: String,
 }
@@ -69,7 +69,12 @@ impl<'a> Coordinator<'a> {
         });
         // The branches share one reading of the ledgers. If it fails, each reads its own, and a
         // damaged ledger stops only one.
-        let all_ledgers = self.states.renew_ledgers().await.ok();
+        let all_ledgers = self
+            .states
+            .renew_ledgers()
+            .await
+            .inspect_err(|error| tracing::warn!(%error, "cannot read all ledgers"))
+            .ok();
         let work: Vec<_> =
             branches.iter().map(|branch| self.check_branch(branch, all_ledgers.as_ref())).collect();
         let results: Vec<_> = iter(work).buffer_unordered(PARALLELISM).collect().await;

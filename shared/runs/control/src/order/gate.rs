@@ -57,6 +57,14 @@ impl Judgement {
     }
 }
 
+pub(super) fn log_wait(UpstreamRun { estate, run, .. }: &UpstreamRun) {
+    tracing::info!(other_estate = %estate.0, other_run = %run, "the run waits for another");
+}
+
+pub(super) fn log_block(Blocker { estate, run, .. }: &Blocker) {
+    tracing::info!(other_estate = %estate.0, other_run = %run, "the run is blocked by another");
+}
+
 impl Coordinator<'_> {
     pub async fn check(
         &self,
@@ -242,10 +250,12 @@ impl Coordinator<'_> {
                 OrderAnswer::Success
             }
             Verdict::Wait(upstream) => {
+                log_wait(&upstream);
                 progress.waiting_for = Some(upstream);
                 OrderAnswer::Waiting
             }
             Verdict::Block(blocker) => {
+                log_block(&blocker);
                 progress.blocked_by = Some(blocker);
                 OrderAnswer::Failed { code: BLOCKED.to_owned() }
             }

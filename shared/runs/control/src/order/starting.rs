@@ -79,7 +79,7 @@ impl Document for DeferredRequest {}
 #[serde(deny_unknown_fields)]
 pub struct StartInvocation {
     /// The ID of the request.
-    start_runs: RunId,
+    pub(crate) start_runs: RunId,
     /// The ARN of the state machine.
     pub machine: String,
 }
@@ -300,14 +300,16 @@ impl Starter<'_> {
         if request.mode == Mode::Deploy {
             match Box::pin(self.examine(repositories, &request)).await {
                 Err(error) if error.is_retryable() => return Err(error),
-                result => moves = result.ok().flatten(),
+                Err(error) => tracing::warn!(%error, "cannot examine the push"),
+                Ok(examined) => moves = examined,
             }
         } else if request.files.is_none() {
             match compare(repositories, &mut request).await {
                 Err(error) if error.is_retryable() => return Err(error.into()),
                 // Without a comparison every estate gets a run, which reports the error if it has
                 // it too.
-                Ok(()) | Err(_) => {}
+                Err(error) => tracing::warn!(%error, "cannot compare the commits"),
+                Ok(()) => {}
             }
         }
         let mut touched = BTreeSet::from_iter(self.touched(&request, moves, usize::MAX).await);

@@ -30,15 +30,23 @@ impl ArtifactCache {
 #[async_trait]
 impl CacheStore for ArtifactCache {
     async fn get(&self, name: &str) -> Option<Bytes> {
-        self.store.get(&self.key(name)?).await.ok()?
+        self.store
+            .get(&self.key(name)?)
+            .await
+            .inspect_err(
+                |error| tracing::warn!(%error, "cannot read the cache of providers' schemas"),
+            )
+            .ok()?
     }
 
     async fn put(&self, name: &str, content: Bytes) {
         if self.is_writable
             && let Some(key) = self.key(name)
         {
-            // Errors are ignored: without the cache entry, the next step asks the provider again.
-            let _ = self.store.put(&key, content, PutMode::Overwrite).await;
+            // Without the cache entry, the next step asks the provider again.
+            if let Err(error) = self.store.put(&key, content, PutMode::Overwrite).await {
+                tracing::warn!(%error, "cannot write the cache of providers' schemas");
+            }
         }
     }
 }

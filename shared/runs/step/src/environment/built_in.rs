@@ -113,6 +113,7 @@ pub fn print(reply: Reply, mut output: impl Write, mut errors: impl Write) -> Ex
     match written {
         Ok(()) => ExitCode::SUCCESS,
         Err(problem) => {
+            #[expect(clippy::let_underscore_must_use, reason = "no other output is left")]
             let _ = writeln!(errors, "{problem}");
             ExitCode::FAILURE
         }

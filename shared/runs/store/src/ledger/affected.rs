@@ -33,7 +33,11 @@ impl RunStates {
             return estates;
         }
         let Some(moves) = moves else { return estates };
-        let ledgers = self.read_ledgers_up_to(&estates, max_reads).await.unwrap_or_default();
+        let ledgers = self
+            .read_ledgers_up_to(&estates, max_reads)
+            .await
+            .inspect_err(|error| tracing::warn!(%error, "cannot read which paths the estates use"))
+            .unwrap_or_default();
         let mut unplanned = Vec::new();
         estates.retain(|estate| {
             let Some(ledger) = ledgers.get(estate).map(|standing| &standing.ledger) else {
@@ -50,7 +54,13 @@ impl RunStates {
             is_affected || is_unknown
         });
         if !unplanned.is_empty() {
-            let previews = self.previews_of(&unplanned, max_reads).await.unwrap_or_default();
+            let previews = self
+                .previews_of(&unplanned, max_reads)
+                .await
+                .inspect_err(
+                    |error| tracing::warn!(%error, "cannot read which paths the estates use"),
+                )
+                .unwrap_or_default();
             estates.retain(|estate| {
                 previews.get(estate).is_none_or(|estate_previews| {
                     !moves.iter().all(|moved| estate_previews.show_unaffected(mode, &moved.files))

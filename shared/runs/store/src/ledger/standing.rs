@@ -83,7 +83,11 @@ impl RunStates {
     ) -> Option<Title> {
         let applied = ledger.applied().filter(|applied| applied.commit == commit);
         let run = applied.map(|applied| &applied.run).or(ledger.run_of(commit))?;
-        self.origin(estate, run).await.ok()??.title
+        self.origin(estate, run)
+            .await
+            .inspect_err(|error| tracing::warn!(%error, "cannot read the title of a commit"))
+            .ok()??
+            .title
     }
 
     #[doc(hidden)]

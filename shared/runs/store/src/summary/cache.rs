@@ -34,7 +34,11 @@ impl<T: Serialize + DeserializeOwned + Sync> SummaryCache<T> {
     ) {
         if requests >= WORTH_SAVING || budget.is_exhausted() {
             // The next reader repeats the work if this fails.
-            let _ = stored::write(store, &self.key, &self.entries, &self.version).await;
+            if let Err(error) = stored::write(store, &self.key, &self.entries, &self.version).await
+                && !error.is_conflict()
+            {
+                tracing::warn!(%error, "cannot write a cache");
+            }
         }
     }
 }

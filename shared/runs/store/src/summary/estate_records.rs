@@ -31,7 +31,9 @@ pub(super) struct VersionedSummary {
 impl RunStates {
     /// Indexes a run whose first state was just written.
     pub(crate) async fn index_new_run(&self, state: &StoredRun) {
-        let _ = self.index_run_id(state).await;
+        if let Err(error) = self.index_run_id(state).await {
+            tracing::warn!(%error, "cannot add the run to the index of IDs");
+        }
         // Summarise only runs that a principal requested. A webhook may start a run for every
         // estate, and most of those end at once; the rest are summarised after `fetch`.
         if !state.unverified_request().kind().is_check()
@@ -56,7 +58,9 @@ impl RunStates {
 
     /// Adds a run to its estate's summary, if that is possible now.
     pub async fn summarize(&self, state: &StoredRun) {
-        let _ = self.summary_with(&state.estate, std::slice::from_ref(state)).await;
+        if let Err(error) = self.summary_with(&state.estate, std::slice::from_ref(state)).await {
+            tracing::warn!(%error, "cannot add the run to its estate's summary");
+        }
     }
 
     /// An estate's summary, after adding `states` to it. They must be given newest first.

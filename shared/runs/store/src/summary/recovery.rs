@@ -52,7 +52,11 @@ impl RunStates {
         // others.
         let turn = turns.values().max().map_or(0, |last| last.saturating_add(1));
         turns.extend(chosen.iter().map(|estate| (estate.clone(), turn)));
-        let _ = stored::write(self.store(), &key, &turns, &version).await;
+        if let Err(error) = stored::write(self.store(), &key, &turns, &version).await
+            && !error.is_conflict()
+        {
+            tracing::warn!(%error, "cannot record which estates were recovered");
+        }
         Ok(chosen)
     }
 }

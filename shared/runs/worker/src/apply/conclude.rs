@@ -50,6 +50,7 @@ pub(super) async fn conclude(
     let Some(applied) = &outcome.applied else {
         if rejected && is_only_busy(&outcome.verdicts) {
             step.note(step_output, |_| {}).await?;
+            tracing::info!("the run waits for another that changes the same records");
             let until = retry_at(step).await?;
             return Ok(Answer::Busy { run: step.run.clone(), until });
         }

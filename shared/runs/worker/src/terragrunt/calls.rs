@@ -74,7 +74,9 @@ impl Calls {
             match listener.accept().await {
                 // If the connection breaks, the caller fails and Terragrunt reports that.
                 Ok((stream, _)) => {
-                    let _ = self.serve_one(stream).await;
+                    if let Err(error) = self.serve_one(stream).await {
+                        tracing::warn!(%error, "cannot respond to a call from Terragrunt");
+                    }
                 }
                 Err(error) => return error,
             }

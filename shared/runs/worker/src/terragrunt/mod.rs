@@ -174,8 +174,7 @@ fn tidy(calls: &mut Calls, bundle: &OpenBundle) -> io::Result<()> {
         std::fs::write(path, content)?;
     }
     for dependency in calls.outputs.keys().filter(|unit| **unit != bundle.directory) {
-        // Errors are ignored: a dependency whose outputs were read elsewhere has no cache
-        // directory.
+        #[expect(clippy::let_underscore_must_use, reason = "the dependency may have no cache")]
         let _ = std::fs::remove_dir_all(dependency.join(CACHE));
     }
     let mut folders =

@@ -5,6 +5,7 @@
 
 mod cycles;
 mod dependencies;
+mod dropped_errors;
 mod fields;
 mod idiom;
 mod modules;

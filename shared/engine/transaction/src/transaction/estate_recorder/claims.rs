@@ -122,7 +122,9 @@ impl EstateRecorder {
                 let slot = self.slot(address);
                 // If this write fails, the next invocation looks for the effects of a call that was
                 // never made.
-                let _ = self.write_begin(address, &slot, state, before).await;
+                if let Err(error) = self.write_begin(address, &slot, state, before).await {
+                    tracing::warn!(%error, "cannot take back the mark of a call");
+                }
                 return Err(nothing_more.into());
             }
         }

@@ -52,7 +52,9 @@ impl EstateRecorder {
             let taken_back = self.lease.change(|body| {
                 body.invocations.remove(id);
             });
-            let _ = taken_back.await;
+            if let Err(error) = taken_back.await {
+                tracing::warn!(%error, "the action stays recorded as begun");
+            }
             return Err(nothing_more.into());
         }
         lock(&self.journal).begin_invocation(id, shown, now);

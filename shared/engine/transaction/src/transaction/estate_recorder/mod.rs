@@ -179,7 +179,9 @@ impl EstateRecorder {
         for (address, _) in reading.records.iter().filter(|(_, facts)| facts.is_void()) {
             let gone = InstanceState::default();
             if self.slot(address).carried.as_ref().is_some_and(|facts| facts.is_void()) {
-                let _ = self.put(address, &gone, Kind::Refresh).await;
+                if let Err(error) = self.put(address, &gone, Kind::Refresh).await {
+                    tracing::warn!(%error, "cannot remove the record that a move has left");
+                }
             }
         }
     }

@@ -296,7 +296,11 @@ impl Turns {
                     self.stored.release(&key, &record.version, state.quiet).await;
                 }
             } else if self.stored.is_obsolete(&key, &holder).await {
-                let _ = store.delete(&key, &record.version).await;
+                if let Err(error) = store.delete(&key, &record.version).await
+                    && !error.is_conflict()
+                {
+                    tracing::warn!(%error, "cannot remove an obsolete turn");
+                }
             }
         }
     }

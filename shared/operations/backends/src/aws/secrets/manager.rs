@@ -1,6 +1,7 @@
 //! AWS Secrets Manager.
 
 use super::{refusal, region_of};
+use crate::aws::retrying::log_failure;
 use async_trait::async_trait;
 use aws_config::{Region, SdkConfig};
 use aws_sdk_secretsmanager::error::{DisplayErrorContext, ProvideErrorMetadata};
@@ -25,8 +26,11 @@ impl SecretsManager {
             request =
                 request.config_override(Config::builder().region(Region::new(region.to_owned())));
         }
+        let answer = request.send().await;
+        let answer =
+            answer.inspect_err(|error| log_failure("secretsmanager:GetSecretValue", name, error));
         // Never report the response body: a truncated one holds part of the secret.
-        let answer = request.send().await.map_err(|error| match error.raw_response() {
+        let answer = answer.map_err(|error| match error.raw_response() {
             Some(answer) => {
                 refusal(name, answer.status().as_u16(), error.code().unwrap_or_default())
             }

@@ -110,7 +110,9 @@ impl AzureState {
         // Remove the lock's description. A failure is ignored: releasing the lease matters more,
         // and the next lock overwrites the description.
         let request = with_metadata(self.leased(Method::PUT, &[("comp", "metadata")]), &blob);
-        let _ = self.send(request).await;
+        if let Err(error) = self.send(request).await {
+            tracing::warn!(%error, "cannot remove the description of the lock");
+        }
         let request =
             self.leased(Method::PUT, &[("comp", "lease")]).header(LEASE_ACTION, "release");
         let problem = match self.send(request.extension(retries::Idempotent)).await {
@@ -124,7 +126,9 @@ impl AzureState {
             Err(problem) => problem,
         };
         // `terraform force-unlock` needs the description.
-        let _ = self.describe_lock().await;
+        if let Err(error) = self.describe_lock().await {
+            tracing::warn!(%error, "cannot restore the description of the lock");
+        }
         Err(problem)
     }
 

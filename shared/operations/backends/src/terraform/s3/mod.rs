@@ -19,6 +19,7 @@ use crate::aws::transport::Transport;
 use crate::terraform::{Held, NEXT_TO_STATE};
 use async_trait::async_trait;
 use aws_config::SdkConfig;
+use aws_sdk_s3::error::ProvideErrorMetadata;
 use engine_model::state::existing_state::DEFAULT_WORKSPACE;
 use records::s3::{S3Connection, S3Settings, S3Store, WriteOptions};
 use records::{RecordStore, StoreError};
@@ -301,7 +302,11 @@ pub(crate) async fn read_object(
     let request =
         connection.s3().get_object().bucket(bucket).key(key).set_expected_bucket_owner(owner);
     let read = retrying::send(Retries::for_idempotent_request(), || async {
-        let object = request.clone().send().await?;
+        let object = request.clone().send().await.inspect_err(|error| {
+            if error.code() != Some("NoSuchKey") {
+                retrying::log_failure("s3:GetObject", &format!("s3://{bucket}/{key}"), error);
+            }
+        })?;
         let version = object.e_tag().map(str::to_owned);
         let body = object.body.collect().await.map_err(|error| SdkFailure::interrupted(&error))?;
         Ok(Held { content: body.into_bytes(), version })

@@ -54,7 +54,9 @@ impl S3State {
     /// readable without a digest and Terraform's next write restores it.
     pub(crate) async fn restore_digest(&self, state: &[u8]) {
         if let Some(table) = &self.table {
-            let _ = table.set_digest(state).await;
+            if let Err(error) = table.set_digest(state).await {
+                tracing::warn!(%error, "cannot write the state's digest to the lock table");
+            }
         }
     }
 
@@ -138,7 +140,7 @@ impl S3State {
             let Err(failure) = self.delete_object(key).await else { break };
             let transient =
                 failure.transient.filter(|transient| transient.cause != Cause::Throttled);
-            if !retries.again(transient).await {
+            if !retries.again(transient, "the release of a state's lock").await {
                 return Err(not_deleted(key, &failure));
             }
         }

@@ -48,6 +48,7 @@ impl Outbox {
         let stores = environment.stores_for_notes(&estate.0).await?;
         let Some(part) = artifact::get(&*stores.artifacts, &rendering.part)
             .await
+            .inspect_err(|error| tracing::warn!(%error, "cannot read the early plan"))
             .ok()
             .and_then(|bytes| serde_json::from_slice(&bytes).ok())
         else {

@@ -14,6 +14,7 @@ pub(crate) use handover::{keep_outputs, was_premature};
 pub(crate) use proposal::ProposedOrder;
 
 use super::estate_record::EstateRecord;
+use super::gate::{log_block, log_wait};
 use super::graph::Graph;
 use super::owed::follow_up_id;
 use super::{Coordinator, OrderAnswer, PARALLELISM};
@@ -62,12 +63,15 @@ impl Coordinator<'_> {
         progress.waiting_for = None;
         match self.open_preview(run, &rollout, &graph).await? {
             Some(upstream) if self.may_wait(run) => {
+                log_wait(&upstream);
                 answer = OrderAnswer::Waiting;
                 progress.waiting_for = Some(upstream);
             }
             Some(upstream) => {
                 answer = OrderAnswer::Failed { code: BLOCKED.to_owned() };
-                progress.blocked_by = Some(Blocker::new(upstream.estate, upstream.run, None, None));
+                let blocker = Blocker::new(upstream.estate, upstream.run, None, None);
+                log_block(&blocker);
+                progress.blocked_by = Some(blocker);
             }
             None => progress.awaited = Some(self.admit_preview(run, commit, &graph).await?),
         }

@@ -68,7 +68,10 @@ async fn changes(api: &Api, path: &str) -> Result<Option<Changes>, HostError> {
     let files = match api.get(path).await {
         Ok(Compared { files }) => files.filter(|files| files.len() < COMPARED_FILES),
         Err(error) if error.is_retryable() => return Err(error),
-        Err(_) => None,
+        Err(error) => {
+            tracing::warn!(%error, "cannot list the changes of a merge");
+            None
+        }
     };
     let Some(files) = files else { return Ok(None) };
     let mut changes = Changes::new();

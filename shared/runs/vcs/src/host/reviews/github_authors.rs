@@ -154,7 +154,10 @@ async fn merge_by_hand(
     let commits = match api.get(&github_compare::path(repository, head, result)).await {
         Ok(Compared { commits }) => commits,
         Err(error) if error.is_retryable() => return Err(error),
-        Err(_) => Vec::new(),
+        Err(error) => {
+            tracing::warn!(%error, "cannot list the commits of a merge");
+            Vec::new()
+        }
     };
     let result = commits.into_iter().find(|commit| commit.sha == *result);
     Ok(result.filter(|commit| {

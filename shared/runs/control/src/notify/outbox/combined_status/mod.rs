@@ -133,7 +133,10 @@ impl Shared for CombinedStatus<'_> {
         }
         let conflict = match self.conflict(&own_result).await {
             // A conflict would only change the description, which is not worth another write.
-            Err(_) if own_result.status.state == CommitState::Failure => None,
+            Err(error) if own_result.status.state == CommitState::Failure => {
+                tracing::warn!(%error, "cannot check the commit's status for a conflict");
+                None
+            }
             result => result?,
         };
         let Some(conflict) = conflict else { return Ok(Some(written)) };
