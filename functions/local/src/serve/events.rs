@@ -50,7 +50,7 @@ fn line(level: Level, subject: &Fields, event: &Fields) -> Option<String> {
         Level::WARN => "Warning",
         _ => "",
     };
-    let mut parts = vec![&names, subject.get("route").unwrap_or(step), severity, message];
+    let mut parts = vec![names.as_str(), subject.get("route").unwrap_or(step), severity, message];
     parts.retain(|part| !part.is_empty());
     let mut line = parts.join(": ");
     for (name, value) in event.0.iter().filter(|(name, _)| *name != "message") {

@@ -178,10 +178,10 @@ impl EstateRecorder {
     pub(crate) async fn settle_moves(&self, reading: &EstateReading) {
         for (address, _) in reading.records.iter().filter(|(_, facts)| facts.is_void()) {
             let gone = InstanceState::default();
-            if self.slot(address).carried.as_ref().is_some_and(|facts| facts.is_void()) {
-                if let Err(error) = self.put(address, &gone, Kind::Refresh).await {
-                    tracing::warn!(%error, "cannot remove the record that a move has left");
-                }
+            if self.slot(address).carried.as_ref().is_some_and(|facts| facts.is_void())
+                && let Err(error) = self.put(address, &gone, Kind::Refresh).await
+            {
+                tracing::warn!(%error, "cannot remove the record that a move has left");
             }
         }
     }

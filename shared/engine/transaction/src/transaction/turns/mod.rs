@@ -295,12 +295,11 @@ impl Turns {
                 if !matches!(state.owner, Owner::This(_)) {
                     self.stored.release(&key, &record.version, state.quiet).await;
                 }
-            } else if self.stored.is_obsolete(&key, &holder).await {
-                if let Err(error) = store.delete(&key, &record.version).await
-                    && !error.is_conflict()
-                {
-                    tracing::warn!(%error, "cannot remove an obsolete turn");
-                }
+            } else if self.stored.is_obsolete(&key, &holder).await
+                && let Err(error) = store.delete(&key, &record.version).await
+                && !error.is_conflict()
+            {
+                tracing::warn!(%error, "cannot remove an obsolete turn");
             }
         }
     }

@@ -19,7 +19,7 @@ use crate::aws::transport::Transport;
 use crate::terraform::{Held, NEXT_TO_STATE};
 use async_trait::async_trait;
 use aws_config::SdkConfig;
-use aws_sdk_s3::error::ProvideErrorMetadata;
+use aws_sdk_sts::error::ProvideErrorMetadata;
 use engine_model::state::existing_state::DEFAULT_WORKSPACE;
 use records::s3::{S3Connection, S3Settings, S3Store, WriteOptions};
 use records::{RecordStore, StoreError};
