@@ -123,8 +123,8 @@ fn is_named(folder: &Path, names: &[&str]) -> bool {
     names.iter().any(|name| folder.ends_with(name))
 }
 
-/// Reduces text to letters, digits, `_` and `-`. It keeps the start of a path, which often names the
-/// account or the environment that patterns such as `prod-*` select.
+/// Reduces text to letters, digits, `_` and `-`. It keeps the start of a path, which often names
+/// the account or the environment that patterns such as `prod-*` select.
 pub(super) fn whole_name(text: &str) -> String {
     let words: Vec<&str> = text
         .split(|c: char| !c.is_ascii_alphanumeric() && c != '_')

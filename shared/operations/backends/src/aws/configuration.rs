@@ -44,8 +44,8 @@ pub async fn load(
     loader.load().await
 }
 
-/// The credentials of a profile. The SDK's provider reports a missing or invalid profile only to its
-/// first caller, so a provider is kept only after it has worked.
+/// The credentials of a profile. The SDK's provider reports a missing or invalid profile only to
+/// its first caller, so a provider is kept only after it has worked.
 #[derive(Debug)]
 struct NamedProfile {
     name: String,

@@ -281,7 +281,7 @@ impl SettingsFile {
         if is_variable_file(name) && belongs_to_module { &[Kind::Variables] } else { &[] }
     }
 
-    /// Whether its name or its folder says "backend". A folder that holds the module does not count.
+    /// Whether its name or its folder says "backend". A folder with the module does not count.
     fn is_named_for_backend(&self, directory: &Path) -> bool {
         let file = self.path.file_name().and_then(|name| name.to_str());
         file.into_iter().chain(self.folder_name(directory)).any(|name| name.contains("backend"))
