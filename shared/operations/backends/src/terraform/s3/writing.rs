@@ -53,10 +53,10 @@ impl S3State {
     /// Writes the state's digest to the lock table. A failure is ignored, because the state is
     /// readable without a digest and Terraform's next write restores it.
     pub(crate) async fn restore_digest(&self, state: &[u8]) {
-        if let Some(table) = &self.table {
-            if let Err(error) = table.set_digest(state).await {
-                tracing::warn!(%error, "cannot write the state's digest to the lock table");
-            }
+        if let Some(table) = &self.table
+            && let Err(error) = table.set_digest(state).await
+        {
+            tracing::warn!(%error, "cannot write the state's digest to the lock table");
         }
     }
 
