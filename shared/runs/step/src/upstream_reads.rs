@@ -15,7 +15,7 @@ pub struct UpstreamReads {
     pub serials: BTreeMap<EstateReference, u64>,
     /// The planned outputs that a preview uses and does not know in full, by the address of the
     /// data source that has returned them.
-    pub unknown: BTreeMap<String, UnknownOutputs>,
+    pub unknown_outputs: BTreeMap<String, UnknownOutputs>,
 }
 
 #[derive(Debug, PartialEq, Serialize, Deserialize)]
@@ -41,6 +41,6 @@ impl UpstreamReads {
 
     /// The estates that have yet to produce the unknown outputs.
     pub fn awaited(&self) -> BTreeSet<EstateReference> {
-        self.unknown.values().map(|outputs| outputs.estate.clone()).collect()
+        self.unknown_outputs.values().map(|outputs| outputs.estate.clone()).collect()
     }
 }

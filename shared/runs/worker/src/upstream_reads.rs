@@ -22,7 +22,7 @@ pub(crate) fn add_to_plan(
     let mut reads =
         UpstreamReads { serials: serials(deployment, project, inputs), ..Default::default() };
     if let Some(overlay) = &inputs.overlay {
-        reads.unknown = unknown_outputs(overlay, plan);
+        reads.unknown_outputs = unknown_outputs(overlay, plan);
     }
     reads.store(&mut plan.bundle);
 }

@@ -85,7 +85,7 @@ fn changed_read(
             continue;
         }
         let mut old = old_objects.value(address);
-        if let Some(outputs) = upstream.unknown.get(&address.to_string()) {
+        if let Some(outputs) = upstream.unknown_outputs.get(&address.to_string()) {
             old = with_unknown_outputs(&old, outputs);
         }
         let new = new_objects.value(address);

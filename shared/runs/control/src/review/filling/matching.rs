@@ -38,7 +38,7 @@ fn is_null_or_empty(value: &Value) -> bool {
         || value.as_map().is_some_and(|members| members.is_empty())
 }
 
-/// Elements may turn out to be equal, so a set can shrink. Only the elements that differ are paired.
+/// Elements may turn out to be equal, so a set can shrink. Only differing elements are paired.
 fn fills_set(shown: &[Value], later: &[Value]) -> bool {
     let known: BTreeSet<&Value> = shown.iter().filter(|value| value.is_wholly_known()).collect();
     let present: BTreeSet<&Value> = later.iter().collect();
