@@ -87,7 +87,8 @@ fn every_command_has_help_and_a_manual_page() {
     let scene = Scene::new(&[]);
     scene.succeed(&["man", "pages"]);
     let overview = scene.succeed(&["help"]).stdout;
-    let groups = overview.split("\n\n").filter_map(|group| group.split_once(" commands:\n"));
+    let groups = overview.split("\n\n").filter_map(|group| group.split_once(":\n"));
+    let groups = groups.filter(|(heading, _)| !heading.starts_with("Global options"));
     let mut count = 0;
     for line in groups.flat_map(|(_, listed)| listed.lines()) {
         let name = line[2..26].trim();

@@ -147,6 +147,17 @@ def adjust_bucket_policies():
     iam_evaluator.combine_resource_policy = combine_except_for_probes
 
 
+def add_request_ids_to_denials():
+    """Every response of AWS names its request. MiniStack's denials do not."""
+    deny = iam_actions.access_denied_response
+
+    def deny_with_id(service, action, principal, request_id, **named):
+        status, headers, body = deny(service, action, principal, request_id, **named)
+        return status, {"x-amzn-requestid": request_id, "x-amz-request-id": request_id, **headers}, body
+
+    iam_actions.access_denied_response = deny_with_id
+
+
 def add_kms_key_condition():
     """A bucket policy can demand a KMS key. MiniStack gives its conditions only the kind of encryption."""
     conditions, header = iam_actions._s3_object_context, "x-amz-server-side-encryption-aws-kms-key-id"
@@ -287,6 +298,7 @@ if __name__ == "__main__":
     report_lambda_quota()
     adjust_bucket_policies()
     add_kms_key_condition()
+    add_request_ids_to_denials()
     evaluate_lists_in_conditions()
     authorize_builds_by_project()
     limit_distributed_maps()

@@ -168,8 +168,11 @@ output "none" {
     estate.succeed(&["apply", "plan.bin"]);
     let outputs = estate.succeed(&["output", "-json"]).json();
     assert_eq!(outputs["loud"]["value"], "X-Y");
-    assert_eq!(outputs["unknown"]["value"], "known string");
     assert_eq!(outputs["none"]["value"], "null dynamic");
+    // As in Terraform, an output that the plan knew keeps its value until the next apply.
+    assert_eq!(outputs["unknown"]["value"], "unknown string");
+    estate.succeed(&["apply", "-auto-approve"]);
+    assert_eq!(estate.succeed(&["output", "-json", "unknown"]).json(), "known string");
     estate.assert_settled();
     estate.run(&["plan", "-var=name=no"]).assert_failed(&["Not NO."]);
 
