@@ -8,7 +8,7 @@ use std::process::Command;
 const ADDRESS: &str = "test_thing.by_variable";
 
 /// Commands that are not run here.
-const ELSEWHERE: [&str; 15] = [
+const ELSEWHERE: [&str; 17] = [
     // These commands need a deployment, whose own tests plant secrets.
     "serve",
     "submit",
@@ -19,6 +19,8 @@ const ELSEWHERE: [&str; 15] = [
     "stop",
     "retry",
     "rollout",
+    "rollback",
+    "status",
     "drift",
     "inspect",
     "search",
