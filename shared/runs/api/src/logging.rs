@@ -1,4 +1,4 @@
-//! What the log says about a request. It has neither the query nor the body.
+//! The log fields of a request. They include neither the query nor the body.
 
 use crate::{ApiError, ApiRequest, ApiResponse, Route};
 use run_step::logging::{Outcome, Subject};

@@ -54,7 +54,7 @@ pub struct CarriedCommit {
 }
 
 impl RunChanges {
-    /// Whether they say no more than the run's own commit does.
+    /// Whether the run's own commit already describes all of these changes.
     pub fn are_only(&self, commit: &str) -> bool {
         let is_own = matches!(&self.applies.listed[..], [only] if only.commit == commit);
         is_own && self.undoes.is_empty() && self.carried.is_empty()

@@ -20,7 +20,7 @@ pub const FINISHED: &str = "step finished";
 /// The answer of an invocation that failed because of a service, and may be repeated.
 const UNAVAILABLE: &str = "unavailable";
 
-/// What an invocation works on. Each of its log lines has these fields.
+/// The step, estate and run of an invocation. Each of its log lines has these fields.
 #[derive(Clone, Debug, Default)]
 pub struct Subject {
     pub step: &'static str,
