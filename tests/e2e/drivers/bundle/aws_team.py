@@ -15,7 +15,16 @@ from typing import Any
 
 import aws_accounts as accounts
 import isolation
-from aws_accounts import ESTATES, PRODUCTION, PROFILES, SHARED, STAGING, STATES, deployed_release, owner
+from aws_accounts import (
+    ESTATES,
+    PRODUCTION,
+    PROFILES,
+    SHARED,
+    STAGING,
+    STATES,
+    deployed_release,
+    owner,
+)
 from aws_estate import launcher_package, publish_provider
 from cloud import ACCOUNT, ENDPOINT, PATIENCE, client, until
 from protected import runs_by_estate, workers_of
