@@ -227,7 +227,7 @@ async fn make_bundle(
         requested_variables::screen_requested(step, &source.configuration.root.module).await?,
     );
     dependencies::record_fetched(step, &bundle, &source).await?;
-    dependencies::record_affected_by_destroy(step).await?;
+    dependencies::record_endangered(step).await?;
     Box::pin(missing_estate::record_earlier_stages(step, &bundle)).await?;
     Box::pin(renames::record_predecessor(step, &bundle)).await?;
     Box::pin(usage::after_fetch(step, &bundle, used, &links)).await?;

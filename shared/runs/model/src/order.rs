@@ -63,7 +63,7 @@ pub struct RunOrder {
     /// estate's ledger now tracks superseded runs.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub supersedes: BTreeSet<RunId>,
-    /// The estates downstream, for the run of a pull request and for a run that destroys.
+    /// The estates downstream, for the run of a pull request, a destroy or a rollback.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub downstream: BTreeSet<EstateReference>,
     /// The outputs of other estates that its configuration uses.

@@ -97,7 +97,7 @@ pub struct Origin {
     /// Set if the deployment started the run for drift.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub trigger: Option<DriftTrigger>,
-    /// For a run that destroys, the estates that `fetch` found downstream.
+    /// For a destroy or a rollback, the estates that `fetch` found downstream.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub downstream: BTreeSet<EstateReference>,
     /// For a rollback, the newer commit whose changes it undoes.
@@ -328,6 +328,13 @@ impl Origin {
     /// Whether a person has asked for this very run.
     pub fn is_requested(&self) -> bool {
         matches!(self.kind(), RunKind::Submitted | RunKind::SavedPlan)
+    }
+
+    /// Whether the run may remove what estates downstream still use, because no pull request has
+    /// previewed them.
+    #[doc(hidden)]
+    pub fn may_break_downstream(&self) -> bool {
+        self.options.destroy || self.rollback.is_some()
     }
 
     /// The run as its estate's ledger sees it.

@@ -135,9 +135,9 @@ impl Run {
         self.request.rollout()
     }
 
-    /// The estates downstream, for the run of a pull request and for a run that destroys.
+    /// The estates downstream, for the run of a pull request, a destroy or a rollback.
     pub fn downstream(&self) -> &BTreeSet<EstateReference> {
-        if self.request.options.destroy {
+        if self.request.may_break_downstream() {
             &self.request.downstream
         } else {
             &self.progress.downstream

@@ -1,7 +1,7 @@
 //! `plumb status`, `plumb rollback`, and the advice of `approve` and a local `apply`.
 
 use super::rollouts::plumb;
-use super::team::Team;
+use super::team::{Team, assert_says};
 use serde_json::Value;
 
 const ONE: &str = "resource \"terraform_data\" \"a\" {}\n";
@@ -55,6 +55,32 @@ fn one_command_rolls_back_the_changed_estates() {
     // The branch differs from what is applied, and people know why.
     team.succeed("olga", "network", &["submit", "-drift", "-follow"]);
     assert_eq!(team.run_where("network", |run| run["mode"] == "drift")["has_changes"], false);
+}
+
+#[test]
+fn a_rollback_that_destroys_names_the_estates_downstream() {
+    let team = Team::new(&[("network", "", ""), ("app", "depends_on = [\"network\"]", "")]);
+    for configuration in [ONE, TWO] {
+        team.push(&[("network", configuration), ("app", configuration)]);
+        team.apply("network");
+        team.apply("app");
+    }
+    let roll_back = |estates: &[&str]| {
+        let arguments = [&["rollback", "-to=HEAD~1"], estates].concat();
+        let submitted = plumb(&team, "olga", &arguments, "yes\n");
+        assert_eq!(submitted.code, 0, "{}", submitted.stderr);
+    };
+    roll_back(&[]);
+    let upstream = team.waiting("network");
+    assert_says(&upstream, "downstream of this one: app. They may still use");
+
+    // The warning's advice works.
+    team.succeed("olga", "network", &["cancel", upstream["run"].as_str().unwrap()]);
+    team.run_where("app", |run| run["code"] == "blocked");
+    for estate in ["app", "network"] {
+        roll_back(&[estate]);
+        assert_eq!(team.apply(estate)["changes"]["destroy"], 1);
+    }
 }
 
 #[test]

@@ -45,10 +45,10 @@ pub(super) async fn record_fetched(
     .await
 }
 
-/// Records the estates downstream of a run that destroys. They go into the run's trusted `Origin`,
-/// so that no provider can hide them from an approver.
-pub(super) async fn record_affected_by_destroy(step: &mut Step<'_>) -> Result<(), StepError> {
-    if !step.options().destroy {
+/// Records the estates downstream of a destroy or a rollback. They go into the run's trusted
+/// `Origin`, so that no provider can hide them from an approver.
+pub(super) async fn record_endangered(step: &mut Step<'_>) -> Result<(), StepError> {
+    if !step.origin()?.may_break_downstream() {
         return Ok(());
     }
     let deployment = step.environment.deployment().await?;

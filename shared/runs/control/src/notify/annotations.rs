@@ -42,7 +42,7 @@ fn warnings(state: &Run, api: Option<&str>) -> impl Iterator<Item = String> {
     }
     warnings.extend(rollback_warning(state));
     warnings.extend(remedy::with(audience(state, api), || hold_warning(state)));
-    warnings.extend(destroy_warning(state));
+    warnings.extend(downstream_warning(state));
     warnings.extend(stage_warning(state));
     warnings.into_iter()
 }
@@ -71,7 +71,7 @@ pub(crate) fn annotate(report: &mut RunReport, state: &Run, api: Option<&str>) {
 
 /// Names the estates downstream of a pull request's estate, in the Markdown of its comment.
 pub(crate) fn name_downstream(report: &mut RunReport, state: &Run) {
-    if state.downstream().is_empty() || state.request.options.destroy {
+    if state.downstream().is_empty() || state.request.may_break_downstream() {
         return;
     }
     let sentence = format!(
@@ -130,16 +130,22 @@ fn stage_warning(state: &Run) -> Option<String> {
     if state.progress.plan.is_some() { promotion.warning() } else { None }
 }
 
-/// Names the estates that a plan to destroy may break.
-fn destroy_warning(state: &Run) -> Option<String> {
+/// Names the estates that a destroy or a rollback may break.
+fn downstream_warning(state: &Run) -> Option<String> {
     let is_proposed = matches!(state.status(), Status::WaitingForApproval | Status::Told);
-    if !is_proposed || !state.request.options.destroy || state.downstream().is_empty() {
+    if !is_proposed || !state.request.may_break_downstream() || state.downstream().is_empty() {
         return None;
     }
-    Some(format!(
-        "Warning: these estates are downstream of this one: {}. This run does not destroy them, and they may still use what it destroys.",
-        downstream_names(state, str::to_owned)
-    ))
+    let consequence = if state.request.options.destroy {
+        "This run does not destroy them, and they may still use what it destroys."
+    } else if state.progress.changes.is_some_and(|counts| counts.destroy > 0) {
+        "They may still use what this rollback destroys. If one does, cancel this run, and roll \
+         that estate back first."
+    } else {
+        return None;
+    };
+    let names = downstream_names(state, str::to_owned);
+    Some(format!("Warning: these estates are downstream of this one: {names}. {consequence}"))
 }
 
 fn downstream_names(state: &Run, show: impl Fn(&str) -> String) -> String {

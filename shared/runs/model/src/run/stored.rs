@@ -149,7 +149,7 @@ impl<R: AnyRequest> From<&Run<R>> for RunState {
         let request = run.unverified_request().clone();
         let progress = run.progress.clone();
         let (changes, record_changes) = PlanCounts::split(progress.changes);
-        let downstream = if run.has_origin && request.options.destroy {
+        let downstream = if run.has_origin && request.may_break_downstream() {
             request.downstream
         } else {
             progress.downstream
