@@ -154,7 +154,7 @@ pub(super) const COMMANDS: &[Command] = &[
         prints: Prints::Messages,
         does: "Run a deployment on this machine, without AWS",
         usage: "[options]",
-        about: "Serves the deployment's API and executes its runs in this process. Records are stored in the directory set in plumb.toml.\n\nThe server keeps its files in .plumb/serve, next to plumb.toml: deployment.toml defines repositories and permissions, and secrets/ and tokens/ hold credentials. Interrupted runs resume when the server restarts. To use it from other commands, pass -remote=URL and set PLUMB_TOKEN.",
+        about: "Serves the deployment's API and executes its runs in this process. Records are stored in the directory or the S3 bucket that plumb.toml sets.\n\nThe server keeps its files in .plumb/serve, next to plumb.toml: deployment.toml defines repositories and permissions, and secrets/ and tokens/ hold credentials. Interrupted runs resume when the server restarts. To use it from other commands, pass -remote=URL and set PLUMB_TOKEN.",
         flags: &[&[
             FlagEntry::switch(
                 "allow-plain-http",

@@ -62,7 +62,7 @@ async fn serve(session: &Session, flags: &Flags) -> Result<u8, Failure> {
             "This estate's records are next to its Terraform state, in {}. Set [store.dir] or [store.s3] in {FILE}, and move any existing records with \"{PLUMB} migrate-store\".",
             path.display()
         );
-        return Err(Failure::error("plumb serve requires a shared directory store", detail));
+        return Err(Failure::error("plumb serve requires one store for all estates", detail));
     }
     if let StoreTable::Dir(table) = &project.store {
         let store = table.path.as_ref().map_or_else(|| root.join(STORE), |path| root.join(path));
