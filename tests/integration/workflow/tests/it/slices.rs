@@ -73,10 +73,13 @@ fn assert_nothing_is_lost(estate: &Estate, last: &RunOutput, count: usize, seed:
     assert!(existing.is_superset(&recorded), "seed {seed}: {}", last.printed());
     let accounted: BTreeSet<String> = recorded.union(&doubt).cloned().collect();
     assert_eq!(accounted, names(count), "seed {seed}: {}", last.printed());
-    // An apply that was killed after it had finished leaves nothing to resume.
-    let over = last.flat().contains("was already used") && doubt.is_empty();
-    let expected = if doubt.is_empty() && !over { 0 } else { 1 };
+    let expected = if doubt.is_empty() && !had_already_ended(last) { 0 } else { 1 };
     assert_eq!(last.status.code(), Some(expected), "seed {seed}: {}", last.printed());
+}
+
+/// An apply that was killed after its end leaves nothing to resume.
+fn had_already_ended(last: &RunOutput) -> bool {
+    last.flat().contains("was already used")
 }
 
 /// Kills the processes of one invocation at a given moment.
@@ -140,6 +143,8 @@ fn killed_in_every_slice_nothing_is_made_twice_or_lost() {
         let (estate, last, count, seed) = killed_in_every_slice(pace, &[]);
         assert_nothing_is_lost(&estate, &last, count, seed);
         // The last invocation reports every create that is in doubt, whichever invocation found it.
+        // If it was killed just before that, the next plan does.
+        let last = if had_already_ended(&last) { estate.run(&["plan"]) } else { last };
         for address in &estate.in_doubt() {
             let says = [
                 address.as_str(),
@@ -172,7 +177,7 @@ fn more_doubts_than_errors_are_shown_are_all_named() {
 fn with_request_tokens_all_is_made_however_often_it_is_killed() {
     paced(|pace| {
         let (estate, last, count, seed) = killed_in_every_slice(pace, TOKENS);
-        assert_eq!(last.status.code(), Some(0), "seed {seed}: {}", last.printed());
+        assert_nothing_is_lost(&estate, &last, count, seed);
         assert_eq!(assert_once(&estate, seed), names(count), "seed {seed}");
         assert_eq!(estate.recorded(), names(count), "seed {seed}");
         estate.assert_settled();
