@@ -2,7 +2,7 @@
 //! `prevent_destroy`. The conformance cases have what Terraform and OpenTofu do the same way.
 
 use crate::deaths::{Death, die_after_a_create, die_everywhere};
-use crate::estate::Estate;
+use crate::estate::{Estate, RunOutput, eventually};
 use serde_json::{Value, json};
 
 const APPLY: &[&str] = &["apply", "-auto-approve"];
@@ -313,4 +313,24 @@ fn a_protection_outlasts_another_runs_refresh() {
         estate.run(APPLY);
         assert_eq!(estate.names(), ["one"], "{lifecycle}");
     }
+}
+
+#[test]
+fn an_apply_fails_if_its_protection_is_lost() {
+    let estate = opentofu(&thing("one", ""));
+    estate.succeed(APPLY);
+    estate.configure(&thing("one", "size = 2"));
+    estate.succeed(&["plan", "-out=theirs.bin"]);
+    estate.configure(&(thing("one", KEEP) + "resource \"test_thing\" \"gate\" { name = \"gate\" }"));
+    let held = estate.world().hold("gate").unwrap();
+    let ours = estate.start(APPLY);
+    eventually("the apply is under way", || estate.position("create", "gate", "started").is_some());
+    estate.succeed(&["apply", "theirs.bin"]);
+    drop(held);
+    RunOutput::from_child(ours).assert_failed(&["The protection of test_thing.a"]);
+
+    estate.succeed(APPLY);
+    estate.configure("");
+    estate.run(APPLY);
+    assert_eq!(estate.names(), ["one"]);
 }

@@ -26,6 +26,15 @@ pub(super) fn unwritable(address: &ResourceInstance, error: &EstateError) -> Rec
     }
 }
 
+pub(super) fn unprotected(address: &ResourceInstance) -> RecordError {
+    RecordError {
+        summary: format!("The protection of {address} could not be recorded"),
+        detail: "Another run has changed its record during this apply. Apply again before you \
+                 delete its block, or the object would be destroyed."
+            .into(),
+    }
+}
+
 pub(super) fn recorded_in_part(address: &ResourceInstance, error: &StoreError) -> RecordError {
     RecordError {
         summary: format!("The result for {address} was only partly recorded"),

@@ -1,6 +1,8 @@
 //! Writes one instance's record, or saves the result elsewhere if that fails.
 
-use super::messages::{conflict, recorded_in_part, taken_over_while_provisioning, unwritable};
+use super::messages::{
+    conflict, recorded_in_part, taken_over_while_provisioning, unprotected, unwritable,
+};
 use super::{EstateRecorder, Kind, Mark, Slot};
 use crate::estate::{EstateError, RecordFacts, Swapped, swap, swap_instance};
 use crate::recorder::RecordError;
@@ -123,7 +125,8 @@ impl EstateRecorder {
         };
         // A new version would keep the other transaction from recording its result.
         if yields && state.version.is_some() && self.is_held_by_other(&slot).await {
-            return Ok(());
+            let is_guarded = slot.state.current.as_ref().is_some_and(|now| now.prevent_destroy);
+            return yield_to_other(address, state, is_guarded);
         }
         if slot.stray.is_some() {
             if yields {
@@ -152,7 +155,11 @@ impl EstateRecorder {
                 settle();
                 partial.map_or(Ok(()), |error| Err(recorded_in_part(address, &error)))
             }
-            Ok(Swapped::Lost(_)) if yields => Ok(()),
+            Ok(Swapped::Lost(stored)) if yields => {
+                let now = stored.and_then(|record| decode::<InstanceBody>(&key, &record.body).ok());
+                let object = now.and_then(|body| body.object);
+                yield_to_other(address, state, object.is_none_or(|now| now.prevent_destroy))
+            }
             // The object is recorded as tainted, and the run that took over has continued from
             // that.
             Ok(Swapped::Lost(_)) if self.is_provisioning(&slot) => {
@@ -327,6 +334,16 @@ impl EstateRecorder {
         };
         if is_saved { self.outage.note(&error.into(), reported) } else { reported }
     }
+}
+
+/// Leaves a record to another run. That is an error if the object then lacks its protection.
+fn yield_to_other(
+    address: &ResourceInstance,
+    wanted: &InstanceState,
+    is_guarded: bool,
+) -> Result<(), RecordError> {
+    let wants_guard = wanted.current.as_ref().and_then(Guard::from_object).is_some();
+    if wants_guard && !is_guarded { Err(unprotected(address)) } else { Ok(()) }
 }
 
 /// Whether a result describes the current object that the record had before: it is untouched, or
