@@ -50,12 +50,22 @@ pub trait FileSystem: Send + Sync {
     fn process_directories(&self) -> Option<&ProcessDirectories> {
         None
     }
-    /// Receives the names that a call of `fileset` or `fileexists` has found. Returns whether this
-    /// is the file system of an apply, and the plan found others.
+    /// Receives the names that a call of `fileset` or `fileexists` has found. Only the file system
+    /// of an apply has a plan to compare them with.
     #[doc(hidden)]
-    fn differs_from_plan(&self, _query: &FileQuery, _found: &[String]) -> bool {
-        false
+    fn compare_with_plan(&self, _query: &FileQuery, _found: &[String]) -> FoundNames<'_> {
+        FoundNames::Usable
     }
+}
+
+/// What a call of `fileset` or `fileexists` may do with the names that it has found.
+#[doc(hidden)]
+pub enum FoundNames<'a> {
+    Usable,
+    /// The plan found others.
+    Changed,
+    /// The call returns these, as it did in an earlier invocation of the same apply.
+    ReplacedBy(&'a [String]),
 }
 
 /// The search that `fileexists` or `fileset` makes. A plan records the names that it found.

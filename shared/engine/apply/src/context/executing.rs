@@ -114,7 +114,8 @@ impl Context {
         let _busy = self.busy.lock().await;
         let pool = self.pool();
         let deadline = options.deadline;
-        let changing = self.for_changes();
+        let mut changing = self.for_changes();
+        changing.inputs.is_resumed = options.resumed.is_some();
         let schedule = invocation.schedule.clone();
         let context = changing.planned(configuration, &plan, Operation::Apply, &pool);
         let reported = context.diagnostics.clone();

@@ -246,7 +246,8 @@ impl EvalContext {
             Operation::Apply => {
                 let planned = &self.inputs.planned.as_ref()?.files;
                 let exempt = &self.inputs.changed_files;
-                Some(Box::new(GuardedFiles { files, planned, exempt, site: site() }))
+                let is_replayed = is_repeated && self.inputs.is_resumed;
+                Some(Box::new(GuardedFiles { files, planned, exempt, site: site(), is_replayed }))
             }
             Operation::Validate | Operation::Inspect => None,
         }

@@ -22,6 +22,8 @@ pub struct InputTracking {
     pub planned: Option<Arc<PlanInputs>>,
     /// The files that differ from the plan, and that validation has found to alter nothing.
     pub(super) changed_files: Arc<BTreeSet<String>>,
+    /// Set if an earlier invocation has begun this apply.
+    pub is_resumed: bool,
     /// Set for the checks that an apply makes before its first change. They see
     /// `terraform.applying` as true.
     pub is_within_apply: bool,

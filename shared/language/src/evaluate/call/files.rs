@@ -6,8 +6,8 @@ use values::{Marks, Value};
 use crate::Dialect;
 use crate::diagnostics::Diagnostic;
 use crate::evaluate::Evaluator;
-use crate::files::FileQuery;
 use crate::files::watched::{RefusedAccess, WatchedFiles};
+use crate::files::{FileQuery, FoundNames};
 use crate::functions::failure::{Failure, FailureKind};
 use crate::functions::{Function, FunctionContext};
 use crate::source::Span;
@@ -59,8 +59,12 @@ impl Evaluator<'_> {
         let Some(query) = FileQuery::from_call(function.name, context, arguments) else {
             return Ok(result);
         };
-        if !context.files.differs_from_plan(&query, &query.names_in(&result)) {
-            return Ok(result);
+        match context.files.compare_with_plan(&query, &query.names_in(&result)) {
+            FoundNames::Usable => return Ok(result),
+            FoundNames::ReplacedBy(names) => {
+                return Ok(query.result_with(names).with_marks(result.marks()));
+            }
+            FoundNames::Changed => {}
         }
         match query {
             FileQuery::Exists { .. } => {

@@ -2,7 +2,7 @@
 
 use crate::locking::write;
 use crate::saved_plan::input_digest::{InputDigest, Parts};
-use language::files::{DirectoryEntry, FileKind, FileQuery, FileSystem};
+use language::files::{DirectoryEntry, FileKind, FileQuery, FileSystem, FoundNames};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use std::collections::{BTreeMap, BTreeSet};
@@ -176,13 +176,13 @@ impl FileSystem for RecordedFiles<'_> {
         self.keep(|digests| &mut digests.kinds, path, self.files.kind(path), digest_kind)
     }
 
-    fn differs_from_plan(&self, query: &FileQuery, found: &[String]) -> bool {
+    fn compare_with_plan(&self, query: &FileQuery, found: &[String]) -> FoundNames<'_> {
         let key = query_key(query);
         let mut digests = write(self.digests);
         digests.calls.insert(call_key(&self.site, &key));
         let result = || QueryResult { query: query.clone(), names: found.to_vec() };
         digests.queries.entry(key).or_insert_with(result);
-        false
+        FoundNames::Usable
     }
 }
 
@@ -194,6 +194,8 @@ pub struct GuardedFiles<'a> {
     /// The paths and queries in which validation has found a change that does not matter.
     pub exempt: &'a BTreeSet<String>,
     pub site: String,
+    /// Whether an earlier invocation has made this call. Its provisioners may have added files since.
+    pub is_replayed: bool,
 }
 
 impl FileSystem for GuardedFiles<'_> {
@@ -222,11 +224,17 @@ impl FileSystem for GuardedFiles<'_> {
         self.files.kind(path)
     }
 
-    fn differs_from_plan(&self, query: &FileQuery, found: &[String]) -> bool {
+    fn compare_with_plan(&self, query: &FileQuery, found: &[String]) -> FoundNames<'_> {
         let key = query_key(query);
-        let Some(planned) = self.planned.queries.get(&key) else { return false };
+        let Some(planned) = self.planned.queries.get(&key) else { return FoundNames::Usable };
         let is_guarded =
             self.planned.calls.contains(&call_key(&self.site, &key)) && !self.exempt.contains(&key);
-        is_guarded && planned.names != found
+        if !is_guarded || planned.names == found {
+            FoundNames::Usable
+        } else if self.is_replayed {
+            FoundNames::ReplacedBy(&planned.names)
+        } else {
+            FoundNames::Changed
+        }
     }
 }

@@ -143,7 +143,7 @@ fn a_changed_fileexists_warns() {
 }
 
 #[test]
-fn a_resumed_apply_refuses_a_changed_list() {
+fn a_resumed_apply_keeps_the_list_of_a_local() {
     let estate = Estate::new(&format!(
         r#"
 locals {{
@@ -168,5 +168,7 @@ resource "test_thing" "user" {{
     estate.assert_no_process_is_left();
     drop(held);
     estate.write("extra.py", "");
-    assert_refuses_list(&estate);
+    let resumed = estate.run_with(APPLY, &TOKENS);
+    assert!(resumed.status.success(), "{}", resumed.flat());
+    assert_eq!(estate.thing("user")["kind"], "app.py");
 }
