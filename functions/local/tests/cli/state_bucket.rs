@@ -376,6 +376,23 @@ fn disable_former_key(bucket: &BucketServer) {
 }
 
 #[test]
+fn a_removed_estate_does_not_need_the_former_key() {
+    let team = Team::s3("default", ENCRYPTED);
+    let project = store_table(&team, ENCRYPTED);
+    let with = |name: &str| format!("{project}[estates.{name}]\ndirectory = \"{name}\"\n");
+    let scene = team.checkout(&with("old"));
+    for name in ["old", "app"] {
+        scene.write(&format!("{name}/main.tf"), b"resource \"terraform_data\" \"a\" {}\n");
+    }
+    scene.succeed(&["-chdir=old", "apply", "-auto-approve"]);
+    scene.succeed(&["-chdir=old", "destroy", "-auto-approve"]);
+    scene.write("plumb.toml", with("app").replace(KEY, NEW_KEY).as_bytes());
+    team.bucket().take_received();
+    disable_former_key(team.bucket());
+    scene.succeed(&["-chdir=app", "apply", "-auto-approve"]);
+}
+
+#[test]
 fn the_former_key_can_be_disabled() {
     let team = Team::s3("default", ENCRYPTED);
     let scene = with_new_key(&team, &store_table(&team, ENCRYPTED));

@@ -34,6 +34,15 @@ pub(crate) async fn before_writing(
     Ok(Some(Diagnostic::warning(FORMER_KEY, detail)))
 }
 
+/// Whether the estate has records that an apply would give the present encryption.
+///
+/// # Errors
+/// If the store fails.
+pub async fn needs_rewrite(estate: &Estate) -> Result<bool, EstateError> {
+    let Some(header) = estate.read_header().await? else { return Ok(false) };
+    Ok(former_keys(estate, &header).await?.is_some())
+}
+
 /// Runs after an apply has committed, so a failure is only a warning.
 pub(crate) async fn after_writing(
     estate: &Estate,

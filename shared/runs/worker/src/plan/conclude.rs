@@ -10,6 +10,7 @@ use engine_model::plan::PlanMode;
 use engine_model::saved_plan::{PlannedCommands, SavedPlan};
 use engine_model::verdict::{Outcome, Verdict};
 use engine_plan::planner::guard_changes;
+use handlers::bucket_upkeep;
 use handlers::drift::Coverage;
 use handlers::policy::PolicyGate;
 use modules::bundle::BundleFiles;
@@ -74,6 +75,10 @@ pub(super) async fn conclude(
         // An interrupted create may have left an object that only an apply can find.
         let reading = prepared.context.estate.read().await.map_err(RunError::from)?;
         has_work = reading.unsettled().next().is_some();
+    }
+    if !has_work && purpose == Purpose::Apply && !is_read_only {
+        has_work =
+            bucket_upkeep::needs_rewrite(&prepared.context.estate).await.map_err(RunError::from)?;
     }
     let is_stored = purpose == Purpose::Apply && has_work && !is_read_only;
     // Collect the files before the checks run, so that files which a check writes are not stored
