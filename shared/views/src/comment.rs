@@ -299,7 +299,7 @@ fn push_changes(plan: &PlanReport, limits: Limits, out: &mut String) -> Coverage
         let mut rows = String::new();
         push_rows(&output.rows, limits, &mut rows);
         let heading = format!("# output {}\n", visible_line(&output.name));
-        entries.push(Entry { importance: Importance::Output, danger: Danger::None, heading, rows });
+        entries.push(Entry::new(Importance::Output, Danger::None, heading, rows));
     }
     if entries.is_empty() {
         return Coverage::AllActions;
@@ -357,9 +357,15 @@ struct Entry {
     /// The line that names it.
     heading: String,
     rows: String,
+    /// The lines that name the actions that it invokes, if its rows are omitted.
+    invocations: String,
 }
 
 impl Entry {
+    fn new(importance: Importance, danger: Danger, heading: String, rows: String) -> Entry {
+        Entry { importance, danger, heading, rows, invocations: String::new() }
+    }
+
     fn for_change(change: &ChangeReport, limits: Limits) -> Entry {
         let importance = match change.action {
             Action::Delete => Importance::Destroy,
@@ -377,12 +383,7 @@ impl Entry {
         let from = change.moved_from.as_deref().map(visible_line);
         let mut rows = String::new();
         if let (Importance::Move, Some(from)) = (importance, &from) {
-            return Entry {
-                importance,
-                danger,
-                heading: format!("# move {from} -> {name}\n"),
-                rows,
-            };
+            return Entry::new(importance, danger, format!("# move {from} -> {name}\n"), rows);
         }
         rows.extend(from.map(|from| format!("# moved from {from}\n")));
         if let Some(id) = change.imported.as_deref().filter(|id| !id.is_empty()) {
@@ -395,7 +396,12 @@ impl Entry {
         for chunk in change.rows.chunk_by(|_, next| !opens_invocation(next)) {
             push_rows(chunk, limits, &mut rows);
         }
-        Entry { importance, danger, heading: format!("# {} {name}\n", change.verb()), rows }
+        let mut entry =
+            Entry::new(importance, danger, format!("# {} {name}\n", change.verb()), rows);
+        for row in change.rows.iter().filter(|row| opens_invocation(row)) {
+            entry.invocations.push_str(&format!("# invoke {}\n", visible_line(&row.name)));
+        }
+        entry
     }
 
     fn is_action(&self) -> bool {
@@ -407,33 +413,44 @@ impl Entry {
 /// of all actions leave a quarter of the room, they are all shown, so that a review can cover them.
 fn diff(mut entries: Vec<Entry>, mut room: usize) -> (String, Coverage) {
     entries.sort_by_key(|entry| (entry.importance, Reverse(entry.danger)));
+    for entry in entries.iter_mut().filter(|entry| !entry.rows.is_empty()) {
+        entry.rows.push('\n');
+    }
     let texts = entries.iter().flat_map(|entry| [&entry.heading, &entry.rows]);
     room =
         room.saturating_sub(2 * texts.map(|text| most_backticks(text)).max().unwrap_or_default());
     let actions = entries.iter().filter(|entry| entry.is_action());
-    let headings: usize = actions.map(|entry| entry.heading.len()).sum();
+    let headings: usize = actions.map(|entry| entry.heading.len() + entry.invocations.len()).sum();
     let names_all = headings <= room - room / 4;
     if names_all {
         room -= headings;
+    }
+    let is_named = |entry: &Entry| names_all && entry.is_action();
+    // The attributes of an object that goes away say less than those of one that stays.
+    let mut by_need: Vec<(usize, &Entry)> = entries.iter().enumerate().collect();
+    by_need.sort_by_key(|(_, entry)| {
+        (!entry.is_action(), names_all && entry.importance == Importance::Destroy)
+    });
+    let mut is_whole = vec![false; entries.len()];
+    for (index, entry) in by_need {
+        let size = entry.rows.len() + if is_named(entry) { 0 } else { entry.heading.len() };
+        // Skip what does not fit, since later entries may.
+        if size <= room {
+            room -= size;
+            is_whole[index] = true;
+        }
     }
     let mut text = String::new();
     let mut coverage = Coverage::AllActions;
     let mut without_rows = 0;
     let mut omitted = 0;
-    for entry in &entries {
-        let has_room_for_heading = names_all && entry.is_action();
-        let mut rows = entry.rows.clone();
-        if !rows.is_empty() {
-            rows.push('\n');
-        }
-        let size = rows.len() + if has_room_for_heading { 0 } else { entry.heading.len() };
-        // Skip what does not fit, since later entries may.
-        if size <= room {
-            room -= size;
+    for (entry, is_whole) in entries.iter().zip(is_whole) {
+        if is_whole {
             text.push_str(&entry.heading);
-            text.push_str(&rows);
-        } else if has_room_for_heading {
+            text.push_str(&entry.rows);
+        } else if is_named(entry) {
             text.push_str(&entry.heading);
+            text.push_str(&entry.invocations);
             without_rows += 1;
         } else {
             omitted += 1;

@@ -356,6 +356,29 @@ fn one_large_change_leaves_room_for_the_others() {
 }
 
 #[test]
+fn a_change_without_room_still_names_its_actions() {
+    let mut run = scenes::waiting();
+    let row = DiffRow { value: RowValue::Text("x".repeat(100_000)), ..DiffRow::note("") };
+    let rows = &mut run.plan.as_mut().unwrap().changes[0].rows;
+    *rows = vec![row; 60];
+    rows.push(DiffRow { name: "action.test.wipe".into(), block: true, ..DiffRow::note("") });
+    assert!(comment(&run, options()).contains("\n# invoke action.test.wipe\n"));
+}
+
+#[test]
+fn destroyed_attributes_get_room_after_new_ones() {
+    let mut run = scenes::waiting();
+    let changes = &mut run.plan.as_mut().unwrap().changes;
+    let mut destroyed = changes[0].clone();
+    destroyed.action = Action::Delete;
+    destroyed.rows = vec![DiffRow::note(&"x".repeat(100))];
+    changes.extend(vec![destroyed; 600]);
+    let text = comment(&run, options());
+    assert!(text.contains("changes are omitted"), "the test needs a full comment");
+    assert!(text.contains("+ cidr_block = \"10.0.0.0/24\""), "{text}");
+}
+
+#[test]
 fn nothing_breaks_out_of_a_comment() {
     for text in hostile() {
         let mut run = scenes::with_texts(scenes::rejected(), text);
