@@ -189,7 +189,7 @@ class OneReview(unittest.TestCase):
         }
         return ReviewedMerge(self.team, self.team.propose(files), random.Random(0))
 
-    def test_three_layers_apply_even_if_a_value_turns_out_unchanged(self) -> None:
+    def test_three_layers_apply_unless_a_value_comes_from_no_apply(self) -> None:
         constant = f'output "constant" {{ value = substr({OUTPUTS}.id, 0, 0) }}\n'
         merge = self.reviewed(mid=constant)
         merge.undisturbed()
@@ -202,7 +202,11 @@ class OneReview(unittest.TestCase):
         ReviewedMerge(self.team, self.team.propose(files), random.Random(0)).undisturbed()
         files["net/new.tf"] = files["net/new.tf"].replace("other", "third")
         files["app/new.tf"] = files["app/new.tf"].replace("1", "data.terraform_remote_state.mid.outputs.constant")
-        ReviewedMerge(self.team, self.team.propose(files), random.Random(0)).undisturbed()
+        merge = ReviewedMerge(self.team, self.team.propose(files), random.Random(0))
+        merge.merge()
+        # A revert of the upstream change would leave the old value in the same way.
+        self.assertEqual(set(merge.asked), {"app"})
+        self.assertIn("mid, which produces them, was not applied on that review", merge.asked["app"])
 
     def test_a_deferred_change_needs_an_approval_and_so_do_its_readers(self) -> None:
         merge = self.reviewed(mid=f'resource "terraform_data" "keyed" {{ for_each = toset([{OUTPUTS}.id]) }}\n')

@@ -12,6 +12,7 @@ use crate::signature::signature;
 use engine_model::environment::identifiers::{Principal, RunId};
 use records::ArtifactStore;
 use run_model::deployment::Deployment;
+use run_model::order::{Cause, Reason};
 use run_model::origin::Origin;
 use run_model::reference::PlanReference;
 use run_model::source::Commit;
@@ -233,8 +234,26 @@ impl Search<'_> {
             return Ok(merge.clone());
         }
         // The commit may affect the estate only through an upstream one.
-        let number = self.merges.number_of(&self.commit.sha).await.map_err(unreadable)?;
+        let number = match self.upstream_pull_request().await? {
+            None => self.merges.number_of(&self.commit.sha).await.map_err(unreadable)?,
+            known => known,
+        };
         self.merges.merge(number.ok_or_else(|| refusal(NOT_MERGED))?).await.map_err(unreadable)
+    }
+
+    /// The pull request whose changed outputs have started this run. The run plans the branch's
+    /// head, which may be a later merge.
+    async fn upstream_pull_request(&self) -> Result<Option<u64>, Stop> {
+        let states = self.store.states;
+        let mut cause = self.origin.cause.clone();
+        while let Some(Cause { reason: Reason::OutputsChanged, after, .. }) = cause {
+            let rendering = states.rendering(&after.estate, &after.run).await?;
+            if let Some(number) = rendering.and_then(|rendering| rendering.pull_request) {
+                return Ok(Some(number));
+            }
+            cause = states.origin(&after.estate, &after.run).await?.and_then(|origin| origin.cause);
+        }
+        Ok(None)
     }
 
     async fn with_reviews(&self, merge: &Merge) -> Result<Option<MergedPullRequest>, Stop> {
@@ -328,7 +347,8 @@ impl Search<'_> {
             None => self.store.for_comment(&comment.body).await?,
         };
         let problem = if previews.is_some() {
-            "the plan left changes or files until after the merge"
+            "the plan left changes or files until after the merge, or was made before by_review \
+             was set"
         } else {
             "the comment was edited, or shows no plan that a review can approve"
         };

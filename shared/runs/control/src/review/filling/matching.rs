@@ -38,14 +38,14 @@ fn is_null_or_empty(value: &Value) -> bool {
         || value.as_map().is_some_and(|members| members.is_empty())
 }
 
-/// Elements may turn out to be equal, so a set can shrink. Only differing elements are paired.
+/// A set can shrink, because elements may turn out to be equal. It can grow, because a provider
+/// plans one element for a `dynamic` block over an unknown collection.
 fn fills_set(shown: &[Value], later: &[Value]) -> bool {
     let known: BTreeSet<&Value> = shown.iter().filter(|value| value.is_wholly_known()).collect();
     let present: BTreeSet<&Value> = later.iter().collect();
     let open: Vec<&Value> = shown.iter().filter(|value| !value.is_wholly_known()).collect();
     let is_expected = |new: &Value| known.contains(new) || open.iter().any(|old| fills(old, new));
-    later.len() <= shown.len()
-        && known.is_subset(&present)
+    known.is_subset(&present)
         && later.iter().all(is_expected)
         && open.iter().all(|old| later.iter().any(|new| fills(old, new)))
 }

@@ -63,7 +63,6 @@ impl ReviewedPreview<'_> {
             let outputs = upstream::Outputs {
                 estate: &estate,
                 preview: self.previews.get(estate.0.as_str()),
-                reviewed_serial: before.serials.get(&estate).copied(),
                 serial: now.serials.get(&estate).copied(),
             };
             if let Some(problem) = outputs.problem(self.states).await? {

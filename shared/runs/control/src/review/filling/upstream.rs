@@ -15,9 +15,7 @@ pub(super) struct Outputs<'a> {
     pub(super) estate: &'a EstateReference,
     /// The estate's preview, if the reviewed comment showed it.
     pub(super) preview: Option<&'a RunId>,
-    /// The serial of its records in the reviewed plan.
-    pub(super) reviewed_serial: Option<u64>,
-    /// Their serial in the plan after the merge.
+    /// The serial of its records in the plan after the merge.
     pub(super) serial: Option<u64>,
 }
 
@@ -28,23 +26,11 @@ impl Outputs<'_> {
         states: &RunStates,
     ) -> Result<Option<String>, RunStateError> {
         let name = &self.estate.0;
-        if self.is_unchanged(states).await? {
-            return Ok(None);
-        }
         Ok(match self.serial_after_review(states).await? {
             None => Some(format!("{name}, which produces them, was not applied on that review")),
             serial if serial == self.serial => None,
             Some(_) => Some(format!("{name}, which produces them, has had another apply too")),
         })
-    }
-
-    /// Whether the estate has turned out to need no apply. That happens if its own unknown values
-    /// were unchanged in the end.
-    async fn is_unchanged(&self, states: &RunStates) -> Result<bool, RunStateError> {
-        if self.serial.is_none() || self.serial != self.reviewed_serial {
-            return Ok(false);
-        }
-        Ok(states.stored_ledger(self.estate).await?.is_none_or(|ledger| ledger.behind() == 0))
     }
 
     /// The serial that the estate has if nothing but the reviewed apply has written its records
