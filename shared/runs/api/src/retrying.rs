@@ -8,6 +8,7 @@ use super::{Api, ApiRequest, ApiResponse};
 use engine_model::environment::identifiers::{Principal, RunId};
 use run_model::author::{Author, Retried};
 use run_model::deployment::Action;
+use run_model::hold::HoldReason;
 use run_model::ids::derived_id;
 use run_model::kind::RunKind;
 use run_model::reference::Mode;
@@ -73,6 +74,13 @@ impl Api<'_> {
             let requester = earlier.requester().cloned();
             let rollback = earlier.rollback.clone();
             origin.retried = Some(Retried { requester, pushed_by: earlier.pushed_by(), rollback });
+            origin.known_interruptions.clone_from(&earlier.known_interruptions);
+            origin.known_interruptions.insert(earlier.run.clone());
+            for reason in earlier.hold.iter() {
+                if let HoldReason::CommandInDoubt { run, .. } = reason {
+                    origin.known_interruptions.insert(run.clone());
+                }
+            }
         }
         if mode != Mode::Drift {
             origin.options = earlier.options;

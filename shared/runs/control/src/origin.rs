@@ -56,15 +56,15 @@ pub(crate) fn hold_of(origin: &Origin, ledger: &Ledger) -> HoldReasons {
     hold
 }
 
-/// The interrupted commands that a plan would repeat, unless its run is a retry. Any other request
-/// may come from a pipeline, or from before the interruption.
+/// The interrupted commands that a plan would repeat, unless its run retries one that has reported
+/// the interruption. Any other request may come from a pipeline, or from a person who does not know.
 pub(crate) fn hold_by_commands(origin: &Origin, plan: &SavedPlan) -> HoldReasons {
-    if origin.is_requested() && origin.retried.is_some() {
-        return HoldReasons::default();
-    }
     let planned = PlannedCommands::from_plan(plan);
     let mut hold = HoldReasons::default();
     for (command, run) in planned.in_doubt() {
+        if origin.known_interruptions.contains(run) {
+            continue;
+        }
         let command = command.id.to_string();
         hold.extend([HoldReason::CommandInDoubt { command, run: run.clone() }]);
     }

@@ -116,6 +116,11 @@ impl HoldReasons {
         let separator = if self.0.len() > 1 { '\n' } else { ' ' };
         if self.is_by_stage() {
             text += &format!("{separator}Ask someone who may approve this estate to look at it.");
+        } else if self.iter().any(|reason| matches!(reason, HoldReason::CommandInDoubt { .. })) {
+            text += &format!(
+                "{separator}If the estate requires no approvals and has no approver, cancel this \
+                 run and retry it."
+            );
         } else if let Some(branch) = branch.map(shell_word) {
             let submit = Remedy::Submit;
             text += &format!(

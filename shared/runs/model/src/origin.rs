@@ -47,6 +47,11 @@ pub struct Origin {
     /// Set if the run is a retry, or follows from one. `author` is then the person who retried.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub retried: Option<Retried>,
+    /// For a retry, the runs whose interrupted commands it may repeat: the retried run, and those
+    /// that its hold has named.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    #[doc(hidden)]
+    pub known_interruptions: BTreeSet<RunId>,
     /// For a retry, the ID of the API request that started it, if that had an idempotency key.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub request_id: Option<RunId>,
@@ -194,6 +199,7 @@ impl Origin {
             author: new.author.clone(),
             authors: new.authors.clone(),
             retried: None,
+            known_interruptions: BTreeSet::new(),
             request_id: None,
             commit_author: None,
             earlier_commits: EarlierCommits::default(),

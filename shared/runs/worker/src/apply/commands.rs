@@ -25,6 +25,8 @@ use views::progress::LogLine;
 const OUTPUTS_VARIABLE: &str = "PLUMB_OUTPUTS_JSON";
 /// How many of a failed command's last lines its error repeats.
 const REPEATED_LINES: usize = 20;
+/// The exit code of a shell whose program got `SIGKILL`, as it does if memory runs out.
+const KILLED_CHILD: i32 = 137;
 
 /// The whole environment of each command, by its name.
 pub(super) type Environments = BTreeMap<String, Variables>;
@@ -80,7 +82,10 @@ impl CommandRunner for EstateCommands<'_> {
         let lines: Vec<&str> = output.lines().collect();
         Err(CommandFailure {
             cause: end.to_string(),
-            is_interrupted: matches!(end, End::Signalled(_) | End::TimedOut(_)),
+            is_interrupted: matches!(
+                end,
+                End::Signalled(_) | End::TimedOut(_) | End::Exited(KILLED_CHILD)
+            ),
             output: lines[lines.len().saturating_sub(REPEATED_LINES)..].join("\n"),
         })
     }

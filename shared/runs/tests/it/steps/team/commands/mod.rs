@@ -41,6 +41,7 @@ echo "NAME is at work"
 [ ! -e NAME.fails ] || exit 3
 while [ -e NAME.waits ]; do sleep 0.02; done
 [ ! -e NAME.dies ] || kill -9 $$
+[ ! -e NAME.loses_child ] || sh -c 'kill -9 $$' || exit
 echo "$PLUMB_ESTATE NAME ends" >>log"#;
 
 struct Pipeline {

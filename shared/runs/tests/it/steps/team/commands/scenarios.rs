@@ -154,6 +154,27 @@ fn only_a_person_repeats_an_interrupted_command() {
 }
 
 #[test]
+fn a_retry_repeats_only_an_interruption_that_its_run_reported() {
+    scenario(&[STAGING], |pipeline| {
+        pipeline.set("migrate", "loses_child", true);
+        assert_eq!(pipeline.deploy_input(2), ["migrate"]);
+        pipeline.set("migrate", "loses_child", false);
+        // This run ends before it could learn of the interruption.
+        pipeline.push_input(3);
+        let unaware = pipeline.machine.at(&Stage::Fetch).pop().unwrap();
+        pipeline.cancel(&unaware, PLANNER);
+        pipeline.finish();
+        assert_eq!(pipeline.retry_last(), NONE);
+        assert_has(&pipeline.last_log(STAGING), &["was interrupted in it", "cancel this run and"]);
+
+        let held = pipeline.last_run(STAGING);
+        pipeline.cancel(&held, PLANNER);
+        pipeline.finish();
+        assert_eq!(pipeline.retry_last(), ALL);
+    });
+}
+
+#[test]
 fn a_safe_command_is_repeated_at_once() {
     scenario(&[STAGING], |pipeline| {
         pipeline.push_input(2);
