@@ -1,7 +1,7 @@
 //! Decides which state an estate uses, and whether records are its own.
 //!
 //! [`decide`] is pure: it reads no file, store or environment, and knows no working directory.
-//! The resolver collects its facts. `docs/reference/which-state.md` has the same cases, in order.
+//! The resolver collects its facts. `docs/internals/which-state.md` has the same cases, in order.
 
 use crate::error::StateSourceError;
 use crate::other_workspaces::OtherWorkspaces;

@@ -113,7 +113,7 @@ pub struct Entry {
     #[serde(default)]
     backend_config: BTreeMap<String, String>,
     /// Estates whose outputs it reads. A deployment
-    /// [applies them first](docs/concepts/rollouts.md#dependencies).
+    /// [applies them first](docs/concepts/runs.md#dependencies).
     depends_on: Option<Vec<String>>,
     /// The command of `deployment.toml` that
     /// [prepares its checkout](docs/guides/programs.md#prepare-the-checkout).
@@ -121,7 +121,7 @@ pub struct Entry {
     /// Whether a deployment [runs Terragrunt](docs/guides/terragrunt.md#in-a-deployment) in
     /// `directory`.
     terragrunt: Option<bool>,
-    /// When `plumb serve` [checks it for drift](docs/guides/drift-checks.md), as `rate(…)` or
+    /// When `plumb serve` [checks it for drift](docs/guides/drift.md#schedule-checks), as `rate(…)` or
     /// `cron(…)`, unless `deployment.toml` has a schedule for it.
     schedule: Option<String>,
     /// Has no effect. Set [approval rules](docs/reference/deployment-toml.md#approvals) in
@@ -134,7 +134,7 @@ pub struct Entry {
     mirror: Option<MirrorTable>,
     /// Overrides `plans.refresh`.
     refresh: Option<Refresh>,
-    /// Whether its applies run [one at a time](docs/concepts/turns.md#other-providers).
+    /// Whether its applies run [one at a time](docs/concepts/plans.md#turns).
     take_turns: Option<bool>,
 }
 

@@ -27,7 +27,7 @@ pub(crate) struct Written {
     /// Types of resources and data sources, in which `*` matches any text. Defaults to all types.
     types: Option<Vec<String>>,
     /// The most calls at once. It never raises
-    /// [the concurrency](docs/reference/providers.md#concurrency).
+    /// [the concurrency](docs/reference/settings.md#concurrency).
     concurrency: Option<NonZeroUsize>,
     /// The most calls that start in a second.
     calls_per_second: Option<NonZeroU32>,

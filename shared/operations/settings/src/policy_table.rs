@@ -12,7 +12,7 @@ const TIME: i64 = 60;
 const MAX_TIMEOUT_SECONDS: i64 = 300;
 const QUERY: &str = "data.plumbline.deny";
 
-/// A [policy](docs/concepts/policies.md): either a command or an OPA bundle.
+/// A [policy](docs/guides/programs.md#policies): either a command or an OPA bundle.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[schemars(title = "Policy")]

@@ -38,7 +38,7 @@ pub struct Project {
     /// The timeouts of [transactions](docs/internals/protocol.md). Everyone who works on an estate
     /// must use the same values.
     pub transactions: Transactions,
-    /// [How long a provider call may take](docs/reference/durations.md#durations), by resource type
+    /// [How long a provider call may take](docs/concepts/plans.md#durations), by resource type
     /// or action type: `aws_db_instance = "40m"`. A prefix such as `"pagerduty_*"` replaces only
     /// the default of one hour.
     #[serde(deserialize_with = "durations_by_type")]
@@ -46,12 +46,12 @@ pub struct Project {
     pub durations: DurationSettings,
     /// How configuration files are read.
     pub language: LanguageTable,
-    /// [Limits on provider calls](docs/reference/settings.md#limits).
+    /// [Limits on provider calls](docs/reference/settings.md#limits-on-provider-calls).
     #[serde(deserialize_with = "call_limits")]
     #[schemars(with = "Vec<crate::limit_table::Written>")]
     pub limits: Vec<CallLimit>,
     /// The estates, by name. With a shared store, every estate needs a table, and
-    /// [renaming it](docs/guides/migrate.md#one-owner-for-each-state) means moving its records.
+    /// [renaming it](docs/guides/adopt.md#rename-or-move-an-estate) means moving its records.
     #[serde(rename = "estates")]
     pub entries: BTreeMap<String, Entry>,
     /// The estates, which [`Project::parse`] makes from `entries`.

@@ -36,7 +36,7 @@ pub struct BackendStoreTable {
     /// Whether stores from before 0.1.5 also use their backend's `encrypt`, `kms_key_id` and `acl`.
     /// Later ones always do.
     pub encrypt_like_state: bool,
-    /// The [requirements on the store](docs/reference/store-messages.md#the-contract) to waive.
+    /// The [requirements on the store](docs/guides/adopt.md#the-contract) to waive.
     pub allow_insecure: Vec<String>,
 }
 
@@ -86,7 +86,7 @@ pub struct S3Table {
     pub kms_key_id: Option<String>,
     /// The canned ACL of every write, such as `bucket-owner-full-control`.
     pub acl: Option<String>,
-    /// The [requirements on the store](docs/reference/store-messages.md#the-contract) to waive.
+    /// The [requirements on the store](docs/guides/adopt.md#the-contract) to waive.
     #[serde(default)]
     pub allow_insecure: Vec<String>,
 }
@@ -107,7 +107,7 @@ pub struct KubernetesTable {
     /// stored: `eks:REGION/CLUSTER`, `gke:PROJECT/LOCATION/CLUSTER` or
     /// `aks:SUBSCRIPTION/RESOURCE_GROUP/CLUSTER`.
     pub managed_cluster: Option<String>,
-    /// The [requirements on the store](docs/reference/store-messages.md#the-contract) to waive.
+    /// The [requirements on the store](docs/guides/adopt.md#the-contract) to waive.
     #[serde(default)]
     pub allow_insecure: Vec<String>,
 }
@@ -132,11 +132,11 @@ pub struct LanguageTable {
     /// Whether `required_version` goes unchecked in all modules. Newer syntax is still refused.
     pub ignore_required_version: bool,
     /// Whether configurations follow Terraform or OpenTofu. By default it is
-    /// [detected](docs/reference/opentofu.md).
+    /// [detected](docs/reference/compatibility.md#opentofu).
     #[schemars(with = "Option<String>", extend("enum" = ["terraform", "opentofu"]))]
     pub dialect: Option<language::Dialect>,
     /// More types of
-    /// [data source with effects](docs/reference/saved-plans.md#data-sources-with-effects), which a
+    /// [data source with effects](docs/concepts/plans.md#data-sources-with-effects), which a
     /// saved plan reads only while planning.
     pub read_once: Vec<String>,
     /// Types of data source that validation reads again although that has effects, such as
@@ -151,10 +151,10 @@ pub struct Plans {
     /// How long a saved plan stays valid.
     pub expiry: Seconds,
     /// The ARN or alias of the AWS KMS HMAC key that
-    /// [signs plans](docs/reference/saved-plans.md#the-plan-key). By default, the key is kept in a
+    /// [signs plans](docs/concepts/plans.md#the-plan-key). By default, the key is kept in a
     /// shared store, or else in `.plumb/key`.
     pub hmac_key: Option<String>,
-    /// [Which instances a plan reads](docs/concepts/refresh-changed.md), unless the estate or
+    /// [Which instances a plan reads](docs/concepts/plans.md#planning-only-what-changed), unless the estate or
     /// `-refresh` says otherwise.
     pub refresh: Refresh,
     /// The maximum time since an instance was last read for a plan to skip it.
@@ -203,7 +203,7 @@ pub struct Approvals {
     pub required: bool,
     /// Whether the author of a change may approve it.
     pub author_may_approve: bool,
-    /// Whether [an approving review](docs/concepts/review-once.md) of a pull request approves the
+    /// Whether [an approving review](docs/concepts/runs.md#approval-by-review) of a pull request approves the
     /// changes that its comment showed.
     pub by_review: bool,
 }

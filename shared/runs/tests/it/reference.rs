@@ -10,7 +10,7 @@ use serde_json::Value;
 fn assert_page(name: &str, source: &str, body: &str) {
     let update = "UPDATE_GENERATED=1 cargo test --workspace --test runs_tests -- generated";
     let page = format!("<!-- Generated from {source}. To update: {update} -->\n\n{body}");
-    assert_is_generated(&format!("docs/reference/{name}.md"), &page);
+    assert_is_generated(&format!("docs/{name}.md"), &page);
 }
 
 /// A Markdown table, after an empty line.
@@ -33,7 +33,7 @@ fn assert_settings(name: &str, source: &str, schema: &Value) {
         "# {name}.toml\n\n[Settings files](settings.md) explains where this file is, how to write its values, and how to use [its schema](../schemas/{file}).\n{}",
         settings_page::sections(schema)
     );
-    assert_page(&format!("{name}-toml"), source, &page);
+    assert_page(&format!("reference/{name}-toml"), source, &page);
 }
 
 #[test]
@@ -67,7 +67,7 @@ fn the_stack_parameters_are_generated() {
         table(["Parameter", "Values", "Default", "Meaning"], parameters),
         table(["Output", "Meaning"], outputs),
     );
-    assert_page("stack-parameters", "template.yaml", &page);
+    assert_page("reference/stack-parameters", "template.yaml", &page);
 }
 
 fn literal(value: &Value) -> String {
@@ -129,5 +129,5 @@ fn the_lookup_keys_are_generated() {
         section(false),
         section(true),
     );
-    assert_page("lookup-keys", "shared/engine/model/providers", &page);
+    assert_page("internals/lookup-keys", "shared/engine/model/providers", &page);
 }

@@ -124,11 +124,12 @@ pub(crate) fn scene(deployment: &str) -> Scene {
     Scene { folder, environment, answers: Mutex::default() }
 }
 
-/// Polls a step on a stack as large as a function's. In an unoptimized build, a step needs most of
-/// a test thread's.
+/// Polls a step on a stack at least as large as a function's. In an unoptimized build, a step needs
+/// most of a test thread's.
 fn on_own_stack<T>(step: impl Future<Output = T>) -> impl Future<Output = T> {
+    const SIZE: usize = 8 << 20;
     let mut step = Box::pin(step);
-    std::future::poll_fn(move |cx| stacker::grow(8 << 20, || step.as_mut().poll(cx)))
+    std::future::poll_fn(move |cx| stacker::maybe_grow(SIZE, SIZE, || step.as_mut().poll(cx)))
 }
 
 impl Scene {

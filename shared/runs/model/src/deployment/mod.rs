@@ -64,7 +64,7 @@ pub const OBJECT: &str = "deployment.toml";
 #[derive(Clone, Debug, Default, PartialEq, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct Deployment {
-    /// A name for [sharing a repository](docs/reference/repositories.md#several-deployments) with
+    /// A name for [sharing a repository](docs/guides/connect.md#several-deployments) with
     /// other deployments. Its statuses then start with `plumbline-NAME`. Write it above all tables.
     pub name: Option<String>,
     /// Repositories, by host and path: `github.com/acme/infrastructure`.
@@ -79,26 +79,26 @@ pub struct Deployment {
     pub approvals: Approvals,
     /// How long plans wait for a decision.
     pub plans: PlansTable,
-    /// The [stages](docs/concepts/rollouts.md#stages) through which a commit is promoted, the
+    /// The [stages](docs/concepts/runs.md#stages) through which a commit is promoted, the
     /// earliest first.
     #[schemars(with = "Vec<Stage>")]
     pub stages: Stages,
     /// The places that `fetch` may
-    /// [download providers](docs/reference/providers.md#in-a-deployment) from. Without any, runs
+    /// [download providers](docs/reference/settings.md#provider-sources) from. Without any, runs
     /// use only what is already in the mirror.
     #[schemars(with = "Vec<provider_source::SourceTable>")]
     pub provider_sources: Vec<ProviderSource>,
     /// The recipients of [notifications](docs/reference/api.md#notifications).
     pub notifications: Notifications,
-    /// Rules that [mute drift findings](docs/reference/drift.md#mute).
+    /// Rules that [mute drift findings](docs/guides/drift.md#acknowledge-or-mute-a-finding).
     pub drift: DriftTable,
-    /// [How long a provider call may take](docs/reference/durations.md#durations), by resource type
+    /// [How long a provider call may take](docs/concepts/plans.md#durations), by resource type
     /// or action type: `aws_db_instance = "40m"`. A prefix such as `"pagerduty_*"` replaces only
     /// the default of one hour.
     #[serde(deserialize_with = "durations_by_type")]
     #[schemars(with = "BTreeMap<String, project_settings::Seconds>")]
     pub durations: DurationSettings,
-    /// The [browser login](docs/guides/browser-login.md).
+    /// The [browser login](docs/guides/connect.md#browser-login).
     pub login: Option<LoginTable>,
     /// The [programs](docs/guides/programs.md) that steps have on their `PATH`, by name.
     pub tools: BTreeMap<String, ToolTable>,
@@ -122,7 +122,7 @@ pub struct RepositoryTable {
     /// The name or ARN of the secret with the token that reads its commits and writes their
     /// statuses. A public repository that gets no statuses needs none.
     pub token: Option<String>,
-    /// A [GitHub App](docs/guides/repositories.md#github) to use instead of a token.
+    /// A [GitHub App](docs/guides/connect.md#github) to use instead of a token.
     pub app: Option<GitHubAppTable>,
     /// The API of a self-hosted server, such as `https://HOST/api/v3`. With `plumb serve`, also a
     /// local clone: `file:///PATH`.
@@ -130,15 +130,15 @@ pub struct RepositoryTable {
     /// The kind of the host. Defaults to GitHub, unless the host's name has the label `gitlab`
     /// or `gitea`.
     pub kind: Option<HostKind>,
-    /// Whether its commits get [one status](docs/reference/repositories.md#statuses) for all
+    /// Whether its commits get [one status](docs/guides/pull-request.md#commit-statuses) for all
     /// estates.
     pub combined_status: bool,
     /// The repositories in this file that may be its
-    /// [submodules](docs/reference/repositories.md#submodules-git-lfs-and-export-ignore), at any
+    /// [submodules](docs/guides/troubleshooting.md#submodules-git-lfs-and-export-ignore), at any
     /// depth.
     pub submodules: Vec<String>,
     /// Whether every estate gets only
-    /// [the files that it uses](docs/reference/repositories.md#large-repositories), even if the
+    /// [the files that it uses](docs/guides/troubleshooting.md#large-repositories), even if the
     /// commit is small or the estate runs programs.
     pub partial_checkout: bool,
 }
@@ -158,13 +158,13 @@ pub struct GitHubAppTable {
 #[serde(deny_unknown_fields, default)]
 pub struct DeployedEstate {
     /// A name from `[repositories]`. Optional if the estate only receives
-    /// [uploads](docs/guides/repositories.md#upload-from-any-ci-system).
+    /// [uploads](docs/guides/ci.md#upload-from-any-ci-system).
     pub repository: Option<String>,
     /// The branch whose pushes are planned and, once approved, applied.
     #[serde(default = "main")]
     pub branch: String,
     /// Files and directories that
-    /// [affect the estate](docs/reference/repositories.md#which-estates-a-change-affects), besides
+    /// [affect the estate](docs/guides/pull-request.md#which-estates-a-change-affects), besides
     /// those that its plans use. Without any, every change does.
     pub paths: Vec<String>,
     /// Approval rules that replace the deployment's.
@@ -172,13 +172,13 @@ pub struct DeployedEstate {
     /// The policy that checks its plans before approval is requested.
     pub policy: Option<PolicyTable>,
     /// The values that
-    /// [may differ between plan and apply](docs/concepts/saved-plans.md#accepting-drift) in every
+    /// [may differ between plan and apply](docs/concepts/plans.md#accepting-drift) in every
     /// run, in the syntax of `-accept-drift`.
     #[schemars(with = "Vec<String>")]
     pub accept_drift: Vec<Waiver>,
     /// Values of root variables, which override those in the repository's files.
     pub variables: BTreeMap<String, Input>,
-    /// The root variables that [a submitted run may set](docs/guides/day-two.md#variables).
+    /// The root variables that [a submitted run may set](docs/guides/environments.md#set-a-variable-for-one-run).
     pub run_variables: BTreeSet<String>,
     /// Environment variables for providers, provisioners and backends.
     pub environment: BTreeMap<String, Input>,
@@ -204,17 +204,17 @@ pub struct DeployedEstate {
     /// Where to keep a [state mirror](docs/reference/settings.md#state-mirror). A commit cannot set
     /// this, because the mirror holds every secret in the records.
     pub mirror: Option<MirrorTable>,
-    /// When to [check it for drift](docs/guides/drift-checks.md#in-a-deployment), instead of with
+    /// When to [check it for drift](docs/guides/drift.md#schedule-checks), instead of with
     /// the stack's scan: `rate(…)` or `cron(…)`.
     #[schemars(with = "Option<String>")]
     pub schedule: Option<DriftSchedule>,
-    /// Whether drift is [reverted automatically](docs/reference/drift.md#automatic-reverts). It
+    /// Whether drift is [reverted automatically](docs/guides/drift.md#revert-automatically). It
     /// needs `repository`.
     pub auto_revert: bool,
     /// Overrides the [workspace](docs/reference/settings.md#workspaces) in `plumb.toml`.
     pub workspace: Option<String>,
     /// Whether it is only planned and checked for drift, never applied. Without records, it is
-    /// [planned from Terraform's state](docs/guides/migrate.md#try-it-without-migrating).
+    /// [planned from Terraform's state](docs/guides/adopt.md#1-compare-the-plans).
     pub read_only: bool,
     /// Settings like those of `-backend-config`. Each overrides the same setting in `plumb.toml`.
     pub backend_config: BTreeMap<String, String>,
@@ -252,7 +252,7 @@ pub struct Notifications {
     pub sns_topic: Option<String>,
     /// An HTTPS endpoint for the same messages.
     pub webhook: Option<WebhookTable>,
-    /// [Slack and Microsoft Teams channels](docs/guides/chat.md).
+    /// [Slack and Microsoft Teams channels](docs/guides/connect.md#slack-and-microsoft-teams).
     pub chat: Vec<ChatTable>,
 }
 

@@ -99,7 +99,7 @@ pub struct CommandTable {
     #[serde(default)]
     pub environment: BTreeMap<String, Input>,
     /// How long it may run. Around an apply, this also counts in the
-    /// [choice of the runner](docs/reference/durations.md#the-long-runner).
+    /// [choice of the runner](docs/concepts/plans.md#the-long-runner).
     #[schemars(extend("default" = DEFAULT_TIME_OUT))]
     time_out: Option<Seconds>,
     /// Whether a failed check rejects the plan or only warns. Only a check may set it.

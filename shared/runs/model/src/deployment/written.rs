@@ -21,7 +21,7 @@ pub struct WrittenDeployment {
 #[schemars(deny_unknown_fields)]
 pub(super) struct WrittenEstate {
     /// Required if the name contains `{env}`. The table defines
-    /// [an estate for each](docs/guides/several-accounts.md#3-configure-the-estates), and `{env}`
+    /// [an estate for each](docs/guides/credentials.md#share-settings-between-estates), and `{env}`
     /// is replaced in all of that estate's strings.
     environments: Option<Vec<String>>,
     #[schemars(flatten)]

@@ -1,10 +1,10 @@
-//! Who may do what, according to IAM's rules, and that docs/reference/security.md says the same.
+//! Who may do what, according to IAM's rules, and that docs/internals/security.md says the same.
 
 use super::stack::{AccountPolicy, Stack, arn, matches, object, strings};
 use super::{functions, workers};
 use std::collections::BTreeSet;
 
-const SECURITY: &str = include_str!("../../../../../docs/reference/security.md");
+const SECURITY: &str = include_str!("../../../../../docs/internals/security.md");
 const POLICIES: [AccountPolicy; 2] = [AccountPolicy::Absent, AccountPolicy::Administrator];
 
 /// The functions that are allowed a request.
@@ -210,7 +210,7 @@ fn secrets_and_roles_are_granted_only_through_the_documented_parameters() {
     }
 }
 
-/// The rules of docs/design.md, so that a change to both the template and the table cannot break
+/// The rules of that page, so that a change to both the template and the table cannot break
 /// them.
 #[test]
 fn no_function_can_get_its_own_plan_applied() {

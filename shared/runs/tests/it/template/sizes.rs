@@ -49,7 +49,7 @@ fn every_policy_fits() {
     }
 }
 
-/// docs/guides/several-accounts.md states these numbers.
+/// docs/reference/limits.md states these numbers.
 #[test]
 fn the_lists_of_a_worker_have_the_documented_room() {
     for (stack, room) in [(Stack::full(), 4_800), (Stack::protecting("production", 1), 3_600)] {

@@ -18,7 +18,7 @@ class Difference:
     plumb: Outcome
 
     def is_listed(self) -> bool:
-        """Whether the difference is a documented one, such as a limit in compatibility.md."""
+        """Whether the difference is a documented one, such as a limit in limits.md."""
         if not isinstance(self.plumb, Stopped):
             return self.case.hidden_as is not None and self.terraform == f"  {self.case.hidden_as},"
         message = " ".join(self.plumb.message.split())

@@ -16,7 +16,7 @@ class Difference:
     aspect: str
     only_terraform: set[str]
     only_plumb: set[str]
-    # The entry of compatibility.md that explains it. The life cannot continue either way.
+    # The entry in the manual that explains it. The life cannot continue either way.
     listed_as: str | None
 
     def __str__(self) -> str:

@@ -53,7 +53,7 @@ def language_of(reference: Reference) -> Language:
         return Language({Trait.KEPT: 0.2, Trait.GUARDED: 0.15})
     if not reference.is_opentofu and reference.version >= (1, 16):
         store = {Trait.STORE: 0.25, Trait.STORE_VERSION: 0.4, Trait.STORE_REPLACES: 0.3}
-        # Lives avoid two bugs of 1.16.0-rc2, which compatibility.md lists. It destroys a kept object
+        # Lives avoid two bugs of 1.16.0-rc2, which the manual lists. It destroys a kept object
         # that it replaces, and it reorders or skips deletions next to `create_before_destroy`.
         traits = {Trait.KEPT_UNREPLACED: 0.15} | store
         return Language(traits, has_destroy_actions=True, has_module_imports=True, mixes_orders=False)

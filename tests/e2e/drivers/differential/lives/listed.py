@@ -1,4 +1,4 @@
-"""The differences that compatibility.md and opentofu.md list. Each rule here has an entry there."""
+"""The differences that compatibility.md and internals/differences.md list. Each rule here has an entry there."""
 
 import copy
 import fnmatch

@@ -133,7 +133,7 @@ TASKS = {
     "format": ["tf fmt -recursive"],
     "generate": [IMPORTS, "tf plan -generate-config-out=./found.tf"],
     "lock": [SHARES_LOCK_FILE, 'tf init -plugin-dir="$TOP/repo/plugins"'],
-    # SIGPIPE kills Terraform, while plumb finishes: compatibility.md lists that.
+    # SIGPIPE kills Terraform, while plumb finishes: the manual lists that.
     "closed-pipe": ["tf show | true; [[ $? =~ ^(0|141)$ ]]", "tf destroy -auto-approve"],
 }
 

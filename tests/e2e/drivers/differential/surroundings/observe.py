@@ -49,7 +49,7 @@ def observe(case: Case, program: Path) -> Generator[Observation, None, None]:
             facts = {"no end" if done.code is None else f"exit code {done.code}"}
             facts |= {f"{it} {description(it)}" for it in paths(top)}
             received = [f"the pipe got {content(shell.read(it))}" for it in pipes]
-            # Only Terraform saves a plan with errors: compatibility.md lists that.
+            # Only Terraform saves a plan with errors: the manual lists that.
             if done.code == 0:
                 facts.update(received)
             if done.code == 0 and command == READS_VALUES:

@@ -42,7 +42,7 @@ def compare(case: Case) -> Difference | None:
         contextlib.closing(observe(case, settings.program("PLUMB"))) as plumb,
     ):
         for index, (theirs, ours) in enumerate(zip(terraform, plumb, strict=True)):
-            # compatibility.md lists the cycles that only Terraform has.
+            # the manual lists the cycles that only Terraform has.
             if "Cycle: " in theirs.output:
                 break
             if theirs.facts != ours.facts:

@@ -321,7 +321,8 @@ fn an_apply_fails_if_its_protection_is_lost() {
     estate.succeed(APPLY);
     estate.configure(&thing("one", "size = 2"));
     estate.succeed(&["plan", "-out=theirs.bin"]);
-    estate.configure(&(thing("one", KEEP) + "resource \"test_thing\" \"gate\" { name = \"gate\" }"));
+    estate
+        .configure(&(thing("one", KEEP) + "resource \"test_thing\" \"gate\" { name = \"gate\" }"));
     let held = estate.world().hold("gate").unwrap();
     let ours = estate.start(APPLY);
     eventually("the apply is under way", || estate.position("create", "gate", "started").is_some());
