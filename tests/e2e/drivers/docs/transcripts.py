@@ -187,6 +187,8 @@ class Terminal:
 
     def await_comment(self, quote: str) -> None:
         shown = "...\n" + re.sub(r"^> ?", "", quote, flags=re.MULTILINE) + "...\n"
+        # The docs' formatter has its own way to write the rule below a table's head.
+        shown = re.sub(r"\| -- (?=\|)", "|---", shown)
         self.await_github(shown, lambda: match_output(shown, self.github.comments_text()) is not None)
 
     def await_github(self, expected: str, has_arrived: Callable[[], bool]) -> None:
