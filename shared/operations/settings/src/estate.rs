@@ -121,8 +121,8 @@ pub struct Entry {
     /// Whether a deployment [runs Terragrunt](docs/guides/terragrunt.md#in-a-deployment) in
     /// `directory`.
     terragrunt: Option<bool>,
-    /// When `plumb serve` [checks it for drift](docs/guides/drift.md#schedule-checks), as `rate(…)` or
-    /// `cron(…)`, unless `deployment.toml` has a schedule for it.
+    /// When `plumb serve` [checks it for drift](docs/guides/drift.md#schedule-checks), as
+    /// `rate(…)` or `cron(…)`, unless `deployment.toml` has a schedule for it.
     schedule: Option<String>,
     /// Has no effect. Set [approval rules](docs/reference/deployment-toml.md#approvals) in
     /// `deployment.toml`.

@@ -154,8 +154,8 @@ pub struct Plans {
     /// [signs plans](docs/concepts/plans.md#the-plan-key). By default, the key is kept in a
     /// shared store, or else in `.plumb/key`.
     pub hmac_key: Option<String>,
-    /// [Which instances a plan reads](docs/concepts/plans.md#planning-only-what-changed), unless the estate or
-    /// `-refresh` says otherwise.
+    /// [Which instances a plan reads](docs/concepts/plans.md#planning-only-what-changed), unless
+    /// the estate or `-refresh` says otherwise.
     pub refresh: Refresh,
     /// The maximum time since an instance was last read for a plan to skip it.
     pub refresh_max_age: Seconds,
@@ -203,8 +203,8 @@ pub struct Approvals {
     pub required: bool,
     /// Whether the author of a change may approve it.
     pub author_may_approve: bool,
-    /// Whether [an approving review](docs/concepts/runs.md#approval-by-review) of a pull request approves the
-    /// changes that its comment showed.
+    /// Whether [an approving review](docs/concepts/runs.md#approval-by-review) of a pull request
+    /// approves the changes that its comment showed.
     pub by_review: bool,
 }
 

@@ -57,7 +57,7 @@ pub(crate) fn hold_of(origin: &Origin, ledger: &Ledger) -> HoldReasons {
 }
 
 /// The interrupted commands that a plan would repeat, unless its run retries one that has reported
-/// the interruption. Any other request may come from a pipeline, or from a person who does not know.
+/// the interruption. Any other request may come from a pipeline, or from someone who is unaware.
 pub(crate) fn hold_by_commands(origin: &Origin, plan: &SavedPlan) -> HoldReasons {
     let planned = PlannedCommands::from_plan(plan);
     let mut hold = HoldReasons::default();
