@@ -379,17 +379,22 @@ fn disable_former_key(bucket: &BucketServer) {
 fn a_removed_estate_does_not_need_the_former_key() {
     let team = Team::s3("default", ENCRYPTED);
     let project = store_table(&team, ENCRYPTED);
-    let with = |name: &str| format!("{project}[estates.{name}]\ndirectory = \"{name}\"\n");
-    let scene = team.checkout(&with("old"));
-    for name in ["old", "app"] {
+    let estate = |name: &str| format!("[estates.{name}]\ndirectory = \"{name}\"\n");
+    let scene = team.checkout(&(project.clone() + &estate("old") + &estate("app")));
+    let run = |name: &str, verb| scene.succeed(&[&format!("-chdir={name}"), verb, "-auto-approve"]);
+    for name in ["old", "app", "new"] {
         scene.write(&format!("{name}/main.tf"), b"resource \"terraform_data\" \"a\" {}\n");
     }
-    scene.succeed(&["-chdir=old", "apply", "-auto-approve"]);
-    scene.succeed(&["-chdir=old", "destroy", "-auto-approve"]);
-    scene.write("plumb.toml", with("app").replace(KEY, NEW_KEY).as_bytes());
+    run("app", "apply");
+    run("old", "apply");
+    run("old", "destroy");
+
+    let project = project.replace(KEY, NEW_KEY) + &estate("app") + &estate("new");
+    scene.write("plumb.toml", project.as_bytes());
     team.bucket().take_received();
+    run("app", "apply");
     disable_former_key(team.bucket());
-    scene.succeed(&["-chdir=app", "apply", "-auto-approve"]);
+    run("new", "apply");
 }
 
 #[test]

@@ -33,8 +33,8 @@ impl Default for StoreTable {
 #[derive(Clone, Debug, Default, PartialEq, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct BackendStoreTable {
-    /// Whether stores from before 0.1.5 also use their backend's `encrypt`, `kms_key_id` and `acl`.
-    /// Later ones always do.
+    /// Whether a store that was created without its backend's `encrypt`, `kms_key_id` and `acl`
+    /// uses them from now on. A new store always does.
     pub encrypt_like_state: bool,
     /// The [requirements on the store](docs/guides/adopt.md#the-contract) to waive.
     pub allow_insecure: Vec<String>,

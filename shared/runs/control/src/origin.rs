@@ -56,8 +56,8 @@ pub(crate) fn hold_of(origin: &Origin, ledger: &Ledger) -> HoldReasons {
     hold
 }
 
-/// The interrupted commands that a plan would repeat, unless its run retries one that has reported
-/// the interruption. Any other request may come from a pipeline, or from someone who is unaware.
+/// The interrupted commands that a plan would repeat, unless its run retries one that reported the
+/// interruption. Any other request may come from a pipeline, or from someone who is unaware of it.
 pub(crate) fn hold_by_commands(origin: &Origin, plan: &SavedPlan) -> HoldReasons {
     let planned = PlannedCommands::from_plan(plan);
     let mut hold = HoldReasons::default();

@@ -75,7 +75,7 @@ fn a_rollback_that_destroys_names_the_estates_downstream() {
     assert_says(&upstream, "downstream of this one: app. They may still use");
 
     // The warning's advice works.
-    team.succeed("olga", "network", &["cancel", upstream["run"].as_str().unwrap()]);
+    team.succeed("grace", "network", &["cancel", upstream["run"].as_str().unwrap()]);
     team.run_where("app", |run| run["code"] == "blocked");
     for estate in ["app", "network"] {
         roll_back(&[estate]);

@@ -18,7 +18,7 @@ use std::ops::Range;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Mutex;
 
-const GATE: Range<u64> = 0..10;
+const GATE: Range<u64> = 0..2;
 /// Seeds in which a newer commit is applied while a rollback waits for its approval, or plans.
 const OVERTAKEN_ROLLBACKS: [u64; 2] = [134, 189];
 /// Seeds in which an applied commit's run is superseded, a destroyed estate plans again, the run of

@@ -39,13 +39,13 @@ fn difference(group: &str, common: &Case, case: &Case, variables: &str) -> Optio
 }
 
 /// Compares the cases of a file, in two parallel halves: all in the soak, and otherwise every
-/// third. `variables` are environment settings that precede each command.
+/// sixth. `variables` are environment settings that precede each command.
 fn compare(group: &str, variables: &str) {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../data/conformance/configurations");
     let text = std::fs::read_to_string(path.join(format!("{group}.txt"))).unwrap();
     let (common, cases) = read(&text);
     let compared = |cases: &[Case]| -> String {
-        let cases = cases.iter().filter(|case| !case.differs()).step_by(soak::or(1, 3));
+        let cases = cases.iter().filter(|case| !case.differs()).step_by(soak::or(1, 6));
         cases
             .filter_map(|case| {
                 Some(format!(

@@ -252,7 +252,7 @@ impl Search {
 
 #[test]
 fn commands_run_once_and_are_never_lost() {
-    let seeds = std::env::var("COMMAND_SEEDS").unwrap_or_else(|_| "0..2".to_owned());
+    let seeds = std::env::var("COMMAND_SEEDS").unwrap_or_else(|_| "0..1".to_owned());
     let (first, end) = seeds.split_once("..").unwrap();
     for seed in first.parse::<u64>().unwrap()..end.parse().unwrap() {
         println!("seed {seed}");

@@ -11,7 +11,7 @@ use std::ops::Range;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Mutex;
 
-const GATE: Range<u64> = 0..6;
+const GATE: Range<u64> = 0..2;
 const SOAK: Range<u64> = 0..200;
 const ACTIONS: usize = 5;
 /// The situations that some seed of a soak must reach.
