@@ -64,7 +64,7 @@ pub enum FoundNames<'a> {
     Usable,
     /// The plan found others.
     Changed,
-    /// The call returns these, as it did in an earlier invocation of the same apply.
+    /// The plan found these, and the call returns them although the files have changed.
     ReplacedBy(&'a [String]),
 }
 

@@ -285,17 +285,6 @@ impl FileQuery {
         }
     }
 
-    /// The result of the call if it finds these names.
-    pub(crate) fn result_with(&self, names: &[String]) -> Value {
-        match self {
-            FileQuery::Exists { .. } => Value::bool(!names.is_empty()),
-            FileQuery::Matches { .. } => {
-                let paths = names.iter().map(|name| path_value(Path::new(name)));
-                Value::set(Type::String, paths.collect())
-            }
-        }
-    }
-
     /// The names that the call would find in `files`, or `None` if the search fails.
     pub fn run(&self, files: &dyn FileSystem) -> Option<Vec<String>> {
         let result = match self {

@@ -1,7 +1,7 @@
 //! Calls of the functions that read files.
 
 use values::remedy::PLUMB;
-use values::{Marks, Value};
+use values::{Marks, Type, Value};
 
 use crate::Dialect;
 use crate::diagnostics::Diagnostic;
@@ -59,25 +59,28 @@ impl Evaluator<'_> {
         let Some(query) = FileQuery::from_call(function.name, context, arguments) else {
             return Ok(result);
         };
-        match context.files.compare_with_plan(&query, &query.names_in(&result)) {
-            FoundNames::Usable => return Ok(result),
-            FoundNames::ReplacedBy(names) => {
-                return Ok(query.result_with(names).with_marks(result.marks()));
-            }
-            FoundNames::Changed => {}
-        }
-        match query {
-            FileQuery::Exists { .. } => {
-                let detail = format!(
-                    "\"fileexists\" has another result than in the plan, and the apply uses the \
-                     new one. Run `{PLUMB} plan` to check the effect."
-                );
-                let warning = Diagnostic::warning("Files have changed since the plan", detail);
-                scope.warn(warning.at(self.site_of_warning(site)));
+        let warn = |choice: &str| {
+            let detail = format!(
+                "\"{}\" has another result than in the plan, and the apply uses the {choice} one. \
+                 Run `{PLUMB} plan` to check the effect.",
+                function.name
+            );
+            let warning = Diagnostic::warning("Files have changed since the plan", detail);
+            scope.warn(warning.at(self.site_of_warning(site)));
+        };
+        match (context.files.compare_with_plan(&query, &query.names_in(&result)), &query) {
+            (FoundNames::Usable, _) => Ok(result),
+            (_, FileQuery::Exists { .. }) => {
+                warn("new");
                 Ok(result)
             }
+            (FoundNames::ReplacedBy(names), FileQuery::Matches { .. }) => {
+                warn("planned");
+                let names = names.iter().map(|name| Value::string(name.as_str())).collect();
+                Ok(Value::set(Type::String, names).with_marks(result.marks()))
+            }
             // If `try` caught this, the apply would use a value that no plan had.
-            FileQuery::Matches { .. } => Err(Failure::limit(format!(
+            (FoundNames::Changed, FileQuery::Matches { .. }) => Err(Failure::limit(format!(
                 "it finds other files than in the plan; run `{PLUMB} plan` again to use the new list"
             ))),
         }

@@ -194,7 +194,7 @@ pub struct GuardedFiles<'a> {
     /// The paths and queries in which validation has found a change that does not matter.
     pub exempt: &'a BTreeSet<String>,
     pub site: String,
-    /// Whether an earlier invocation has made this call, and may have added files since.
+    /// Whether an earlier invocation may have made this call, and added files since.
     pub is_replayed: bool,
 }
 

@@ -170,5 +170,6 @@ resource "test_thing" "user" {{
     estate.write("extra.py", "");
     let resumed = estate.run_with(APPLY, &TOKENS);
     assert!(resumed.status.success(), "{}", resumed.flat());
+    assert!(resumed.flat().contains("uses the planned one"), "{}", resumed.flat());
     assert_eq!(estate.thing("user")["kind"], "app.py");
 }
