@@ -333,10 +333,6 @@ impl Owners {
             entry.directory.is_none() || self.boundary(&entry.name) == Boundary::Untrusted;
         match self.open(store, &entry.name).await?.origin().await {
             Err(EstateError::Store(error)) if error.is_denial() => Ok(Header::Unreadable),
-            // No apply gives a removed estate the present key.
-            Err(EstateError::Store(error)) if is_foreign && error.is_key_unusable() => {
-                Ok(Header::Unreadable)
-            }
             // Damage in another project, or outside the protected estates, must not stop this one.
             Err(EstateError::Body(_)) if is_foreign => Ok(Header::Unreadable),
             origin => Ok(origin?.map(Box::new).map_or(Header::Absent, Header::Present)),
