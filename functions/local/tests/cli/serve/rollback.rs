@@ -76,7 +76,10 @@ fn a_rollback_that_destroys_names_the_estates_downstream() {
 
     // The warning's advice works.
     team.succeed("grace", "network", &["cancel", upstream["run"].as_str().unwrap()]);
-    team.run_where("app", |run| run["code"] == "blocked");
+    // A run is not blocked by an end in the second of its own request.
+    team.run_where("app", |run| {
+        run["code"] == "blocked" || run["status"] == "waiting_for_approval"
+    });
     for estate in ["app", "network"] {
         roll_back(&[estate]);
         assert_eq!(team.apply(estate)["changes"]["destroy"], 1);

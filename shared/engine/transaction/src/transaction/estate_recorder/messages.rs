@@ -28,7 +28,7 @@ pub(super) fn unwritable(address: &ResourceInstance, error: &EstateError) -> Rec
 
 pub(super) fn unprotected(address: &ResourceInstance) -> RecordError {
     RecordError {
-        summary: format!("The protection of {address} could not be recorded"),
+        summary: format!("The protection of {address} may not have been recorded"),
         detail: "Another run has changed its record during this apply. Apply again before you \
                  delete its block, or the object would be destroyed."
             .into(),

@@ -123,10 +123,10 @@ impl EstateRecorder {
             Some(planned) if yields && !vacant && self.own_claim(&slot).is_none() => planned,
             _ => &slot.version,
         };
+        let was_guarded = slot.state.current.as_ref().is_some_and(|old| old.prevent_destroy);
         // A new version would keep the other transaction from recording its result.
         if yields && state.version.is_some() && self.is_held_by_other(&slot).await {
-            let is_guarded = slot.state.current.as_ref().is_some_and(|now| now.prevent_destroy);
-            return yield_to_other(address, state, is_guarded);
+            return yield_to_other(address, state, was_guarded);
         }
         if slot.stray.is_some() {
             if yields {
@@ -157,8 +157,9 @@ impl EstateRecorder {
             }
             Ok(Swapped::Lost(stored)) if yields => {
                 let now = stored.and_then(|record| decode::<InstanceBody>(&key, &record.body).ok());
-                let object = now.and_then(|body| body.object);
-                yield_to_other(address, state, object.is_none_or(|now| now.prevent_destroy))
+                let is_guarded =
+                    now.and_then(|body| body.object).is_some_and(|now| now.prevent_destroy);
+                yield_to_other(address, state, was_guarded || is_guarded)
             }
             // The object is recorded as tainted, and the run that took over has continued from
             // that.
@@ -336,7 +337,7 @@ impl EstateRecorder {
     }
 }
 
-/// Leaves a record to another run. That is an error if the object then lacks its protection.
+/// Leaves a record to another run. That is an error if the object may then lack a new protection.
 fn yield_to_other(
     address: &ResourceInstance,
     wanted: &InstanceState,
