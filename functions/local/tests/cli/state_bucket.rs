@@ -376,7 +376,7 @@ fn disable_former_key(bucket: &BucketServer) {
 }
 
 #[test]
-fn a_new_estate_is_confirmed_if_a_removed_one_is_unreadable() {
+fn a_new_estate_stops_while_a_removed_one_is_unreadable() {
     let team = Team::s3("default", ENCRYPTED);
     let project = store_table(&team, ENCRYPTED);
     let estate = |name: &str| format!("[estates.{name}]\ndirectory = \"{name}\"\n");
@@ -395,8 +395,8 @@ fn a_new_estate_is_confirmed_if_a_removed_one_is_unreadable() {
     run("app", "apply");
     disable_former_key(team.bucket());
     // The removed estate may be this one under its former name.
-    scene.run(&["-chdir=new", "plan"]).assert_refused("-new-estate");
-    scene.succeed(&["-chdir=new", "init", "-new-estate"]);
+    scene.run(&["-chdir=new", "plan"]).assert_refused("aws kms enable-key");
+    team.bucket().intercept(|_| None);
     run("new", "apply");
 }
 
