@@ -92,9 +92,12 @@ fn mistakes_are_named() {
 
 #[test]
 fn an_error_quotes_no_address() {
-    for line in
-        ["webhook = 'https://h/canary'", "webhook = { url = 'https://h/canary' ", "hook = 'canary'"]
-    {
+    for line in [
+        "webhook = 'https://h/canary'",
+        "webhook = { url = 'https://h/canary' ",
+        "hook = 'canary'",
+        "chat = [{ service = 'https://h/canary' }]",
+    ] {
         let error = Deployment::parse(&format!("[notifications]\n{line}")).unwrap_err().to_string();
         assert!(error.contains("line 2") && !error.contains("canary"), "{error}");
     }

@@ -294,12 +294,21 @@ class ThreeEstates(Scenario):
         self.server.until("database", lambda: any(run["status"] in {"applied", WAITING} for run in self.server.runs("database")))
         self.server.assert_clean()
 
+    def test_a_review_covers_an_output_that_was_unknown(self):
+        self.server.configure(combined_status="true")
+        unknown = network("vpc-new").replace("vpc.input", "vpc.output")
+        pull = self.reviewed({"network/main.tf": unknown})
+        self.server.merge(pull)
+        self.assert_turns_green(pull.merge_commit)
+        self.assertEqual(self.server.runs("database")[0]["status"], "applied")
+        self.server.assert_clean()
+
     def test_only_the_estate_with_unreviewed_changes_asks(self):
         self.server.configure(combined_status="true")
-        # The new output is unknown in the preview, so the review cannot cover its use.
-        unknown = network("vpc-new").replace("vpc.input", "vpc.output")
-        pull = self.reviewed({"network/main.tf": unknown, "service/main.tf": dependent("service", "database", 2)})
+        pull = self.reviewed({"network/main.tf": network("vpc-new"), "service/main.tf": dependent("service", "database", 2)})
         self.assertEqual(len(pull.comments), 1)
+        # The merge's result has a change that the pull request did not show.
+        self.host.commits[pull.head].files |= {"database/main.tf": dependent("database", "network", 3)}
         self.server.merge(pull)
         self.assert_applies(pull, "network")
         database = self.server.until("database", lambda: [run for run in self.server.runs("database") if run["status"] == WAITING])

@@ -290,10 +290,18 @@ fn without_values(error: &toml::de::Error) -> String {
     if error.span().is_some() {
         text = format!("{}: {}", text.lines().next().unwrap_or_default(), error.message());
     }
-    match text.split_once("string \"").zip(text.rsplit_once("\", expected")) {
-        Some(((before, _), (_, after))) => format!("{before}a string, expected{after}"),
-        None => text,
+    let quotations = [
+        ("string \"", "\", expected", "a string"),
+        ("unknown variant `", "`, expected", "unknown value"),
+    ];
+    for (start, end, name) in quotations {
+        if let Some((before, rest)) = text.split_once(start)
+            && let Some((_, after)) = rest.rsplit_once(end)
+        {
+            return format!("{before}{name}, expected{after}");
+        }
     }
+    text
 }
 
 impl Deployment {
