@@ -32,6 +32,9 @@ pub(super) async fn record(
                     .map(|approval| approval.decided);
             }
             let ledger = states.close_in_ledger(&state, status, code.as_deref(), approved).await?;
+            // Stop the runs of older commits before a person sees this result. The follow-up wakes
+            // those that wait.
+            states.supersede_obsolete(&run.estate, &ledger).await?;
             if ledger.was_overtaken(&run.run) {
                 outcome = Outcome::Failed;
                 code = Some(OVERTAKEN.to_owned());

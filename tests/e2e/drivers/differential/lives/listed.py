@@ -215,7 +215,22 @@ class Listed:
             or (self.targets and "-destroy" in self.step.flags)
             # `-refresh-only` leaves an output that refers to a missing object.
             or ("-refresh-only" in self.step.flags and "null" in theirs)
+            # Only OpenTofu records an output that names a whole module with untargeted resources.
+            or (settings.reference().is_opentofu and self.leaves_out_part_of_module())
         )
+
+    def leaves_out_part_of_module(self) -> bool:
+        """Whether no target needs some resource of a repeated module, which references name as a whole."""
+        instances = [(node, without_keys(address)) for node, address, _ in self.step.root.instances()]
+        modules = tuple(f"{address}." for node, address in instances if node.body and node.repeat is not None)
+        parts = {address for node, address in instances if not node.body and address.startswith(modules)}
+        left_out = parts - self.dependencies_of(filter(self.is_in_target, self.step.root.dependencies()))
+        return bool(self.targets) and not all(map(self.is_in_target, left_out))
+
+    def dependencies_of(self, addresses: Iterable[str]) -> set[str]:
+        """All that the configuration makes these nodes depend on."""
+        dependencies = self.step.root.dependencies()
+        return {dependency for address in addresses for dependency in dependencies[address]}
 
     def explanation(self, aspect: str, only_plumb: set[str]) -> str | None:
         """Names a listed difference after which the two sides have different objects."""
@@ -335,18 +350,18 @@ class Listed:
         return theirs < ours and all(map(has_former_key, ours - theirs))
 
     def applies_dependencies_of_targets(self) -> bool:
-        """Whether only plumb changes the dependencies of targets that have no change themselves."""
+        """Whether only plumb changes dependencies of unchanged targets, or in other instances of their modules."""
         if not (settings.reference().is_opentofu and self.targets):
             return False
         theirs, ours = (set(calls_with(seen, "apply_start")) for seen in self.now)
         changed = {without_keys(it.address) for it in planned_calls(self.now.ours) if it.action != "delete"}
-        needed = {
-            dependency
-            for address, dependencies in self.step.root.dependencies().items()
-            if self.is_in_target(address) and address not in changed
-            for dependency in dependencies
-        }
-        return theirs < ours and all(without_keys(call.address) in needed for call in ours - theirs)
+        targeted = set(filter(self.is_in_target, self.step.root.dependencies()))
+
+        def is_skipped(address: str) -> bool:
+            is_elsewhere = all(is_in_other_instance(address, target) for target in self.targets)
+            return without_keys(address) in self.dependencies_of(targeted if is_elsewhere else targeted - changed)
+
+        return theirs < ours and all(is_skipped(call.address) for call in ours - theirs)
 
     def destroys_dependents_of_kept(self) -> bool:
         """Whether OpenTofu only skips planned changes that depend on an object that is forgotten."""
@@ -705,6 +720,12 @@ def drop_extra_data(seen: Observation, other: Observation) -> None:
 
 def without_keys(address: str) -> str:
     return re.sub(r"\[.*?]", "", address)
+
+
+def is_in_other_instance(address: str, target: str) -> bool:
+    """Whether two addresses are in different instances of one module call."""
+    calls = zip(*(re.findall(r"module\.[^.]+", it) for it in (address, target)), strict=False)
+    return next((without_keys(own) == without_keys(other) for own, other in calls if own != other), False)
 
 
 def value_of(output: str, seen: Observation) -> str:

@@ -74,6 +74,8 @@ struct RunHistory {
     rendered: Moment,
     /// When a person last approved its final plan.
     approved: Moment,
+    /// When its successful plan or apply was last reported.
+    reported: Moment,
     /// The last commit that was reported as applied when it was fetched.
     fetched_after: usize,
     /// The estate's applied commit when the plan was made.
@@ -101,6 +103,8 @@ struct EstateHistory {
     /// The last commit that was applied in full. The first commit is never applied, and stands for
     /// none.
     applied: usize,
+    /// If `applied` only had an empty plan: that run, and the commit that was applied before it.
+    empty_plan: Option<(String, usize)>,
     /// The commits that were applied, or whose plan had no changes.
     settled: BTreeSet<usize>,
     /// The runs that people have rejected or cancelled.
@@ -232,6 +236,7 @@ impl Oracle {
         let history = &mut self.estates[estate];
         let head = self.host.lock().git.head;
         history.applied = head;
+        history.empty_plan = None;
         history.stopped.clear();
         history.rejected.clear();
         history.contents.renamed();
@@ -542,10 +547,23 @@ impl Oracle {
         self.estates[run.estate].stopped.push(run.clone());
     }
 
-    /// Whether a run's commit lacks a change to the estate that was applied.
-    fn is_rollback(&self, run: &Run) -> bool {
+    /// The commit that a run is compared with. An empty plan changes no object, so a run that was
+    /// cleared to apply before that plan was reported has undone nothing of it.
+    fn applied_before(&self, run: &Run) -> usize {
+        let estate = &self.estates[run.estate];
+        let Some((empty_run, previous)) = &estate.empty_plan else { return estate.applied };
+        let reported = self.runs[empty_run].reported;
+        let own = &self.runs[&run.id];
+        if reported == 0 || own.rendered.max(own.approved) < reported {
+            *previous
+        } else {
+            estate.applied
+        }
+    }
+
+    /// Whether a run's commit lacks a change to the estate that `applied` has.
+    fn undoes(&self, run: &Run, applied: usize) -> bool {
         let git = &self.host.lock().git;
-        let applied = self.estates[run.estate].applied;
         let inputs = |commit: usize| git.tree(commit)[run.estate];
         inputs(git.merge_base(applied, run.commit)) != inputs(applied)
             && inputs(run.commit) != inputs(applied)
@@ -554,7 +572,9 @@ impl Oracle {
     /// Asserts that an applied run had the approval that it needs, and that a run of an older
     /// commit was labelled as a rollback.
     pub(super) fn applied(&mut self, run: &Run, is_labelled: bool) {
-        let is_rollback = run.is_full && self.is_rollback(run);
+        let is_rollback = run.is_full
+            && self.undoes(run, self.estates[run.estate].applied)
+            && (is_labelled || self.undoes(run, self.applied_before(run)));
         let RunHistory { mut is_approved, is_reviewed, is_rejected, early_approver, .. } =
             self.runs[&run.id];
         // Neither an early approval nor a review approves a held run.
@@ -612,6 +632,7 @@ impl Oracle {
             self.succeeded(run, true);
             let estate = &mut self.estates[run.estate];
             estate.applied = run.commit;
+            estate.empty_plan = None;
             estate.is_submitted = run.is_requested;
             estate.stopped.clear();
             estate.settled.insert(run.commit);
@@ -662,6 +683,7 @@ impl Oracle {
         estate.settled.insert(run.commit);
         estate.stopped.clear();
         if is_rollback || !is_older {
+            estate.empty_plan = Some((run.id.clone(), applied));
             estate.applied = run.commit;
         }
     }

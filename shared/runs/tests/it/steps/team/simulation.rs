@@ -19,8 +19,8 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Mutex;
 
 const GATE: Range<u64> = 0..2;
-/// Seeds in which a newer commit is applied while a rollback waits for its approval, or plans.
-const OVERTAKEN_ROLLBACKS: [u64; 3] = [134, 189, 740_125];
+/// Seeds in which a newer commit is applied while an older one waits for its approval, or plans.
+const OVERTAKEN_ROLLBACKS: [u64; 4] = [134, 189, 740_125, 750_174];
 /// Seeds in which an applied commit's run is superseded, a destroyed estate plans again, the run of
 /// an unrelated commit is skipped, many unrelated commits follow a superseded one, the host lags
 /// behind a webhook, and it fails to give a commit's title.

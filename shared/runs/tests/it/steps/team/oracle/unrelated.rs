@@ -46,6 +46,7 @@ impl Oracle {
         if !run.is_full || self.history(&run.id).admitted == 0 {
             return;
         }
+        self.history(&run.id).reported = self.tick();
         if let Some(undone) = self.history(&run.id).undone.take() {
             self.set_back_undone(run, undone);
         }
