@@ -136,6 +136,13 @@ impl Ledger {
         })
     }
 
+    /// Whether a commit or its push may have changed the estate, and is not applied.
+    pub fn may_lack(&self, commit: &str) -> bool {
+        self.changes_if_enabled().any(|change| {
+            (change.has(commit) || change.push.as_deref() == Some(commit)) && change.is_pending()
+        })
+    }
+
     /// Whether one of the commits of recent runs was applied, and a rollback has undone it.
     pub fn is_rolled_back(&self, commit: &str) -> bool {
         self.rolled_back().any(|undone| undone == commit)

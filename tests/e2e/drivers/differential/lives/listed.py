@@ -146,8 +146,8 @@ class Listed:
             # Terraform gives some creates a reason to replace.
             return any("reason" in it and it["action"] != "create" for seen in masked for it in seen.changes)
         if path.startswith("refresh_") and self.targets and "-destroy" in self.step.flags:
-            # `destroy -target` reads nothing for a target that does not exist.
-            return bool(masked.theirs.changes)
+            # `destroy -target` reads nothing for a target that does not exist, and only plumb refreshes dependents.
+            return bool(masked.theirs.changes) and not all(re.search(r"\bdata\.", it) for it in self.targets)
         return is_shared_key(key)
 
     def protected_afterwards(self) -> set[str]:

@@ -6,8 +6,9 @@ use super::{DeliveryError, Sender};
 use crate::notify::host_update::StatusUpdate;
 use engine_model::environment::identifiers::RunId;
 use run_model::link::link;
-use run_model::reference::Mode;
+use run_model::reference::{EstateReference, Mode};
 use run_model::source::Commit;
+use run_store::states::{RunStateError, RunStates};
 use run_store::tally::{Event, EventKind, Phase, TallyId, standing_of};
 use std::collections::BTreeSet;
 use vcs::repository::CommitState;
@@ -29,8 +30,7 @@ pub(super) async fn update_estate(
     let states = sender.states();
     let mut events = states.events_of(&TallyId::for_commit(commit, Mode::Deploy), estate).await?;
     // A run of a later commit can also be in this rollout, but sets only its own commit's status.
-    let carried = events.iter().filter(|event| event.kind == EventKind::Carried);
-    let later_runs: BTreeSet<RunId> = carried.map(|event| event.run.clone()).collect();
+    let later_runs = later_runs(states, commit, estate, &events).await?;
     events.retain(|event| event.kind == EventKind::Carried || !later_runs.contains(&event.run));
     let Some((Some(run), phase)) = standing_of(&events) else { return Ok(false) };
     let passed_over: BTreeSet<&RunId> =
@@ -66,6 +66,28 @@ pub(super) async fn update_estate(
         slot::publish_status(sender, &*host, &position, commit, &status).await?;
     }
     Ok(has_comment)
+}
+
+/// The runs among an estate's events that have planned another commit.
+async fn later_runs(
+    states: &RunStates,
+    commit: &Commit,
+    estate: &str,
+    events: &[Event],
+) -> Result<BTreeSet<RunId>, RunStateError> {
+    let carried = events.iter().filter(|event| event.kind == EventKind::Carried);
+    let mut runs: BTreeSet<RunId> = carried.map(|event| event.run.clone()).collect();
+    let Ok(estate) = EstateReference::try_from(estate.to_owned()) else { return Ok(runs) };
+    for event in events.iter().filter(|event| event.kind == EventKind::Joined) {
+        if runs.contains(&event.run) {
+            continue;
+        }
+        let origin = states.origin(&estate, &event.run).await?;
+        if origin.and_then(|origin| origin.commit).is_some_and(|own| own.sha != commit.sha) {
+            runs.insert(event.run.clone());
+        }
+    }
+    Ok(runs)
 }
 
 /// Whether a run that was passed over came after the successful one, and so replaced its status.

@@ -223,7 +223,7 @@ impl Hosted {
             .commits
             .iter()
             .copied()
-            .filter(|commit| comment.body.contains(&sha(*commit)[..8]))
+            .filter(|commit| comment.body.contains(&sha(*commit)[..12]))
             .max()
     }
 

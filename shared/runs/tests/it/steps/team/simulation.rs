@@ -25,6 +25,8 @@ const OVERTAKEN_ROLLBACKS: [u64; 4] = [134, 189, 740_125, 750_174];
 /// an unrelated commit is skipped, many unrelated commits follow a superseded one, the host lags
 /// behind a webhook, and it fails to give a commit's title.
 const MISLEADING_REPORTS: [u64; 6] = [1002, 1004, 1039, 1083, 740_015, 740_136];
+/// Seeds in which a webhook's handler dies, so that a commit's runs start late or never.
+const LOST_RUNS: [u64; 2] = [760_058, 760_133];
 const SOAK: Range<u64> = 0..200;
 const ACTIONS: usize = 5;
 /// The most scheduled checks after the last action that may still start a run.
@@ -241,7 +243,9 @@ fn seeds() -> Vec<u64> {
             (first.parse::<u64>().unwrap()..end.parse().unwrap()).collect()
         }
         Err(_) if std::env::var_os("PLUMB_TEST_SOAK").is_some() => SOAK.collect(),
-        Err(_) => GATE.chain(OVERTAKEN_ROLLBACKS).chain(MISLEADING_REPORTS).collect(),
+        Err(_) => {
+            GATE.chain(OVERTAKEN_ROLLBACKS).chain(MISLEADING_REPORTS).chain(LOST_RUNS).collect()
+        }
     }
 }
 

@@ -1,6 +1,7 @@
 //! Writes the single commit status that stands for all estates of a commit, without hiding the
 //! failure of another deployment that writes the same status.
 
+mod lost_runs;
 mod own_result;
 
 use super::lease::{Last, Shared};

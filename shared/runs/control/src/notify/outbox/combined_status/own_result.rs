@@ -1,5 +1,6 @@
 //! Computes a commit's combined status from this deployment's runs.
 
+use super::lost_runs;
 use crate::notify::comment::{MAX_STATUS_LENGTH, shortened};
 use crate::notify::host_update::StatusUpdate;
 use crate::notify::outbox::{DeliveryError, Sender};
@@ -110,11 +111,14 @@ impl CommitRuns<'_> {
         let mut lacks_comment = false;
         let mut pull_requests = BTreeSet::from_iter(self.commit.pull_request);
         for (mode, exists) in [(Mode::Plan, &mut has_previews), (Mode::Deploy, &mut has_rollout)] {
-            let tally = states.tally(&TallyId::for_commit(self.commit, mode)).await?;
+            let mut tally = states.tally(&TallyId::for_commit(self.commit, mode)).await?;
             *exists = tally.members.is_some();
             lacks_comment |= has_uncommented_failure(&tally);
             pull_requests.extend(tally.pull_requests());
             if mode == Mode::Deploy {
+                for estate in lost_runs::unneeded(self.sender, self.commit, &tally).await? {
+                    tally.estates.insert(estate.0.to_string(), (None, Phase::Untouched));
+                }
                 let with_run =
                     tally.estates.iter().filter(|(_, (_, phase))| *phase != Phase::Untouched);
                 in_rollout.extend(with_run.map(|(estate, _)| estate.clone()));
