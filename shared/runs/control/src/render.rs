@@ -147,8 +147,9 @@ async fn render_signed(
     };
     origin::record_rollback(step, rollback).await?;
     supersede_overtaken_rollback(step, &ledger).await?;
-    let endangered =
-        downstream::endangered(&step.states, &step.state, &plan.plan, Timing::Final).await?;
+    let left_behind =
+        downstream::left_behind(&step.states, &step.state, &plan.plan, Timing::Final).await?;
+    let endangered = downstream::endangered(&step.state, &plan.plan, &left_behind);
     if endangered != step.origin()?.downstream {
         step.change_origin(|origin| origin.downstream.clone_from(&endangered)).await?;
     }
@@ -183,7 +184,7 @@ async fn render_signed(
     {
         let plan = RenderedPlan { saved: plan, masked: &masked.plan };
         let authorship = authorship.as_ref();
-        let plan = FinalPlan { plan, reference: &reference, authorship };
+        let plan = FinalPlan { plan, reference: &reference, authorship, left_behind: &left_behind };
         needs_approval =
             !Box::pin(early_approval::approves(step, deployment, &early, &plan)).await?;
     }

@@ -124,9 +124,15 @@ fn obstacle<'e>(
     let is_submitted = run.trigger.is_submitted();
     // Rollbacks and first runs bring no push, so submitted runs are also ordered by their commit.
     let commit = if is_submitted { run.commit.as_deref() } else { None };
-    // An automatic run that goes ahead is held. A person's run would not be, so it still waits.
+    // The earlier estate's follow-ups wait for its rollback, which may wait for this run. The run
+    // of a push waits for neither. An automatic run that goes ahead is held. A person's run would
+    // not be, so it waits for all.
     if earlier.gives_way() && (run.rollback.is_some() || !is_submitted) {
-        return earlier.leading_rollback(commit?).map(Obstacle::Unfinished);
+        let unfinished = match commit {
+            Some(commit) => earlier.leading_rollback(commit),
+            None => earlier.unfinished_push(pushes),
+        };
+        return unfinished.map(Obstacle::Unfinished);
     }
     if let Some(unfinished) = earlier.unfinished_run(pushes, commit) {
         return Some(Obstacle::Unfinished(unfinished));

@@ -77,6 +77,15 @@ impl UsedOutputs {
         UsedOutputs::Named(names)
     }
 
+    /// Adds the outputs that another configuration uses.
+    #[doc(hidden)]
+    pub fn add(&mut self, other: &UsedOutputs) {
+        match (&mut *self, other) {
+            (UsedOutputs::Named(names), UsedOutputs::Named(more)) => names.extend(more.clone()),
+            _ => *self = UsedOutputs::All,
+        }
+    }
+
     pub(crate) fn is_all(&self) -> bool {
         *self == UsedOutputs::All
     }

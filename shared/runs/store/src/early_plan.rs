@@ -31,7 +31,7 @@ pub struct EarlyPlan {
     pub rollback: Option<String>,
     /// The estates downstream that would not be rolled back before it.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
-    pub endangered: BTreeSet<EstateReference>,
+    pub left_behind: BTreeSet<EstateReference>,
 }
 
 impl Document for EarlyPlan {}

@@ -183,7 +183,7 @@ fn a_role_stands_for_its_actions() {
     assert_eq!(actions("approver destroy upload events").unwrap().len(), 19);
     let error = actions("admin").unwrap_err().to_string();
     assert!(
-        ["`admin`", "`plan`", "`developer`"].iter().all(|word| error.contains(word)),
+        ["line 25", "`plan`", "`developer`"].iter().all(|word| error.contains(word)),
         "{error}"
     );
 }

@@ -403,6 +403,20 @@ async fn only_a_used_output_plans_downstream() {
 }
 
 #[tokio::test]
+async fn an_output_stays_used_until_its_removal_is_applied() {
+    let fixture = Fixture::new(PAIR).await;
+    for (commit, output) in [("c1", "vpc"), ("c2", "dns")] {
+        let service = fixture.push("service", commit).await;
+        let uses = UsedOutputs::Named([output.to_owned()].into());
+        fixture.change(&service, |state| state.order.uses = uses.clone()).await;
+        fixture.check(&service).await;
+        fixture.change(&service, |state| state.status = Status::WaitingForApproval).await;
+    }
+    fixture.end(&fixture.admitted("network", "c3").await, Status::Applied, &["vpc"]).await;
+    fixture.started("c3", ["service"]).await;
+}
+
+#[tokio::test]
 async fn an_untouched_run_does_not_stand_in_for_the_run_of_changed_outputs() {
     let fixture = Fixture::new(CHAIN).await;
     let network = fixture.admitted("network", "c1").await;

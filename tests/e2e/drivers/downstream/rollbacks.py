@@ -9,7 +9,7 @@ import sys
 import urllib.error
 from http import HTTPStatus
 
-from cloud import in_cloud, thing
+from cloud import held_id, in_cloud, thing
 from team import ENDED, WAITING, Files, Team, project
 from undoing import Undoing
 
@@ -50,8 +50,7 @@ def partly_applied_reader(plumb: str) -> None:
         app = READS_NET + thing("app", "user", f"kind = {OUTPUTS}.id") + thing("app", "broken", 'fail_on = "create"\n depends_on = [test_thing.user]')
         team.roll_out(team.host.open({"net/new.tf": thing("net", "new") + output("test_thing.new.id"), "app/new.tf": app}, "ada"))
         undoing.roll_back()
-        run = newest(team, "app", WAITING)
-        team.api(f"/runs/{run['run']}/reject", {"estate": "app", "plan_digest": run["plan_digest"]}, "lin")
+        reject(team, newest(team, "app", WAITING))
         assert newest(team, "net", WAITING, *ENDED).get("code") == "blocked"
         assert "net.new" in cloud.things()
 
@@ -145,6 +144,83 @@ def submitted_run_downstream(plumb: str) -> None:
         assert "web.later" not in cloud.things()
 
 
+def net_and_user() -> Files:
+    """A change that adds an object, and a resource downstream that holds its ID."""
+    return {"net/new.tf": thing("net", "new") + output("test_thing.new.id"), "app/new.tf": thing("app", "user", f"kind = {OUTPUTS}.id")}
+
+
+def reading_layers() -> Files:
+    net = thing("net", "own") + 'output "own" { value = test_thing.own.id }\n'
+    return TWO_LAYERS | {"net/main.tf": net, "app/main.tf": READS_NET + thing("app", "own", f"kind = {OUTPUTS}.own")}
+
+
+def reject(team: Team, run: dict) -> None:
+    team.api(f"/runs/{run['run']}/reject", {"estate": run["estate"], "plan_digest": run["plan_digest"]}, "lin")
+
+
+def output_after_a_rejection(plumb: str) -> None:
+    """The rejected configuration does not use the output, but the applied one does."""
+    with in_cloud(plumb, reading_layers()) as (team, cloud):
+        merged(team, net_and_user()).roll_back()
+        reject(team, newest(team, "app", WAITING))
+        newest(team, "net", *ENDED)
+        team.merge(team.host.open({"net/new.tf": thing("net", "newer") + output("test_thing.newer.id")}, "ada"))
+
+        def follows() -> bool:
+            things = cloud.things()
+            return {"net.newer", "app.user"} <= things.keys() and held_id(things["app.user"]) == things["net.newer"]["id"]
+
+        team.until("the new ID downstream", follows)
+
+
+def failed_reader(plumb: str) -> None:
+    """It has no rollback of its own, but a fix or a targeted apply may make it use the object."""
+    with in_cloud(plumb, reading_layers()) as (team, _):
+        undoing = Undoing(team, team.host.main, {})
+        team.roll_out(team.host.open(net_and_user() | {"app/new.tf": thing("app", "user", f"kind = {OUTPUTS}.missing")}, "ada"))
+        undoing.roll_back()
+        assert WARNING in text(team, newest(team, "net", WAITING))
+
+
+def superseded_reader(plumb: str) -> None:
+    """The early approval of net is void, although its early plan has warned of an updated output."""
+
+    def net(*names: str) -> str:
+        return "".join(thing("net", name) for name in names) + output("{" + ", ".join(f"{name} = test_thing.{name}.id" for name in names) + "}")
+
+    files = project({"net": [], "app": ["net"], "web": ["app"]})
+    files |= {"net/main.tf": net("a"), "app/main.tf": READS_NET + thing("app", "own", f"kind = {OUTPUTS}.id.a"), "web/main.tf": thing("web", "old")}
+    with in_cloud(plumb, files) as (team, cloud):
+        user = thing("app", "user", f"kind = {OUTPUTS}.id.b")
+        undoing = merged(team, {"net/main.tf": net("a", "b"), "app/new.tf": user, "web/main.tf": thing("web", "new")})
+        undoing.roll_back()
+        newest(team, "web", WAITING)
+        for estate in ("net", "app"):
+            team.until("an early plan", lambda estate=estate: (run := team.runs(estate)[0]).get("waiting_for") and not run.get("preparing_to_wait"))
+        rollback = team.runs("app")[0]
+        with cloud.holding("web.old"):
+            undoing.confirm("lin", "rollout", "-approve", undoing.commit)
+            team.merge(team.host.open({"app/other.tf": thing("app", "other")}, "grace"))
+            team.until("the end of the rollback of app", lambda: team.status(rollback) == "superseded")
+        assert "has not been rolled back first" in text(team, newest(team, "net", WAITING, *ENDED))
+        assert "net.b" in cloud.things()
+
+
+def queued_push(plumb: str) -> None:
+    """A push keeps waiting for its own run upstream, while a rollback there gives way."""
+    with in_cloud(plumb, reading_layers()) as (team, cloud):
+        undoing = merged(team, net_and_user())
+        team.estate_settings = {"net": "approvals = { required = true }\n"}
+        team.enable(team.host.main, is_combined=True)
+        later = {"net/later.tf": 'output "later" { value = "x" }\n', "app/later.tf": thing("app", "later", f"kind = {OUTPUTS}.later")}
+        team.merge(team.host.open(later, "ada"))
+        push = newest(team, "net", WAITING)
+        undoing.roll_back()
+        reject(team, team.until("the rollback of app", lambda: next((run for run in team.runs("app") if run["status"] == WAITING), None)))
+        team.approve(push, "lin")
+        team.until("the push in app", lambda: "app.later" in cloud.things())
+
+
 def busy_estate(plumb: str) -> None:
     """A run that needs no approval, and waits for an apply from the CLI, is superseded by the next push."""
     with in_cloud(plumb, project({"app": []}) | {"app/main.tf": thing("app", "own")}) as (team, cloud):
@@ -169,6 +245,7 @@ def main(plumb: str, *names: str) -> None:
     os.environ["PLUMB"] = plumb
     stories = [partly_applied_reader, redirected_output, output_of_another_type, dependency_of_the_same_commit]
     stories += [unfinished_follow_ups, second_rollback, submitted_run_downstream, busy_estate]
+    stories += [output_after_a_rejection, failed_reader, superseded_reader, queued_push]
     for story in stories:
         if not names or story.__name__ in names:
             print(story.__name__, flush=True)

@@ -33,7 +33,7 @@ pub(crate) enum Timing {
 }
 
 /// The estates downstream of a run, without those that go back before a rollback's plan is applied.
-pub(crate) async fn endangered(
+pub(crate) async fn left_behind(
     states: &RunStates,
     run: &Run,
     plan: &Plan,
@@ -42,10 +42,7 @@ pub(crate) async fn endangered(
     let mut estates = run.request.downstream.clone();
     let Some(commit) = run.commit() else { return Ok(estates) };
     let is_rollback = run.request.is_submitted_rollback() && run.request.options.is_empty();
-    // An estate that has gone back still uses the present value of an output that remains.
-    let changes_output =
-        plan.changes.outputs.values().any(|output| output.action == Action::Update);
-    if !is_rollback || changes_output {
+    if !is_rollback {
         return Ok(estates);
     }
     let will_go_last = timing == Timing::Early && only_removes(plan);
@@ -56,4 +53,18 @@ pub(crate) async fn endangered(
         }
     }
     Ok(estates)
+}
+
+/// The estates that may use what a plan destroys. One that has gone back still uses the present
+/// value of an output that remains.
+pub(crate) fn endangered(
+    run: &Run,
+    plan: &Plan,
+    left_behind: &BTreeSet<EstateReference>,
+) -> BTreeSet<EstateReference> {
+    if plan.changes.outputs.values().any(|output| output.action == Action::Update) {
+        run.request.downstream.clone()
+    } else {
+        left_behind.clone()
+    }
 }

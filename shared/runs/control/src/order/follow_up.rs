@@ -46,6 +46,7 @@ impl Coordinator<'_> {
             return self.execute_all(revert.as_slice()).await;
         }
         let ledger = self.states.ledger(state).await?;
+        EstateRecord::settle_uses(&self.states, state, &ledger).await?;
         self.end_obsolete(estate, &ledger).await?;
         self.end_duplicates(state, &ledger).await?;
         let mut started = Vec::from_iter(self.plan_again(state, &ledger).await?);

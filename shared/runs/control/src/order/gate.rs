@@ -101,8 +101,7 @@ impl Coordinator<'_> {
                 self.wake_waiters(&open.run).await?;
             }
         }
-        let uses = |record: &mut EstateRecord| record.uses.clone_from(&state.progress.uses);
-        EstateRecord::change(&self.states, estate, uses).await?;
+        EstateRecord::add_uses(&self.states, &state).await?;
         let learn = |read: &mut BTreeSet<_>| read.extend(state.progress.read.iter().cloned());
         let graph = Graph::change_read(&self.states, &self.deployment, estate, learn).await?;
         let mut judgement = Box::pin(self.judge(&state, &ledger, &graph)).await?;

@@ -5,17 +5,20 @@ use super::record_paragraphs;
 use crate::review::{RenderedPlan, early};
 use run_model::deployment::{Action, Deployment};
 use run_model::person::Authorship;
-use run_model::reference::PlanReference;
+use run_model::reference::{EstateReference, PlanReference};
 use run_step::error::StepError;
 use run_step::step::Step;
 use run_store::approval::{self, Decision};
 use run_store::early_plan::EarlyApproval;
+use std::collections::BTreeSet;
 
 /// The signed plan of a run, and the facts that decide who may approve it.
 pub(super) struct FinalPlan<'a> {
     pub(super) plan: RenderedPlan<'a>,
     pub(super) reference: &'a PlanReference,
     pub(super) authorship: Option<&'a Authorship>,
+    /// The estates downstream that have not been rolled back before it.
+    pub(super) left_behind: &'a BTreeSet<EstateReference>,
 }
 
 /// Approves the final plan if a person approved the same changes while the run waited for other
@@ -81,7 +84,7 @@ async fn objection(
     let mut endangers_more = false;
     if step.state.progress.goes_last {
         let shown = step.states.early_plan(estate, &step.run.run).await?.unwrap_or_default();
-        endangers_more = !origin.downstream.is_subset(&shown.endangered);
+        endangers_more = !plan.left_behind.is_subset(&shown.left_behind);
     }
     let may_approve = deployment.permits(&early.principal, Action::Approve, &estate.0);
     let expiry = deployment.plan_expiry();

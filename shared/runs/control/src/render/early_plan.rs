@@ -138,8 +138,9 @@ async fn render_result(
     let overruled = overruled_hold(step.origin()?, &ledger);
     let hold_warning = (!hold.is_empty()).then(|| hold.warning(None));
     let reminder = (!overruled.is_empty()).then(|| overruled.reminder());
-    let endangered =
-        downstream::endangered(&step.states, &step.state, &plan.plan, Timing::Early).await?;
+    let left_behind =
+        downstream::left_behind(&step.states, &step.state, &plan.plan, Timing::Early).await?;
+    let endangered = downstream::endangered(&step.state, &plan.plan, &left_behind);
     let messages = rollback_warning(&step.state)
         .into_iter()
         .chain(hold_warning)
@@ -162,7 +163,7 @@ async fn render_result(
         problem = digest.is_none().then(|| UNCOVERED.to_owned());
     }
     let rollback = step.state.request.rollback.clone();
-    Ok(EarlyPlan { rendering: Some(rendering), digest, problem, messages, rollback, endangered })
+    Ok(EarlyPlan { rendering: Some(rendering), digest, problem, messages, rollback, left_behind })
 }
 
 /// The names of the estates that a plan has read, and that have a run to finish first.

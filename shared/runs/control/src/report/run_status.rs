@@ -32,9 +32,11 @@ pub(super) async fn record(
                     .map(|approval| approval.decided);
             }
             let ledger = states.close_in_ledger(&state, status, code.as_deref(), approved).await?;
-            // Stop the runs of older commits before a person sees this result. The follow-up wakes
-            // those that wait.
-            states.supersede_obsolete(&run.estate, &ledger).await?;
+            // Stop the runs of older commits before a person sees this result. The follow-up does
+            // that again, and wakes those that wait.
+            if let Err(error) = states.supersede_obsolete(&run.estate, &ledger).await {
+                tracing::warn!(%error, "cannot supersede the obsolete runs yet");
+            }
             if ledger.was_overtaken(&run.run) {
                 outcome = Outcome::Failed;
                 code = Some(OVERTAKEN.to_owned());

@@ -237,9 +237,6 @@ impl Ledger {
         }
         self.applied = Some(Applied { commit: commit.clone(), run: open.run.clone() });
         self.predecessor = None;
-        if !open.is_behind {
-            self.outdated.clear();
-        }
         let unapplied = self.unapplied_pushes();
         self.earlier_problems.retain(|earlier| unapplied.contains(&earlier.push));
         self.supersede_earlier_commits(open, older, is_empty);

@@ -3,7 +3,7 @@
 use super::Ledger;
 use super::change::{Change, Reach, State};
 use super::open_run::OpenRun;
-use crate::hold::Push;
+use crate::hold::{HoldReason, Push};
 use crate::run_facts::RunFacts;
 use engine_model::environment::identifiers::RunId;
 use serde::{Deserialize, Serialize};
@@ -113,20 +113,40 @@ impl Ledger {
         self.runs.iter().rfind(leads).map(|open| &open.run)
     }
 
-    /// Whether the estate has applied this commit, has no part of another, and is not getting one.
-    pub fn is_at(&self, commit: &str) -> bool {
+    /// The newest run of a push that includes one of these pushes.
+    pub fn unfinished_push(&self, pushes: &BTreeSet<Push>) -> Option<&RunId> {
+        let includes = |open: &&OpenRun| {
+            open.trigger.is_move()
+                && open.is_live()
+                && self.lacked_changes(pushes).any(|change| open.reach.touches(change))
+        };
+        self.runs.iter().rfind(includes).map(|open| &open.run)
+    }
+
+    /// Whether the estate has applied this commit, and no failed apply has left a part of another.
+    fn has_only(&self, commit: &str) -> bool {
         self.applied_commit() == Some(commit)
             && self.changes.iter().all(|change| change.state != State::PartlyApplied)
-            && self
-                .runs
-                .iter()
-                .all(|open| !open.is_live() || open.commit.as_deref() == Some(commit))
+    }
+
+    /// Whether the estate has only this commit, and is not getting another. After a failed run it
+    /// may: a person can apply a part with `-target`, or merge a fix. A rollback rules that out.
+    pub fn is_at(&self, commit: &str) -> bool {
+        let is_of_other = |open: &OpenRun| open.is_live() && open.commit.as_deref() != Some(commit);
+        let has_failed = self.changes.iter().any(|change| {
+            change.is_pending()
+                && matches!(change.state, State::Tried | State::Failed | State::Declined)
+        });
+        let is_rolled_back = self.hold().contains(&HoldReason::RolledBack { to: commit.into() });
+        self.has_only(commit)
+            && !self.runs.iter().any(is_of_other)
+            && (is_rolled_back || !has_failed)
     }
 
     /// The last failure, if it was a run of `commit` that the estate has not made up for.
     pub fn failed_rollback(&self, commit: &str) -> Option<&Failure> {
         let failure = self.failure.as_ref()?;
-        (failure.commit.as_deref() == Some(commit) && !self.is_at(commit)).then_some(failure)
+        (failure.commit.as_deref() == Some(commit) && !self.has_only(commit)).then_some(failure)
     }
 
     /// The newest rollback to `commit` that has not ended.

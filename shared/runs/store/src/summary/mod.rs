@@ -229,9 +229,14 @@ impl EstateSummary {
         self.recent_runs().find(|later| later.carried.contains(&commit.sha))
     }
 
-    /// The last run that has ended and was meant to apply.
+    /// The newest run that has ended and was meant to apply, or an older one that has applied the
+    /// whole estate since.
     pub fn last_ended(&self) -> Option<&RunSummary> {
-        self.recent_runs().find(|run| run.status.is_final())
+        let newest = self.recent_runs().find(|run| run.status.is_final())?;
+        let has_applied_since = |run: &&RunSummary| {
+            run.status == Status::Applied && !run.is_partial && run.updated > newest.updated
+        };
+        self.recent_runs().find(has_applied_since).or(Some(newest))
     }
 
     /// Whether newer runs may have displaced others from [`Self::recent_runs`].

@@ -85,9 +85,10 @@ class Listed:
         # A targeted or failed apply may keep records of data sources that Terraform drops.
         if self.targets or pair.ours.apply_code:
             drop_extra_data(pair.ours, pair.theirs)
-        # A failed destroy may also drop some that Terraform keeps.
+        # A failed destroy may also drop some that Terraform keeps, or leave their old values.
         if pair.ours.apply_code and "-destroy" in self.step.flags:
-            drop_extra_data(pair.theirs, pair.ours)
+            for seen in pair:
+                seen.state["resources"] = [it for it in seen.state.get("resources", []) if it["mode"] != "data"]
         self.hide_ignored_secrets(pair)
         hide_actions_after_provisioners(pair)
         hide_actions_before_replacements(pair)
@@ -129,6 +130,9 @@ class Listed:
         command, path = key.split(" ")
         if path.startswith("state_lock_"):
             # Terraform announces its lock only if that takes 400 ms, as on a busy machine.
+            return False
+        if path.startswith("outputs.") and differing_outputs(self.now):
+            # `may_differ` judges the outputs themselves.
             return False
         if path.startswith("diagnostic"):
             # The programs have different warnings.
@@ -209,6 +213,9 @@ class Listed:
         # Root outputs use the values that the apply returned.
         if '""' in ours and theirs.replace('""', "null") == ours.replace('""', "null"):
             return True
+        # Only OpenTofu leaves an output that names a whole module with an untargeted, removed resource.
+        if settings.reference().is_opentofu and theirs == their_old and self.leaves_removed_part_of_module():
+            return True
         return ours == our_old and (
             (theirs == their_old and output in differing_outputs(self.before))
             # `destroy -target` does not evaluate outputs again.
@@ -226,6 +233,12 @@ class Listed:
         parts = {address for node, address in instances if not node.body and address.startswith(modules)}
         left_out = parts - self.dependencies_of(filter(self.is_in_target, self.step.root.dependencies()))
         return bool(self.targets) and not all(map(self.is_in_target, left_out))
+
+    def leaves_removed_part_of_module(self) -> bool:
+        """Whether a targeted apply leaves a resource whose block is gone in a repeated module."""
+        declared = self.step.root.dependencies()
+        left = (address for address, _ in self.now.ours.objects() if re.match(r"module\.\w+\[", address))
+        return bool(self.targets) and any(without_keys(address) not in declared for address in left)
 
     def dependencies_of(self, addresses: Iterable[str]) -> set[str]:
         """All that the configuration makes these nodes depend on."""
@@ -252,7 +265,7 @@ class Listed:
         if aspect == "recorded objects" and not only_plumb and self.forgets_dependents_of_targets():
             return "destroy -target also forgets the kept dependents of a target"
         if aspect == "kept objects" and self.keeps_marks():
-            return "-refresh-only removes no mark of a kept object"
+            return "-refresh-only leaves more objects marked as kept"
         if aspect in ("plan result", "planned actions") and self.moves_outer_module():
             return "an implied move also applies to a module that only calls others"
         if aspect == "planned actions" and self.plans_skipped_deletions():
@@ -265,6 +278,8 @@ class Listed:
             return "-target finishes a replacement that it starts"
         if aspect == "recorded objects" and not only_plumb and self.drops_vanished_deposed():
             return "-target refreshes the deposed objects of dependencies"
+        if aspect == "recorded objects" and self.keeps_vanished_dependencies():
+            return "destroy -target keeps the record of a vanished object that it evaluates"
         if self.follows_inherited_order(aspect, only_plumb):
             return "all instances inherit create_before_destroy"
         if aspect == "order" and self.follows_moved_dependencies(only_plumb):
@@ -389,11 +404,13 @@ class Listed:
         return {fact.split()[0] for fact in theirs - ours} <= untargeted
 
     def keeps_marks(self) -> bool:
-        """Whether plumb's refresh only leaves marks that it had before."""
+        """Whether plumb's refresh only leaves marks that it had before, or adds those of untargeted instances."""
         theirs, ours = (set(facts.kept_objects(seen)) for seen in self.now)
         their_addresses, our_addresses = ({fact.split()[0] for fact in kept} for kept in (theirs, ours))
         earlier = {fact.split()[0] for fact in facts.kept_objects(self.before.ours)}
-        return "-refresh-only" in self.step.flags and their_addresses < our_addresses and our_addresses - their_addresses <= earlier
+        configured = {address + key for node, address, key in self.step.root.instances() if node.traits & {Trait.KEPT, Trait.KEPT_UNREPLACED}}
+        untargeted = configured - set(self.targets) if self.targets else set()
+        return "-refresh-only" in self.step.flags and their_addresses < our_addresses and our_addresses - their_addresses <= earlier | untargeted
 
     def moves_outer_module(self) -> bool:
         """Whether a module with objects only in its children gains or loses `count` under OpenTofu."""
@@ -470,6 +487,20 @@ class Listed:
             "deposed" in it and fnmatch.fnmatchcase(it["attributes"].get("name", ""), drift.names)
             for (_, it), fact in zip(theirs.objects(), facts.recorded_objects(theirs), strict=True)
             if fact not in shared
+        )
+
+    def keeps_vanished_dependencies(self) -> bool:
+        """Whether only plumb still records vanished objects that a target's `prevent_destroy` may need."""
+        drift, pair = self.step.drift, self.masked()
+        if not ("-destroy" in self.step.flags and drift and drift.deletes):
+            return False
+        guarded = {without_keys(address) for node, address, _ in self.step.root.instances() if Trait.GUARDED in node.traits}
+        needed = self.dependencies_of(filter(self.is_in_target, guarded))
+        theirs, ours = (set(facts.recorded_objects(seen)) for seen in pair)
+        return theirs < ours and all(
+            without_keys(address) in needed and fnmatch.fnmatchcase(it["attributes"].get("name", ""), drift.names)
+            for (address, it), fact in zip(pair.ours.objects(), facts.recorded_objects(pair.ours), strict=True)
+            if fact not in theirs
         )
 
     def finishes_replacements(self) -> bool:

@@ -160,7 +160,12 @@ impl Notifier for TallyNotifier {
         let reviews = self.reviews().await;
         let estate = report.commit.clone().zip(status).map(|(commit, status)| {
             let position = Position::from_run(state);
-            let section = Section::from_report(report, state, &reviews);
+            // The pull request of a rollback's commit is the last good one, and did not cause it.
+            let section = if state.request.is_submitted_rollback() {
+                None
+            } else {
+                Section::from_report(report, state, &reviews)
+            };
             Box::new(EstateUpdate { commit, position, status: Some(status), section })
         });
         let retry = self.outbox.retry_for(report.status);

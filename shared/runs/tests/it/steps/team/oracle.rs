@@ -429,7 +429,7 @@ impl Oracle {
         let comment = (hosted.comments.iter())
             .find(|comment| comment.pull_request == number && comment.has_plans())
             .filter(|comment| comment.body.lines().any(has_result))
-            .filter(|comment| is_usable && comment.body.contains(&sha(request.head())[..12]));
+            .filter(|comment| is_usable && comment.body.contains(&sha(request.head())[..8]));
         let authors = self.authors_of(hosted, merge);
         reviews.retain(|review| {
             (review.verdict, review.commit) == (Verdict::Approved, request.head())

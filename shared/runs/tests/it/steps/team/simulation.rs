@@ -25,8 +25,9 @@ const OVERTAKEN_ROLLBACKS: [u64; 4] = [134, 189, 740_125, 750_174];
 /// an unrelated commit is skipped, many unrelated commits follow a superseded one, the host lags
 /// behind a webhook, and it fails to give a commit's title.
 const MISLEADING_REPORTS: [u64; 6] = [1002, 1004, 1039, 1083, 740_015, 740_136];
-/// Seeds in which a webhook's handler dies, so that a commit's runs start late or never.
-const LOST_RUNS: [u64; 2] = [760_058, 760_133];
+/// Seeds in which a commit's runs start late or never, because the webhook's handler dies or the
+/// host lags.
+const LOST_RUNS: [u64; 3] = [760_058, 760_133, 760_185];
 const SOAK: Range<u64> = 0..200;
 const ACTIONS: usize = 5;
 /// The most scheduled checks after the last action that may still start a run.
