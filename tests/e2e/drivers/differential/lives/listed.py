@@ -249,6 +249,8 @@ class Listed:
         """Names a listed difference after which the two sides have different objects."""
         if aspect == "planned actions" and not only_plumb and self.spares_former_dependents():
             return "destroy -target spares a former dependent"
+        if aspect == "planned actions" and not only_plumb and self.keeps_deposed_in_modules():
+            return "-target keeps the deposed objects of a module that a target depends on"
         if self.leaves_out_removed(aspect):
             return "since Terraform 1.16, a removed resource is no part of its module"
         if aspect == "planned actions" and self.deletes_removed_dependents():
@@ -293,6 +295,17 @@ class Listed:
         if aspect == "recorded objects" and not only_plumb and self.forgets_in_modules():
             return "a destroy forgets objects in modules without evaluating their arguments"
         return None
+
+    def keeps_deposed_in_modules(self) -> bool:
+        """Whether only OpenTofu plans to delete the deposed objects of untargeted resources in modules."""
+        theirs, ours = (Counter(planned_calls(seen)) for seen in self.now)
+        deposed = {address for address, it in self.before.ours.objects() if "deposed" in it and address.startswith("module.")}
+        extra = theirs - ours
+        return (
+            settings.reference().is_opentofu
+            and bool(self.targets and extra)
+            and all(call.action == "delete" and call.address in deposed and not self.is_in_target(without_keys(call.address)) for call in extra)
+        )
 
     def leaves_out_removed(self, aspect: str) -> bool:
         """Whether an older Terraform plans differently for a resource that has left its module."""
