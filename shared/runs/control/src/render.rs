@@ -12,7 +12,7 @@ pub use early_plan::EarlyRenderInvocation;
 pub(crate) use early_plan::{is_wanted as wants_early_plan, render_early};
 
 use crate::order::downstream::{self, Timing};
-use crate::order::previews;
+use crate::order::{overtaken, previews};
 use crate::review::{Contributions, RenderedPlan};
 use crate::{origin, run_changes, usage};
 use backends::RunError;
@@ -21,12 +21,11 @@ use engine_model::saved_plan::{PlanVerifier, PlannedCommands, SavedPlan, Unverif
 use ownership::Ownership;
 use run_model::codes::NOT_ENABLED;
 use run_model::kind::RunKind;
-use run_model::ledger::{self, Ledger};
+use run_model::ledger;
 use run_model::origin::OriginError;
 use run_model::reference::{Answer, Invocation, Mode, PlanReference, RunReference};
 use run_model::run::lifecycle::{self, Event, PlanResult};
 use run_model::runner::StepName;
-use run_model::status::Status;
 use run_step::environment::function::FunctionEnvironment;
 use run_step::error::StepError;
 use run_step::masks::Masks;
@@ -146,7 +145,7 @@ async fn render_signed(
         None
     };
     origin::record_rollback(step, rollback).await?;
-    supersede_overtaken_rollback(step, &ledger).await?;
+    overtaken::supersede_rollback(step, &ledger).await?;
     let left_behind =
         downstream::left_behind(&step.states, &step.state, &plan.plan, Timing::Final).await?;
     let endangered = downstream::endangered(&step.state, &plan.plan, &left_behind);
@@ -217,25 +216,6 @@ async fn render_signed(
     let needs_approval = record(step, rendering).await?.needs_approval;
     let run = RunReference { plan: Some(reference), ..step.run.clone() };
     Ok(if needs_approval { Answer::ApprovalRequired { run } } else { Answer::Success { run } })
-}
-
-/// Another commit's apply that is under way will supersede a rollback when it ends. Until then,
-/// the rollback could be approved under a title that leaves out that commit.
-async fn supersede_overtaken_rollback(step: &Step<'_>, ledger: &Ledger) -> Result<(), StepError> {
-    let own = step.state.facts();
-    if !step.state.request.is_submitted_rollback() || !own.scope.is_full() {
-        return Ok(());
-    }
-    let estate = &step.run.estate;
-    let others =
-        ledger.runs().iter().filter(|open| open.scope.is_full() && open.commit != own.commit);
-    for other in step.states.runs_in_flight(estate, others).await? {
-        // An apply that has been silent since the request was passed on purpose.
-        if other.status() == Status::Applying && other.progress.updated >= own.requested {
-            step.states.handle(estate, &own.id, &Event::SupersededBy(other.id)).await?;
-        }
-    }
-    Ok(())
 }
 
 fn has_no_objects(plan: &SavedPlan) -> bool {

@@ -18,6 +18,7 @@ mod following;
 mod gate;
 mod graph;
 pub mod objections;
+pub(crate) mod overtaken;
 mod owed;
 mod own_applies;
 mod plan_command;
