@@ -458,7 +458,7 @@ class Listed:
         imported = set(re.findall(r"import {\n  to = (.*)", "\n".join(root.blocks)))
         return (
             settings.reference().is_opentofu
-            and "Configuration for import target does not exist" in seen.errors
+            and any(error in seen.errors for error in ("Configuration for import target does not exist", "Invalid import 'to' expression"))
             and not imported <= {address + key for _, address, key in root.instances()}
         )
 
