@@ -13,6 +13,7 @@ use engine_model::hashing::{HashMap, HashSet};
 use engine_model::plan::PlanMode;
 use engine_model::plan::dependents::SelfReferringModules;
 use engine_model::state::State;
+use language::Dialect;
 use language::module::Configuration;
 use language::reference::{Reference, Subject};
 use std::collections::{BTreeMap, BTreeSet};
@@ -292,8 +293,11 @@ fn data_depends_on(
             }
         }
         // Unlike the data source's own `depends_on`, an enclosing module's includes transitive
-        // dependencies. As in Terraform, so does that of a module that it refers to as a whole.
-        let referred = edges.targets(node, references_of_block(block));
+        // dependencies. In Terraform, so does that of a module that it refers to as a whole.
+        let referred = match configuration.dialect() {
+            Dialect::Terraform => edges.targets(node, references_of_block(block)),
+            Dialect::OpenTofu => Vec::new(),
+        };
         let modules = referred
             .iter()
             .filter_map(|vertex| match vertex {

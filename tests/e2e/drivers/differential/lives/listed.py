@@ -270,6 +270,8 @@ class Listed:
             return "-refresh-only leaves more objects marked as kept"
         if aspect in ("plan result", "planned actions") and self.moves_outer_module():
             return "an implied move also applies to a module that only calls others"
+        if aspect == "planned actions" and self.moves_into_recorded_module():
+            return "an implied move also applies if the module's new address has other objects"
         if aspect == "planned actions" and self.plans_skipped_deletions():
             return "-target in a nested module can plan deletions that the apply skips"
         if aspect == "plan result" and "-refresh-only" in self.step.flags and self.lacks_import_target(self.now.ours):
@@ -441,6 +443,14 @@ class Listed:
             if (key == "" and isinstance(repeat, int)) or (key == "0]" and repeat is None):
                 return True
         return False
+
+    def moves_into_recorded_module(self) -> bool:
+        """Whether the plans differ only in a module that is recorded both with and without the key 0."""
+        resources = self.before.theirs.state.get("resources", [])
+        recorded = {it.get("module", "") for it in resources if it["instances"]}
+        theirs, ours = (set(facts.planned_actions(seen)) for seen in self.now)
+        split = tuple(module for module in recorded if f"{module}[0]" in recorded)
+        return settings.reference().is_opentofu and bool(split) and all(fact.startswith(split) for fact in theirs ^ ours)
 
     def plans_skipped_deletions(self) -> bool:
         """Whether plumb only plans more deletions of removed blocks, and makes the same calls."""
