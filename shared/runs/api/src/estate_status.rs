@@ -28,8 +28,10 @@ impl EstateFacts<'_> {
         let working = unfinished()
             .filter(|run| run.plain_status().label != StatusLabel::WaitingForApproval)
             .min_by_key(|run| run.plain_status().label);
-        let failed =
-            runs.last_ended().filter(|run| run.plain_status().label == StatusLabel::Failed);
+        let failed = runs.last_ended().filter(|run| {
+            let is_made_up_for = ledger.standing.behind == 0 && runs.is_applied_since(run);
+            run.plain_status().label == StatusLabel::Failed && !is_made_up_for
+        });
 
         let (state, text) = if let Some(hold) = &hold {
             (EstateState::OnHold, format!("on hold ({})", hold.cause))

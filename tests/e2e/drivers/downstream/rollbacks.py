@@ -3,9 +3,11 @@
     rollbacks.py PLUMB [STORY...]
 """
 
+import contextlib
 import os
 import subprocess
 import sys
+import time
 import urllib.error
 from http import HTTPStatus
 
@@ -182,6 +184,17 @@ def failed_reader(plumb: str) -> None:
         assert WARNING in text(team, newest(team, "net", WAITING))
 
 
+def reader_that_fails_after_a_rollback(plumb: str) -> None:
+    with in_cloud(plumb, reading_layers()) as (team, cloud):
+        undoing = merged(team, net_and_user())
+        undoing.roll_back()
+        team.settle(lambda: "net.new" not in cloud.things())
+        team.merge(team.host.open({"net/fix.tf": thing("net", "fix"), "app/new.tf": thing("app", "user", f"kind = {OUTPUTS}.missing")}, "ada"))
+        team.settle(lambda: "net.fix" in cloud.things())
+        undoing.roll_back()
+        assert WARNING in text(team, newest(team, "net", WAITING))
+
+
 def superseded_reader(plumb: str) -> None:
     """The early approval of net is void, although its early plan has warned of an updated output."""
 
@@ -240,12 +253,45 @@ def busy_estate(plumb: str) -> None:
         apply.wait()
 
 
+def failure_during_an_apply(plumb: str) -> None:
+    """The older commit's run ends last, but does not make up for the failure."""
+    with in_cloud(plumb, project({"app": []}) | {"app/main.tf": thing("app", "own")}) as (team, cloud):
+        with cloud.holding("app.slow"):
+            team.merge(team.host.open({"app/slow.tf": thing("app", "slow")}, "ada"))
+            slow = newest(team, "app", "applying")
+            team.merge(team.host.open({"app/bad.tf": 'resource "test_thing" "bad" {\n'}, "grace"))
+            newest(team, "app", "failed")
+            failed_by = int(time.time())
+            team.until("the next second", lambda: int(time.time()) > failed_by)
+        team.until("the end of the apply", lambda: team.status(slow) == "applied")
+        state = team.until("an estate at rest", lambda: (state := team.api("/estates?status")["estates"][0]["status"]["state"]) != "running" and state)
+        assert state == "failed", state
+
+
+def lost_and_reverted(plumb: str) -> None:
+    """The webhook records only the run of net, and the next push takes the change of web back."""
+    own = thing("web", "own")
+    with in_cloud(plumb, project({"net": [], "web": []}) | {"net/main.tf": thing("net", "own"), "web/main.tf": own}) as (team, cloud):
+        origins = next(path for path in team.root.rglob("web") if "origins" in path.parent.name)
+        aside = origins.rename(team.root / "aside")
+        origins.touch()
+        pull = team.host.open({"net/new.tf": thing("net", "new"), "web/main.tf": own + thing("web", "new")}, "ada")
+        with contextlib.suppress(urllib.error.HTTPError):
+            team.merge(pull)
+        origins.unlink()
+        aside.rename(origins)
+        assert team.roll_out(team.host.open({"net/more.tf": thing("net", "more"), "web/main.tf": own}, "ada"))
+        states = team.until("a result", lambda: {state for _, state in team.host.statuses.get(pull.merge_commit, [])} - {"pending"})
+        assert "web.new" not in cloud.things() and states == {"failure"}, states
+
+
 def main(plumb: str, *names: str) -> None:
     # The test provider is found beside this program.
     os.environ["PLUMB"] = plumb
     stories = [partly_applied_reader, redirected_output, output_of_another_type, dependency_of_the_same_commit]
     stories += [unfinished_follow_ups, second_rollback, submitted_run_downstream, busy_estate]
     stories += [output_after_a_rejection, failed_reader, superseded_reader, queued_push]
+    stories += [reader_that_fails_after_a_rollback, failure_during_an_apply, lost_and_reverted]
     for story in stories:
         if not names or story.__name__ in names:
             print(story.__name__, flush=True)

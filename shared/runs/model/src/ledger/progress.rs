@@ -116,7 +116,8 @@ impl Ledger {
     /// The newest run of a push that includes one of these pushes.
     pub fn unfinished_push(&self, pushes: &BTreeSet<Push>) -> Option<&RunId> {
         let includes = |open: &&OpenRun| {
-            open.trigger.is_move()
+            open.trigger.follows_branch()
+                && !open.trigger.is_submitted()
                 && open.is_live()
                 && self.lacked_changes(pushes).any(|change| open.reach.touches(change))
         };
@@ -130,17 +131,18 @@ impl Ledger {
     }
 
     /// Whether the estate has only this commit, and is not getting another. After a failed run it
-    /// may: a person can apply a part with `-target`, or merge a fix. A rollback rules that out.
+    /// may: a person can apply a part with `-target`, or merge a fix. A later rollback rules that
+    /// out.
     pub fn is_at(&self, commit: &str) -> bool {
         let is_of_other = |open: &OpenRun| open.is_live() && open.commit.as_deref() != Some(commit);
+        let rolled_back = HoldReason::RolledBack { to: commit.into() };
+        let rollback = self.hold.as_ref().filter(|hold| hold.reasons.contains(&rolled_back));
         let has_failed = self.changes.iter().any(|change| {
             change.is_pending()
                 && matches!(change.state, State::Tried | State::Failed | State::Declined)
+                && rollback.is_none_or(|hold| change.number > hold.last)
         });
-        let is_rolled_back = self.hold().contains(&HoldReason::RolledBack { to: commit.into() });
-        self.has_only(commit)
-            && !self.runs.iter().any(is_of_other)
-            && (is_rolled_back || !has_failed)
+        self.has_only(commit) && !self.runs.iter().any(is_of_other) && !has_failed
     }
 
     /// The last failure, if it was a run of `commit` that the estate has not made up for.

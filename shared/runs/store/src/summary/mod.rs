@@ -229,14 +229,16 @@ impl EstateSummary {
         self.recent_runs().find(|later| later.carried.contains(&commit.sha))
     }
 
-    /// The newest run that has ended and was meant to apply, or an older one that has applied the
-    /// whole estate since.
+    /// The newest run that has ended and was meant to apply.
     pub fn last_ended(&self) -> Option<&RunSummary> {
-        let newest = self.recent_runs().find(|run| run.status.is_final())?;
-        let has_applied_since = |run: &&RunSummary| {
-            run.status == Status::Applied && !run.is_partial && run.updated > newest.updated
-        };
-        self.recent_runs().find(has_applied_since).or(Some(newest))
+        self.recent_runs().find(|run| run.status.is_final())
+    }
+
+    /// Whether another run has applied the whole estate since this one has ended.
+    pub fn is_applied_since(&self, ended: &RunSummary) -> bool {
+        self.recent_runs().any(|run| {
+            run.status == Status::Applied && !run.is_partial && run.updated > ended.updated
+        })
     }
 
     /// Whether newer runs may have displaced others from [`Self::recent_runs`].

@@ -99,7 +99,6 @@ fn own_standings(
         runs.entry(&event.run).or_default().push(event);
     }
     let mut candidates = Vec::new();
-    let mut unfinished = BTreeSet::new();
     for (run, events) in &runs {
         let Some(first) = events.first() else { continue };
         let phase = for_run(events, &ended, is_preview);
@@ -116,15 +115,7 @@ fn own_standings(
         };
         let rank = (weight, first.requested, first.is_follow_up, phase);
         candidates.push((first.estate.clone(), rank, Some((*run).clone())));
-        if !is_preview && !first.is_follow_up && !phase.has_ended() {
-            unfinished.insert(&first.estate);
-        }
     }
-    // The follow-up of a held estate plans an older commit, so its success does not count while the
-    // commit's own run goes on.
-    candidates.retain(|(estate, (_, _, is_follow_up, phase), _)| {
-        !(*is_follow_up && *phase == Phase::Succeeded && unfinished.contains(estate))
-    });
     for (estate, expected) in members.iter().flat_map(|members| &members.estates) {
         let (rank, run) = match expected {
             Some(Expected { run, .. }) if runs.contains_key(run) => continue,
@@ -139,6 +130,17 @@ fn own_standings(
         let rank = (Weight::Full, *since, false, Phase::Untouched);
         candidates.push((decoded(&encode(estate)), rank, None));
     }
+    // The follow-up of a held estate plans an older commit, so its result does not count while the
+    // commit's own run goes on.
+    let mut unfinished = BTreeSet::new();
+    for (estate, (_, _, is_follow_up, phase), run) in &candidates {
+        if run.is_some() && !is_follow_up && !phase.has_ended() {
+            unfinished.insert(estate.clone());
+        }
+    }
+    candidates.retain(|(estate, (_, _, is_follow_up, phase), _)| {
+        !(*is_follow_up && phase.has_ended() && unfinished.contains(estate))
+    });
     // A later entry replaces an earlier one.
     candidates.sort();
     let mut newest = BTreeMap::new();

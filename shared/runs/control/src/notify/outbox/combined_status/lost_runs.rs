@@ -5,23 +5,25 @@
 //! none.
 
 use crate::notify::outbox::{DeliveryError, Sender};
-use run_model::ledger::Event;
+use run_model::branch_log::Move;
+use run_model::ledger::{Event, Impact};
 use run_model::reference::EstateReference;
 use run_model::source::Commit;
 use run_store::ledger::branch::{Branch, follower};
 use run_store::states::RunStateError;
-use run_store::tally::{Phase, Tally};
+use run_store::tally::{EventKind, Phase, Standing, Tally, standing_of};
+use std::collections::BTreeMap;
 
-/// The estates whose runs were never recorded, and that do not lack the commit. It is empty while
-/// the rollout waits for anything else.
-pub(super) async fn unneeded(
+/// The results of the estates whose runs were never recorded, and that do not lack the commit. It
+/// is empty while the rollout waits for anything else.
+pub(super) async fn results(
     sender: Sender<'_>,
     commit: &Commit,
     tally: &Tally,
-) -> Result<Vec<EstateReference>, DeliveryError> {
+) -> Result<Vec<(String, Standing)>, DeliveryError> {
     let estates = without_runs(sender, tally).await?;
     if estates.is_empty() {
-        return Ok(estates);
+        return Ok(Vec::new());
     }
     let states = sender.states();
     let ledgers = states.ledgers(&estates).await?;
@@ -29,25 +31,38 @@ pub(super) async fn unneeded(
     let Some(log) = log.filter(|log| log.since(&commit.sha).is_some()) else {
         return Ok(Vec::new());
     };
-    let mut unneeded = Vec::new();
+    let is_of_commit = |moved: &&Move| moved.push == commit.sha || moved.after == commit.sha;
+    let moves: Vec<&Move> = log.pushes().flatten().filter(is_of_commit).collect();
+    let mut events = BTreeMap::<&str, Vec<_>>::new();
+    for event in &tally.events {
+        events.entry(&event.estate).or_default().push(event.clone());
+    }
+    let mut results = Vec::new();
     for (name, mut ledger) in ledgers {
         let estate = follower(&sender.outbox.hosts.deployment, &name);
         ledger.handle(&Event::BranchMoved { estate, log: &log });
-        if ledger.position() == Some(log.head()) && !ledger.may_lack(&commit.sha) {
-            unneeded.push(name);
+        if ledger.position() != Some(log.head()) || ledger.may_lack(&commit.sha) {
+            continue;
         }
+        // Unless another run has applied the commit, a later change may have reverted it.
+        let is_affected =
+            moves.iter().any(|moved| ledger.impact_of(estate, moved) == Impact::Affected);
+        let phase = if is_affected { Phase::Failed } else { Phase::Untouched };
+        let of_other_run = events.get(name.0.as_str()).and_then(|events| standing_of(events));
+        results.push((name.0.to_string(), of_other_run.unwrap_or((None, phase))));
     }
-    Ok(unneeded)
+    Ok(results)
 }
 
-/// The estates that have not ended, if some have, and none of the others has a run. A webhook
-/// records all its runs before it starts any.
+/// The estates that have not ended, if any run has a result for the commit, and none of them has a
+/// run. A webhook records all its runs before it starts any.
 async fn without_runs(
     sender: Sender<'_>,
     tally: &Tally,
 ) -> Result<Vec<EstateReference>, RunStateError> {
     let phases = || tally.estates.values().map(|(_, phase)| *phase);
-    if !phases().any(Phase::has_ended)
+    let is_carried = tally.events.iter().any(|event| event.kind == EventKind::Carried);
+    if !(is_carried || phases().any(Phase::has_ended))
         || !phases().all(|phase| phase.has_ended() || phase == Phase::Expected)
     {
         return Ok(Vec::new());

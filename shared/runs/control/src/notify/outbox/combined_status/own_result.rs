@@ -116,9 +116,7 @@ impl CommitRuns<'_> {
             lacks_comment |= has_uncommented_failure(&tally);
             pull_requests.extend(tally.pull_requests());
             if mode == Mode::Deploy {
-                for estate in lost_runs::unneeded(self.sender, self.commit, &tally).await? {
-                    tally.estates.insert(estate.0.to_string(), (None, Phase::Untouched));
-                }
+                tally.estates.extend(lost_runs::results(self.sender, self.commit, &tally).await?);
                 let with_run =
                     tally.estates.iter().filter(|(_, (_, phase))| *phase != Phase::Untouched);
                 in_rollout.extend(with_run.map(|(estate, _)| estate.clone()));
