@@ -276,12 +276,16 @@ class Listed:
             return "-target in a nested module can plan deletions that the apply skips"
         if aspect == "plan result" and "-refresh-only" in self.step.flags and self.lacks_import_target(self.now.ours):
             return "a refresh-only plan checks the targets of imports"
+        if aspect == "plan result" and self.targets and self.lacks_import_target(self.now.ours) and "'to' expression" in self.now.ours.errors:
+            return "a targeted plan checks the keys of all imports"
         if aspect == "plan result" and self.remembers_protection():
             return "prevent_destroy is remembered"
         if aspect in ("apply result", "calls") and self.finishes_replacements():
             return "-target finishes a replacement that it starts"
         if aspect == "recorded objects" and not only_plumb and self.drops_vanished_deposed():
             return "-target refreshes the deposed objects of dependencies"
+        if aspect == "recorded objects" and only_plumb and self.keeps_refused_update():
+            return "an update that fails on an unknown value keeps its record"
         if aspect == "recorded objects" and self.keeps_vanished_dependencies():
             return "destroy -target keeps the record of a vanished object that it evaluates"
         if self.follows_inherited_order(aspect, only_plumb):
@@ -499,6 +503,13 @@ class Listed:
             and deleted.isdisjoint(records.get(address, {}).get("dependencies", []))
             for address in theirs - ours
         )
+
+    def keeps_refused_update(self) -> bool:
+        """Whether OpenTofu alone has dropped objects that it could not update for an unknown argument."""
+        theirs, ours = ({address for address, _ in seen.objects()} for seen in self.now)
+        updated = {call.address for call in planned_calls(self.now.theirs) if call.action == "update"}
+        is_refused = all("Configuration contains unknown value" in seen.errors for seen in self.now)
+        return settings.reference().is_opentofu and is_refused and theirs < ours and ours - theirs <= updated
 
     def drops_vanished_deposed(self) -> bool:
         """Whether only Terraform still records deposed objects that were deleted outside."""
