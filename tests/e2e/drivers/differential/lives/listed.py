@@ -260,7 +260,7 @@ class Listed:
                 return "an object that an earlier apply left deposed has no destroy actions"
             if self.invokes_for_former_keys():
                 return "destroy actions with caller also run if a block gains or loses its keys"
-        if aspect in ("apply result", "calls") and self.applies_dependencies_of_targets():
+        if aspect in ("apply result", "calls", "recorded outputs") and self.applies_dependencies_of_targets():
             return "-target applies the changes of a target's dependencies"
         if aspect in ("apply result", "calls", "recorded objects") and self.destroys_dependents_of_kept():
             return "destroy -target also destroys the dependents of an object that it forgets"
@@ -286,6 +286,8 @@ class Listed:
             return "-target refreshes the deposed objects of dependencies"
         if aspect == "recorded objects" and only_plumb and self.keeps_refused_update():
             return "an update that fails on an unknown value keeps its record"
+        if aspect == "recorded objects" and self.deposes_later():
+            return "a replacement that fails before its create leaves the object current"
         if aspect == "recorded objects" and self.keeps_vanished_dependencies():
             return "destroy -target keeps the record of a vanished object that it evaluates"
         if self.follows_inherited_order(aspect, only_plumb):
@@ -510,6 +512,13 @@ class Listed:
         updated = {call.address for call in planned_calls(self.now.theirs) if call.action == "update"}
         is_refused = all("Configuration contains unknown value" in seen.errors for seen in self.now)
         return settings.reference().is_opentofu and is_refused and theirs < ours and ours - theirs <= updated
+
+    def deposes_later(self) -> bool:
+        """Whether only Terraform has deposed objects whose successors neither side has begun to create."""
+        theirs, ours = ({(address, "deposed" in it) for address, it in seen.objects()} for seen in self.now)
+        current = {address for address, is_deposed in ours - theirs if not is_deposed}
+        started = {call.address for seen in self.now for call in calls_with(seen, "apply_start")}
+        return bool(current) and theirs - ours == {(address, True) for address in current} and not current & started
 
     def drops_vanished_deposed(self) -> bool:
         """Whether only Terraform still records deposed objects that were deleted outside."""
