@@ -216,6 +216,9 @@ class Listed:
         # Only OpenTofu leaves an output that names a whole module with an untargeted, removed resource.
         if settings.reference().is_opentofu and theirs == their_old and self.leaves_removed_part_of_module():
             return True
+        # OpenTofu skips the changes of an unchanged target's dependencies, and so their outputs.
+        if settings.reference().is_opentofu and theirs == their_old and self.changes_only_dependencies():
+            return True
         return ours == our_old and (
             (theirs == their_old and output in differing_outputs(self.before))
             # `destroy -target` does not evaluate outputs again.
@@ -225,6 +228,11 @@ class Listed:
             # Only OpenTofu records an output that names a whole module with untargeted resources.
             or (settings.reference().is_opentofu and self.leaves_out_part_of_module())
         )
+
+    def changes_only_dependencies(self) -> bool:
+        """Whether a targeted plan has changes, but none in a target."""
+        changed = {without_keys(call.address) for call in planned_calls(self.now.theirs)}
+        return bool(self.targets and changed) and not any(map(self.is_in_target, changed))
 
     def leaves_out_part_of_module(self) -> bool:
         """Whether no target needs some resource of a repeated module, which references name as a whole."""
@@ -260,7 +268,7 @@ class Listed:
                 return "an object that an earlier apply left deposed has no destroy actions"
             if self.invokes_for_former_keys():
                 return "destroy actions with caller also run if a block gains or loses its keys"
-        if aspect in ("apply result", "calls", "recorded outputs") and self.applies_dependencies_of_targets():
+        if aspect in ("apply result", "calls") and self.applies_dependencies_of_targets():
             return "-target applies the changes of a target's dependencies"
         if aspect in ("apply result", "calls", "recorded objects") and self.destroys_dependents_of_kept():
             return "destroy -target also destroys the dependents of an object that it forgets"

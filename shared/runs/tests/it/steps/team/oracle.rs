@@ -452,12 +452,15 @@ impl Oracle {
         self.history(&run.id).approved = self.tick();
     }
 
-    /// Neither merging nor retrying makes someone an author, unless the retry is a rollback.
+    /// Neither merging nor retrying makes someone an author, unless the retry is a rollback, or a
+    /// force push has returned to the merge.
     pub(super) fn refused_as_author(&mut self, run: &Run, person: Person) {
         self.count("refused authors");
         let applied = self.estates[run.estate].applied;
         let is_older = !self.host.lock().git.history(run.commit).contains(&applied);
-        let may_be_author = run.has_cause || (run.is_requested && is_older);
+        let mut own_pushes = self.moves.iter().filter(|moved| moved.pusher == person);
+        let is_reset = own_pushes.any(|moved| self.rewritten.contains(&moved.after));
+        let may_be_author = run.has_cause || (run.is_requested && is_older) || is_reset;
         let is_innocent = person == APPROVER || (person == MERGER && !may_be_author);
         assert!(!is_innocent, "{person} is taken for an author: {run:?}");
         self.check_involved(run, person);
@@ -625,7 +628,9 @@ impl Oracle {
             self.end_hold(run);
             self.settle_setbacks(run, false);
             // The rollback that follows a force push is at the head, and so ends its own hold.
-            if is_rollback && run.is_requested && !self.rewritten.contains(&run.commit) {
+            let is_at_head =
+                self.rewritten.contains(&run.commit) || run.commit == self.host.lock().git.head;
+            if is_rollback && run.is_requested && !is_at_head {
                 self.rolled_back(run);
             }
             self.record_apply(run, is_rollback);
