@@ -253,16 +253,23 @@ def busy_estate(plumb: str) -> None:
         apply.wait()
 
 
+def next_second(team: Team) -> None:
+    """Runs are ordered by times in whole seconds."""
+    now = int(time.time())
+    team.until("the next second", lambda: int(time.time()) > now)
+
+
 def failure_during_an_apply(plumb: str) -> None:
     """The older commit's run ends last, but does not make up for the failure."""
     with in_cloud(plumb, project({"app": []}) | {"app/main.tf": thing("app", "own")}) as (team, cloud):
+        next_second(team)
         with cloud.holding("app.slow"):
             team.merge(team.host.open({"app/slow.tf": thing("app", "slow")}, "ada"))
             slow = newest(team, "app", "applying")
+            next_second(team)
             team.merge(team.host.open({"app/bad.tf": 'resource "test_thing" "bad" {\n'}, "grace"))
             newest(team, "app", "failed")
-            failed_by = int(time.time())
-            team.until("the next second", lambda: int(time.time()) > failed_by)
+            next_second(team)
         team.until("the end of the apply", lambda: team.status(slow) == "applied")
         state = team.until("an estate at rest", lambda: (state := team.api("/estates?status")["estates"][0]["status"]["state"]) != "running" and state)
         assert state == "failed", state
