@@ -452,15 +452,12 @@ impl Oracle {
         self.history(&run.id).approved = self.tick();
     }
 
-    /// Neither merging nor retrying makes someone an author, unless the retry is a rollback, or a
-    /// force push has returned to the merge.
+    /// Neither merging nor retrying makes someone an author, unless the retry is a rollback.
     pub(super) fn refused_as_author(&mut self, run: &Run, person: Person) {
         self.count("refused authors");
         let applied = self.estates[run.estate].applied;
         let is_older = !self.host.lock().git.history(run.commit).contains(&applied);
-        let mut own_pushes = self.moves.iter().filter(|moved| moved.pusher == person);
-        let is_reset = own_pushes.any(|moved| self.rewritten.contains(&moved.after));
-        let may_be_author = run.has_cause || (run.is_requested && is_older) || is_reset;
+        let may_be_author = run.has_cause || (run.is_requested && is_older);
         let is_innocent = person == APPROVER || (person == MERGER && !may_be_author);
         assert!(!is_innocent, "{person} is taken for an author: {run:?}");
         self.check_involved(run, person);
