@@ -9,6 +9,7 @@ use crate::settings_change::SettingsChange;
 use crate::title::Title;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
+use std::ops::RangeInclusive;
 
 const MAX_DELIVERIES: usize = 100;
 /// The [size](Move::size) to which a log is shortened, once it has twice as much.
@@ -266,13 +267,13 @@ impl BranchLog {
     }
 
     /// Appends consecutive moves, unless the head is no longer where they begin.
-    pub fn append(&mut self, mut moves: Vec<Move>) {
+    pub fn append(&mut self, moves: Vec<Move>) {
         if moves.first().is_some_and(|first| first.before == self.head()) {
             self.drop_first(self.surplus(MAX_LOG_SIZE));
-            for delivery in &self.deliveries {
-                name_pusher(&mut moves, delivery);
-            }
             self.moves.extend(moves);
+            for delivery in &self.deliveries {
+                name_pusher(&mut self.moves, delivery);
+            }
         }
     }
 
@@ -338,24 +339,38 @@ impl BranchLog {
     }
 }
 
-/// Adds a webhook's people to the moves of its push.
-fn name_pusher(moves: &mut [Move], Delivery { before, after, pusher, authors }: &Delivery) {
-    let Some(last) = moves.iter().rposition(|step| step.after == *after || step.adds(after)) else {
-        return;
-    };
-    let push = moves[last].push.clone();
-    let before = before.as_deref().unwrap_or_default();
-    let mut first = last;
+/// The moves of the push that a webhook reports. A commit can be the head several times.
+fn reported_moves(moves: &[Move], delivery: &Delivery) -> Option<RangeInclusive<usize>> {
+    let before = delivery.before.as_deref().unwrap_or_default();
     let begins = |step: &Move| step.before == before || step.adds(before);
-    while first > 0 && !begins(&moves[first]) && moves[first - 1].push == push {
-        first -= 1;
+    let ends = |step: &Move| step.after == delivery.after || step.adds(&delivery.after);
+    let push_until = |last: usize| {
+        let mut first = last;
+        while first > 0 && !begins(&moves[first]) && moves[first - 1].push == moves[last].push {
+            first -= 1;
+        }
+        first..=last
+    };
+    let mut pushes = (0..moves.len()).rev().filter(|last| ends(&moves[*last])).map(push_until);
+    if let Some(push) = pushes.find(|push| begins(&moves[*push.start()])) {
+        return Some(push);
     }
-    let moves = &mut moves[first..=last];
-    let mut people = authors.clone();
+    if !moves.iter().any(|step| ends(step) || step.before == delivery.after) {
+        return None;
+    }
+    // Force pushes that were examined together are one move, which has only one end of each.
+    moves.iter().rposition(|step| ends(step) || step.before == before).map(push_until)
+}
+
+/// Adds a webhook's people to the moves of its push.
+fn name_pusher(moves: &mut [Move], delivery: &Delivery) {
+    let Some(push) = reported_moves(moves, delivery) else { return };
+    let moves = &mut moves[push];
+    let mut people = delivery.authors.clone();
     for author in moves.iter().flat_map(|step| &step.added).flat_map(|commit| &commit.authors) {
         people.remove(author);
     }
-    people.insert(pusher.clone());
+    people.insert(delivery.pusher.clone());
     for step in moves {
         step.pushers.extend(people.iter().cloned());
     }

@@ -1,6 +1,6 @@
 //! The entries of a ledger, and which of them a commit contains.
 
-use crate::branch_log::LoggedCommit;
+use crate::branch_log::{LoggedCommit, Move};
 use crate::changed_paths::ChangedPaths;
 use crate::hold::Push;
 use crate::title::Title;
@@ -63,6 +63,9 @@ pub(super) struct Change {
     pub(super) number: Number,
     /// The head after the move, or a rewritten commit that has its content.
     pub(super) commit: String,
+    /// The head before the move to `commit`. Earlier releases stored none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) before: Option<String>,
     /// The last commit of its push. `None` for the commit at which the ledger begins.
     pub(super) push: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -229,9 +232,21 @@ impl Change {
         }
     }
 
-    /// Notes that another commit has its content now. Its authors still count.
-    pub(super) fn move_to(&mut self, commit: &str) {
-        commit.clone_into(&mut self.commit);
+    /// Whether this move has put its commit on the branch.
+    pub(super) fn came_with(&self, step: &Move) -> bool {
+        self.commit == step.after
+            && self.before.as_ref().is_none_or(|before| *before == step.before)
+    }
+
+    /// Notes that the head after a force push has its content now.
+    pub(super) fn rewrite(&mut self, step: &Move) {
+        self.commit.clone_from(&step.after);
+        self.before = Some(step.before.clone());
+    }
+
+    /// As [`Change::rewrite`], but it may have other commits now. Its authors still count.
+    pub(super) fn move_to(&mut self, step: &Move) {
+        self.rewrite(step);
         self.other_authors.extend(self.added.drain(..).flat_map(|commit| commit.authors));
     }
 

@@ -98,8 +98,11 @@ impl Ledger {
 
     pub(super) fn add_pushers(&mut self, log: &BranchLog) {
         for change in self.changes.iter_mut().filter(|change| change.push.is_some()) {
-            let moves = log.moves().iter().filter(|step| step.after == change.commit);
-            change.pushers.extend(moves.flat_map(|step| step.pushers.iter().cloned()));
+            for step in log.moves() {
+                if change.came_with(step) {
+                    change.pushers.extend(step.pushers.iter().cloned());
+                }
+            }
         }
     }
 
@@ -113,7 +116,7 @@ impl Ledger {
         let Some(mut change) = change else {
             // The estate's files are as before, so what it has stays on the branch.
             for removed in self.changes.iter_mut().filter(|change| is_removed(change)) {
-                removed.commit.clone_from(&step.after);
+                removed.rewrite(step);
             }
             return;
         };
@@ -124,7 +127,7 @@ impl Ledger {
                 lost = Some(removed.commit.clone());
             }
             if removed.outlasts(&step.files) {
-                removed.move_to(&step.after);
+                removed.move_to(step);
             } else {
                 removed.removed_by = Some(number);
                 // An amended or squashed commit may keep any part of it.
@@ -150,6 +153,7 @@ impl Ledger {
         let files = self.uses.own_changes(estate.paths, &changed);
         let mut change = Change {
             commit: step.after.clone(),
+            before: Some(step.before.clone()),
             push: Some(step.push.clone()),
             title: step.title.clone(),
             impact,

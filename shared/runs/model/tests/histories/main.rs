@@ -6,6 +6,7 @@ mod layers;
 mod layout;
 mod merges;
 mod oracle;
+mod pushers;
 mod repository;
 mod restored;
 mod search;

@@ -28,6 +28,8 @@ const MISLEADING_REPORTS: [u64; 7] = [1002, 1004, 1039, 1083, 740_015, 740_136, 
 /// Seeds in which a commit's runs start late or never, because the webhook's handler dies or the
 /// host lags.
 const LOST_RUNS: [u64; 3] = [760_058, 760_133, 760_185];
+/// A seed in which a force push returns to a merge, whose merger then approves.
+const RESET_TO_MERGE: u64 = 790_010;
 const SOAK: Range<u64> = 0..200;
 const ACTIONS: usize = 5;
 /// The most scheduled checks after the last action that may still start a run.
@@ -245,7 +247,9 @@ fn seeds() -> Vec<u64> {
         }
         Err(_) if std::env::var_os("PLUMB_TEST_SOAK").is_some() => SOAK.collect(),
         Err(_) => {
-            GATE.chain(OVERTAKEN_ROLLBACKS).chain(MISLEADING_REPORTS).chain(LOST_RUNS).collect()
+            let found =
+                [&OVERTAKEN_ROLLBACKS[..], &MISLEADING_REPORTS, &LOST_RUNS, &[RESET_TO_MERGE]];
+            GATE.chain(found.concat()).collect()
         }
     }
 }
