@@ -29,7 +29,9 @@ impl EstateFacts<'_> {
             .filter(|run| run.plain_status().label != StatusLabel::WaitingForApproval)
             .min_by_key(|run| run.plain_status().label);
         let failed = runs.last_ended().filter(|run| {
-            let is_made_up_for = ledger.standing.behind == 0 && runs.is_applied_since(run);
+            let is_made_up_for = ledger.standing.behind == 0
+                && ledger.unexamined_failure.as_ref() != Some(&run.run)
+                && runs.is_applied_since(run);
             run.plain_status().label == StatusLabel::Failed && !is_made_up_for
         });
 

@@ -113,6 +113,15 @@ impl Move {
         self.removed.as_ref().is_some_and(|removed| removed.contains(commit))
     }
 
+    /// Whether it takes the branch back to an earlier commit.
+    pub(crate) fn is_reset(&self) -> bool {
+        self.added.is_empty()
+    }
+
+    fn is_fast_forward(&self) -> bool {
+        self.removed.as_ref().is_some_and(BTreeSet::is_empty)
+    }
+
     fn adds(&self, commit: &str) -> bool {
         self.added.iter().any(|added| added.sha == commit)
     }
@@ -260,7 +269,7 @@ impl BranchLog {
     /// Notes a webhook. Repeating it changes nothing.
     pub fn deliver(&mut self, delivery: &Delivery) {
         if !self.deliveries.contains(delivery) {
-            name_pusher(&mut self.moves, delivery);
+            name_pusher(&mut self.moves, delivery, &self.deliveries);
             self.deliveries.push(delivery.clone());
             self.deliveries.drain(..self.deliveries.len().saturating_sub(MAX_DELIVERIES));
         }
@@ -272,7 +281,7 @@ impl BranchLog {
             self.drop_first(self.surplus(MAX_LOG_SIZE));
             self.moves.extend(moves);
             for delivery in &self.deliveries {
-                name_pusher(&mut self.moves, delivery);
+                name_pusher(&mut self.moves, delivery, &self.deliveries);
             }
         }
     }
@@ -295,7 +304,7 @@ impl BranchLog {
                 step.is_earlier = true;
             }
             for delivery in &self.deliveries {
-                name_pusher(&mut earlier, delivery);
+                name_pusher(&mut earlier, delivery, &self.deliveries);
             }
             log.moves = [&earlier[..], later].concat();
         }
@@ -339,32 +348,41 @@ impl BranchLog {
     }
 }
 
-/// The moves of the push that a webhook reports. A commit can be the head several times.
-fn reported_moves(moves: &[Move], delivery: &Delivery) -> Option<RangeInclusive<usize>> {
+/// Whether a webhook can only be that of a reset, and not that of an earlier push of its commit.
+fn reports_reset(moves: &[Move], delivery: &Delivery, reset: &Move) -> bool {
+    let Some(before) = &delivery.before else { return false };
+    let is_logged = moves.iter().any(|step| step.before == *before);
+    delivery.after == reset.after && (*before == reset.before || !is_logged)
+}
+
+/// The moves of the push that a webhook reports: the last that lead to its commit, except for a
+/// reset that one of the `others` reports.
+fn reported_moves(
+    moves: &[Move],
+    delivery: &Delivery,
+    others: &[Delivery],
+) -> Option<RangeInclusive<usize>> {
+    let ends = |step: &Move| step.after == delivery.after || step.adds(&delivery.after);
+    let is_other_reset = |step: &Move| {
+        step.is_reset()
+            && !reports_reset(moves, delivery, step)
+            && others.iter().any(|other| reports_reset(moves, other, step))
+    };
+    let last = moves.iter().rposition(|step| ends(step) && !is_other_reset(step))?;
     let before = delivery.before.as_deref().unwrap_or_default();
     let begins = |step: &Move| step.before == before || step.adds(before);
-    let ends = |step: &Move| step.after == delivery.after || step.adds(&delivery.after);
-    let push_until = |last: usize| {
-        let mut first = last;
-        while first > 0 && !begins(&moves[first]) && moves[first - 1].push == moves[last].push {
-            first -= 1;
-        }
-        first..=last
-    };
-    let mut pushes = (0..moves.len()).rev().filter(|last| ends(&moves[*last])).map(push_until);
-    if let Some(push) = pushes.find(|push| begins(&moves[*push.start()])) {
-        return Some(push);
+    // A push that restores removed commits spans all the pushes that they first came with.
+    let first = moves[..=last].iter().rposition(|step| begins(step) || !step.is_fast_forward());
+    if let Some(first) = first.filter(|first| begins(&moves[*first])) {
+        return Some(first..=last);
     }
-    if !moves.iter().any(|step| ends(step) || step.before == delivery.after) {
-        return None;
-    }
-    // Force pushes that were examined together are one move, which has only one end of each.
-    moves.iter().rposition(|step| ends(step) || step.before == before).map(push_until)
+    let earlier = moves[..last].iter().rposition(|step| step.push != moves[last].push);
+    Some(earlier.map_or(0, |earlier| earlier + 1)..=last)
 }
 
 /// Adds a webhook's people to the moves of its push.
-fn name_pusher(moves: &mut [Move], delivery: &Delivery) {
-    let Some(push) = reported_moves(moves, delivery) else { return };
+fn name_pusher(moves: &mut [Move], delivery: &Delivery, others: &[Delivery]) {
+    let Some(push) = reported_moves(moves, delivery, others) else { return };
     let moves = &mut moves[push];
     let mut people = delivery.authors.clone();
     for author in moves.iter().flat_map(|step| &step.added).flat_map(|commit| &commit.authors) {

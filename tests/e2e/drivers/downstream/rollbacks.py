@@ -3,22 +3,17 @@
     rollbacks.py PLUMB [STORY...]
 """
 
-import contextlib
-import os
 import subprocess
 import sys
-import time
 import urllib.error
 from http import HTTPStatus
 
 from cloud import held_id, in_cloud, thing
+from scripted import OUTPUTS, READS_NET, TWO_LAYERS, merged, newest, next_second, reject, run_stories
 from team import ENDED, WAITING, Files, Team, project
 from undoing import Undoing
 
 WARNING = "downstream of this one: app"
-OUTPUTS = "data.terraform_remote_state.net.outputs"
-READS_NET = 'data "terraform_remote_state" "net" {\n backend = "local"\n config = { path = "../net/terraform.tfstate" }\n}\n'
-TWO_LAYERS = project({"net": [], "app": ["net"]})
 
 
 def output(value: str) -> str:
@@ -27,17 +22,6 @@ def output(value: str) -> str:
 
 def text(team: Team, run: dict) -> str:
     return team.api(f"/runs/{run['run']}?estate={run['estate']}")["text"]
-
-
-def newest(team: Team, estate: str, *statuses: str) -> dict:
-    return team.until(f"{estate}: {statuses}", lambda: (run := team.runs(estate)[0])["status"] in statuses and run)
-
-
-def merged(team: Team, files: Files) -> Undoing:
-    """Returns the means to go back to the commit before."""
-    undoing = Undoing(team, team.host.main, {})
-    assert team.roll_out(team.host.open(files, "ada")), team.failures()
-    return undoing
 
 
 def require_approvals(team: Team) -> None:
@@ -156,10 +140,6 @@ def reading_layers() -> Files:
     return TWO_LAYERS | {"net/main.tf": net, "app/main.tf": READS_NET + thing("app", "own", f"kind = {OUTPUTS}.own")}
 
 
-def reject(team: Team, run: dict) -> None:
-    team.api(f"/runs/{run['run']}/reject", {"estate": run["estate"], "plan_digest": run["plan_digest"]}, "lin")
-
-
 def output_after_a_rejection(plumb: str) -> None:
     """The rejected configuration does not use the output, but the applied one does."""
     with in_cloud(plumb, reading_layers()) as (team, cloud):
@@ -253,57 +233,25 @@ def busy_estate(plumb: str) -> None:
         apply.wait()
 
 
-def next_second(team: Team) -> None:
-    """Runs are ordered by times in whole seconds."""
-    now = int(time.time())
-    team.until("the next second", lambda: int(time.time()) > now)
-
-
-def failure_during_an_apply(plumb: str) -> None:
-    """The older commit's run ends last, but does not make up for the failure."""
-    with in_cloud(plumb, project({"app": []}) | {"app/main.tf": thing("app", "own")}) as (team, cloud):
+def targeted_apply_after_a_rollback(plumb: str) -> None:
+    """The reader has a part of the newer commit again, so a second rollback endangers it."""
+    with in_cloud(plumb, reading_layers()) as (team, cloud):
+        undoing = merged(team, net_and_user())
+        undoing.roll_back()
+        team.settle(lambda: "net.new" not in cloud.things())
+        team.merge(team.host.open({"net/fix.tf": thing("net", "fix"), "app/more.tf": thing("app", "more")}, "ada"))
+        team.approve(newest(team, "net", WAITING), "lin")
+        reject(team, newest(team, "app", WAITING))
+        undoing.confirm("ada", "-estate=app", "submit", "-apply", "-target=test_thing.user", "main")
+        team.settle(lambda: "app.user" in cloud.things())
         next_second(team)
-        with cloud.holding("app.slow"):
-            team.merge(team.host.open({"app/slow.tf": thing("app", "slow")}, "ada"))
-            slow = newest(team, "app", "applying")
-            next_second(team)
-            team.merge(team.host.open({"app/bad.tf": 'resource "test_thing" "bad" {\n'}, "grace"))
-            newest(team, "app", "failed")
-            next_second(team)
-        team.until("the end of the apply", lambda: team.status(slow) == "applied")
-        state = team.until("an estate at rest", lambda: (state := team.api("/estates?status")["estates"][0]["status"]["state"]) != "running" and state)
-        assert state == "failed", state
-
-
-def lost_and_reverted(plumb: str) -> None:
-    """The webhook records only the run of net, and the next push takes the change of web back."""
-    own = thing("web", "own")
-    with in_cloud(plumb, project({"net": [], "web": []}) | {"net/main.tf": thing("net", "own"), "web/main.tf": own}) as (team, cloud):
-        origins = next(path for path in team.root.rglob("web") if "origins" in path.parent.name)
-        aside = origins.rename(team.root / "aside")
-        origins.touch()
-        pull = team.host.open({"net/new.tf": thing("net", "new"), "web/main.tf": own + thing("web", "new")}, "ada")
-        with contextlib.suppress(urllib.error.HTTPError):
-            team.merge(pull)
-        origins.unlink()
-        aside.rename(origins)
-        assert team.roll_out(team.host.open({"net/more.tf": thing("net", "more"), "web/main.tf": own}, "ada"))
-        states = team.until("a result", lambda: {state for _, state in team.host.statuses.get(pull.merge_commit, [])} - {"pending"})
-        assert "web.new" not in cloud.things() and states == {"failure"}, states
-
-
-def main(plumb: str, *names: str) -> None:
-    # The test provider is found beside this program.
-    os.environ["PLUMB"] = plumb
-    stories = [partly_applied_reader, redirected_output, output_of_another_type, dependency_of_the_same_commit]
-    stories += [unfinished_follow_ups, second_rollback, submitted_run_downstream, busy_estate]
-    stories += [output_after_a_rejection, failed_reader, superseded_reader, queued_push]
-    stories += [reader_that_fails_after_a_rollback, failure_during_an_apply, lost_and_reverted]
-    for story in stories:
-        if not names or story.__name__ in names:
-            print(story.__name__, flush=True)
-            story(plumb)
+        undoing.roll_back()
+        assert WARNING in text(team, newest(team, "net", WAITING))
 
 
 if __name__ == "__main__":
-    main(*sys.argv[1:])
+    stories = [partly_applied_reader, redirected_output, output_of_another_type, dependency_of_the_same_commit]
+    stories += [unfinished_follow_ups, second_rollback, submitted_run_downstream, busy_estate]
+    stories += [output_after_a_rejection, failed_reader, superseded_reader, queued_push]
+    stories += [reader_that_fails_after_a_rollback, targeted_apply_after_a_rollback]
+    run_stories(stories, *sys.argv[1:])

@@ -50,6 +50,7 @@ class Host(http.server.ThreadingHTTPServer):
         self.commits, self.pulls, self.comments, self.statuses = {}, {}, {}, {}
         self.main = self.commit(files, None, "ada")
         self.failing = None
+        self.failure_status = 500
         # False for GitHub's API version 2026-03-10, and for GitLab's fast-forward merge trains.
         self.names_merge_result = True
         self.address = f"http://127.0.0.1:{self.server_port}"
@@ -301,7 +302,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
         if url.path.startswith(GitHub.prefix) and "x-github-api-version" not in self.headers:
             return self.respond(400, {"message": "Plumbline must name its API version"})
         if host.failing and re.search(host.failing, request):
-            return self.respond(500, {"message": "Server Error"})
+            return self.respond(host.failure_status, {"message": http.HTTPStatus(host.failure_status).phrase})
         with host.lock:
             for pattern, handler in host.routes(query, body).items():
                 if match := re.fullmatch(pattern, request):

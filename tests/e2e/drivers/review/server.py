@@ -14,7 +14,7 @@ from host import WEBHOOK_SECRET
 sys.path.append(str(pathlib.Path(__file__).parents[1]))
 import plumb_serve
 
-APPROVER = ["read", "plan", "resources", "approve"]
+APPROVER = ["read", "plan", "resources", "approve", "target"]
 PEOPLE = {"ada": APPROVER, "grace": APPROVER, "lin": APPROVER, "intern": ["read", "plan"]}
 ENDED = {"applied", "nothing_to_do", "told", "rejected", "declined", "superseded", "timed_out", "cancelled", "failed"}
 WAITING = "waiting_for_approval"

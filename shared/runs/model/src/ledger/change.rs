@@ -1,6 +1,6 @@
 //! The entries of a ledger, and which of them a commit contains.
 
-use crate::branch_log::{LoggedCommit, Move};
+use crate::branch_log::LoggedCommit;
 use crate::changed_paths::ChangedPaths;
 use crate::hold::Push;
 use crate::title::Title;
@@ -63,9 +63,6 @@ pub(super) struct Change {
     pub(super) number: Number,
     /// The head after the move, or a rewritten commit that has its content.
     pub(super) commit: String,
-    /// The head before the move to `commit`. Earlier releases stored none.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub(super) before: Option<String>,
     /// The last commit of its push. `None` for the commit at which the ledger begins.
     pub(super) push: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -88,6 +85,9 @@ pub(super) struct Change {
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub(super) other_authors: BTreeSet<String>,
     pub(super) pushers: BTreeSet<String>,
+    /// Whether its move was a reset. An earlier push of its commit then adds no pusher.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(super) is_reset: bool,
     /// The force push that has removed it from the branch.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) removed_by: Option<Number>,
@@ -232,21 +232,9 @@ impl Change {
         }
     }
 
-    /// Whether this move has put its commit on the branch.
-    pub(super) fn came_with(&self, step: &Move) -> bool {
-        self.commit == step.after
-            && self.before.as_ref().is_none_or(|before| *before == step.before)
-    }
-
-    /// Notes that the head after a force push has its content now.
-    pub(super) fn rewrite(&mut self, step: &Move) {
-        self.commit.clone_from(&step.after);
-        self.before = Some(step.before.clone());
-    }
-
-    /// As [`Change::rewrite`], but it may have other commits now. Its authors still count.
-    pub(super) fn move_to(&mut self, step: &Move) {
-        self.rewrite(step);
+    /// Notes that another commit has its content now. Its authors still count.
+    pub(super) fn move_to(&mut self, commit: &str) {
+        commit.clone_into(&mut self.commit);
         self.other_authors.extend(self.added.drain(..).flat_map(|commit| commit.authors));
     }
 

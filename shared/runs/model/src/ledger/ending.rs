@@ -49,6 +49,9 @@ impl Ledger {
             self.overtake_plans(&open);
         }
         match (open.scope, ending.outcome) {
+            (Scope::Partial, Outcome::Applied | Outcome::PartlyApplied) => {
+                self.has_part_of_other |= open.commit.as_deref() != self.applied_commit();
+            }
             (Scope::Partial, _) | (_, Outcome::Skipped) => {}
             (_, Outcome::NotEnabled) if self.is_behind(open.reach) => {}
             (_, Outcome::NotEnabled) => {
@@ -236,6 +239,7 @@ impl Ledger {
             }
         }
         self.applied = Some(Applied { commit: commit.clone(), run: open.run.clone() });
+        self.has_part_of_other = false;
         self.predecessor = None;
         let unapplied = self.unapplied_pushes();
         self.earlier_problems.retain(|earlier| unapplied.contains(&earlier.push));

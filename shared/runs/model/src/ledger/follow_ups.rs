@@ -124,12 +124,16 @@ impl Ledger {
     }
 
     /// A run that has yet to plan takes the place of the owed one, if it is for the same pushes.
+    /// While the estate is rolled back, the head's run needs only one of them: the owed run would
+    /// plan an older commit beside it, which may no longer fit the outputs.
     fn owe(&mut self, cause: &Cause, is_at_head: bool, pushes: &[Push]) -> Notice {
         let notice = Notice(self.last_notice.0 + 1);
         let mut runs = std::mem::take(&mut self.runs);
         for open in runs.iter_mut().filter(|open| open.phase == Phase::Waiting) {
             let own: BTreeSet<Push> = self.pushes_in(open).into_iter().flatten().collect();
-            if open.trigger.is_submitted() || pushes.iter().all(|push| own.contains(push)) {
+            let is_own = |push| own.contains(push);
+            let is_beside_older = !is_at_head && open.applies_branch() && pushes.iter().any(is_own);
+            if open.trigger.is_submitted() || pushes.iter().all(is_own) || is_beside_older {
                 open.seen = notice;
             }
         }

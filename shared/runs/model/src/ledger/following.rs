@@ -98,8 +98,8 @@ impl Ledger {
 
     pub(super) fn add_pushers(&mut self, log: &BranchLog) {
         for change in self.changes.iter_mut().filter(|change| change.push.is_some()) {
-            for step in log.moves() {
-                if change.came_with(step) {
+            for step in log.moves().iter().filter(|step| step.after == change.commit) {
+                if step.is_reset() || !change.is_reset {
                     change.pushers.extend(step.pushers.iter().cloned());
                 }
             }
@@ -116,7 +116,7 @@ impl Ledger {
         let Some(mut change) = change else {
             // The estate's files are as before, so what it has stays on the branch.
             for removed in self.changes.iter_mut().filter(|change| is_removed(change)) {
-                removed.rewrite(step);
+                removed.commit.clone_from(&step.after);
             }
             return;
         };
@@ -127,7 +127,7 @@ impl Ledger {
                 lost = Some(removed.commit.clone());
             }
             if removed.outlasts(&step.files) {
-                removed.move_to(step);
+                removed.move_to(&step.after);
             } else {
                 removed.removed_by = Some(number);
                 // An amended or squashed commit may keep any part of it.
@@ -153,7 +153,6 @@ impl Ledger {
         let files = self.uses.own_changes(estate.paths, &changed);
         let mut change = Change {
             commit: step.after.clone(),
-            before: Some(step.before.clone()),
             push: Some(step.push.clone()),
             title: step.title.clone(),
             impact,
@@ -161,6 +160,7 @@ impl Ledger {
             files,
             added: if estate.has_authors { step.added.clone() } else { Vec::new() },
             pushers: step.pushers.clone(),
+            is_reset: step.is_reset(),
             may_rewind: step.removed.is_none(),
             ..Change::default()
         };

@@ -76,6 +76,9 @@ pub struct Ledger {
     #[serde(skip_serializing_if = "Option::is_none")]
     failure: Option<Failure>,
     applied: Option<Applied>,
+    /// Whether a run with options has applied a part of another commit since.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    has_part_of_other: bool,
     /// The last change at which the estate was not enabled. It lacks no change up to that one.
     #[serde(skip_serializing_if = "Option::is_none")]
     not_enabled_at: Option<Number>,

@@ -124,9 +124,10 @@ impl Ledger {
         self.runs.iter().rfind(includes).map(|open| &open.run)
     }
 
-    /// Whether the estate has applied this commit, and no failed apply has left a part of another.
+    /// Whether the estate has applied this commit, and no failed or targeted apply has left a part of another.
     fn has_only(&self, commit: &str) -> bool {
         self.applied_commit() == Some(commit)
+            && !self.has_part_of_other
             && self.changes.iter().all(|change| change.state != State::PartlyApplied)
     }
 
@@ -136,13 +137,22 @@ impl Ledger {
     pub fn is_at(&self, commit: &str) -> bool {
         let is_of_other = |open: &OpenRun| open.is_live() && open.commit.as_deref() != Some(commit);
         let rolled_back = HoldReason::RolledBack { to: commit.into() };
-        let rollback = self.hold.as_ref().filter(|hold| hold.reasons.contains(&rolled_back));
+        // A later cause of the hold has moved its `last`.
+        let rollback =
+            self.hold.as_ref().filter(|hold| hold.reasons.iter().last() == Some(&rolled_back));
         let has_failed = self.changes.iter().any(|change| {
             change.is_pending()
                 && matches!(change.state, State::Tried | State::Failed | State::Declined)
                 && rollback.is_none_or(|hold| change.number > hold.last)
         });
         self.has_only(commit) && !self.runs.iter().any(is_of_other) && !has_failed
+    }
+
+    /// The last failed run, if the ledger has not reached its commit, and so cannot tell whether
+    /// the estate lacks that.
+    pub fn unexamined_failure(&self) -> Option<&RunId> {
+        let failure = self.failure.as_ref()?;
+        self.reach_of_commit(failure.commit.as_deref()?).is_none().then_some(&failure.run)
     }
 
     /// The last failure, if it was a run of `commit` that the estate has not made up for.

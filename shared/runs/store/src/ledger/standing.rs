@@ -42,6 +42,8 @@ pub struct LedgerView {
     /// See [`Ledger::hold_on_head`].
     pub hold: HoldReasons,
     pub is_not_enabled: bool,
+    /// See [`Ledger::unexamined_failure`].
+    pub unexamined_failure: Option<RunId>,
 }
 
 impl Standing {
@@ -104,7 +106,8 @@ impl RunStates {
             standing.applied_title = self.title_of(estate, &ledger, &applied.commit).await;
         }
         let is_not_enabled = ledger.is_not_enabled();
-        Ok(LedgerView { standing, hold: ledger.hold_on_head(), is_not_enabled })
+        let unexamined_failure = ledger.unexamined_failure().cloned();
+        Ok(LedgerView { standing, hold: ledger.hold_on_head(), is_not_enabled, unexamined_failure })
     }
 
     #[doc(hidden)]

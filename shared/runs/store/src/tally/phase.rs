@@ -134,7 +134,8 @@ fn own_standings(
     // commit's own run goes on.
     let mut unfinished = BTreeSet::new();
     for (estate, (_, _, is_follow_up, phase), run) in &candidates {
-        if run.is_some() && !is_follow_up && !phase.has_ended() {
+        let has_begun = run.as_ref().is_some_and(|run| runs.contains_key(run));
+        if has_begun && !is_follow_up && !phase.has_ended() {
             unfinished.insert(estate.clone());
         }
     }

@@ -45,8 +45,14 @@ pub(super) async fn results(
             continue;
         }
         // Unless another run has applied the commit, a later change may have reverted it.
-        let is_affected =
-            moves.iter().any(|moved| ledger.impact_of(estate, moved) == Impact::Affected);
+        let affects = |moved: &&Move| {
+            if estate.paths.is_empty() {
+                ledger.has_used(&moved.files)
+            } else {
+                ledger.impact_of(estate, moved) == Impact::Affected
+            }
+        };
+        let is_affected = !ledger.is_not_enabled() && moves.iter().any(affects);
         let phase = if is_affected { Phase::Failed } else { Phase::Untouched };
         let of_other_run = events.get(name.0.as_str()).and_then(|events| standing_of(events));
         results.push((name.0.to_string(), of_other_run.unwrap_or((None, phase))));

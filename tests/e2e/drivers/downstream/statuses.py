@@ -1,0 +1,127 @@
+"""What commits and estates report when runs are lost, fail early or end out of order.
+
+    statuses.py PLUMB [STORY...]
+"""
+
+import contextlib
+import sys
+import urllib.error
+from collections.abc import Iterator
+from http import HTTPStatus
+
+from cloud import in_cloud, thing
+from scripted import OUTPUTS, READS_NET, TWO_LAYERS, merged, newest, next_second, run_stories
+from team import ENDED, WAITING, Files, Team, project
+
+ONE_ESTATE = project({"app": []}) | {"app/main.tf": thing("app", "own")}
+TWO_ESTATES = project({"net": [], "web": []}) | {"net/main.tf": thing("net", "own"), "web/main.tf": thing("web", "own")}
+
+
+def state_at_rest(team: Team, estate: str) -> str:
+    def state() -> str | None:
+        entry = next(entry for entry in team.api("/estates?status")["estates"] if entry["name"] == estate)
+        return None if entry["status"]["state"] == "running" else entry["status"]["state"]
+
+    return team.until("an estate at rest", state)
+
+
+def results(team: Team, sha: str) -> set[str]:
+    """All but "pending" that the commit has shown."""
+    return team.until("a result", lambda: {state for _, state in team.host.statuses.get(sha, [])} - {"pending"})
+
+
+@contextlib.contextmanager
+def losing_runs(team: Team, estate: str) -> Iterator[None]:
+    """A webhook's handler fails when it records the run of this estate."""
+    origins = next(path for path in team.root.rglob(estate) if "origins" in path.parent.name)
+    aside = origins.rename(team.root / "aside")
+    origins.touch()
+    with contextlib.suppress(urllib.error.HTTPError):
+        yield
+    origins.unlink()
+    aside.rename(origins)
+
+
+def fail_during_an_apply(plumb: str, change: Files, refused_requests: str | None = None) -> None:
+    """The older commit's run ends last, but does not make up for the failure."""
+    with in_cloud(plumb, ONE_ESTATE) as (team, cloud):
+        next_second(team)
+        with cloud.holding("app.slow"):
+            team.merge(team.host.open({"app/slow.tf": thing("app", "slow")}, "ada"))
+            slow = newest(team, "app", "applying")
+            next_second(team)
+            team.host.failing, team.host.failure_status = refused_requests, HTTPStatus.UNAUTHORIZED
+            team.merge(team.host.open(change, "grace"))
+            newest(team, "app", "failed")
+            next_second(team)
+        team.until("the end of the apply", lambda: team.status(slow) == "applied")
+        assert state_at_rest(team, "app") == "failed"
+
+
+def failed_plan_during_an_apply(plumb: str) -> None:
+    fail_during_an_apply(plumb, {"app/bad.tf": 'resource "test_thing" "bad" {\n'})
+
+
+def revoked_token_during_an_apply(plumb: str) -> None:
+    fail_during_an_apply(plumb, {"app/new.tf": thing("app", "new")}, "/compare/|/git/ref")
+
+
+def lost_and_reverted(plumb: str) -> None:
+    """The webhook records only the run of net, and the next push takes the change of web back."""
+    own = thing("web", "own")
+    with in_cloud(plumb, TWO_ESTATES) as (team, cloud):
+        pull = team.host.open({"net/new.tf": thing("net", "new"), "web/main.tf": own + thing("web", "new")}, "ada")
+        with losing_runs(team, "web"):
+            team.merge(pull)
+        assert team.roll_out(team.host.open({"net/more.tf": thing("net", "more"), "web/main.tf": own}, "ada"))
+        assert results(team, pull.merge_commit) == {"failure"}
+        assert "web.new" not in cloud.things()
+
+
+def lost_without_paths(plumb: str) -> None:
+    """Every push plans web, but this one changes none of its files."""
+    with in_cloud(plumb, TWO_ESTATES) as (team, _):
+        write = team.write
+        team.write = lambda name, text: write(name, text.replace('paths = ["web"]\n', ""))
+        assert team.roll_out(team.host.open({"net/first.tf": thing("net", "first")}, "ada"))
+        next_second(team)
+        pull = team.host.open({"net/new.tf": thing("net", "new")}, "ada")
+        with losing_runs(team, "web"):
+            team.merge(pull)
+        next_second(team)
+        assert team.roll_out(team.host.open({"net/more.tf": thing("net", "more")}, "ada"))
+        assert results(team, pull.merge_commit) == {"success"}
+
+
+def layers_with_output(name: str) -> Files:
+    return {
+        "net/main.tf": thing("net", "own") + f'output "{name}" {{ value = "{name}" }}\n',
+        "app/main.tf": READS_NET + thing("app", "own", f"tags = {{ v = {OUTPUTS}.{name} }}"),
+    }
+
+
+def output_renamed_for_a_held_reader(plumb: str) -> None:
+    """The commit that app was rolled back to does not fit the new output, but the head does."""
+    with in_cloud(plumb, TWO_LAYERS | layers_with_output("old")) as (team, cloud):
+        undoing = merged(team, {"app/bad.tf": thing("app", "bad")})
+        next_second(team)
+        undoing.roll_back()
+        team.settle(lambda: "app.bad" not in cloud.things())
+        team.estate_settings = {"net": "approvals = { required = true }\n"}
+        team.enable(team.host.main, is_combined=True)
+        next_second(team)
+        team.merge(team.host.open({"net/first.tf": thing("net", "first")}, "ada"))
+        newest(team, "net", WAITING)
+        next_second(team)
+        pull = team.host.open(layers_with_output("new") | {"app/bad.tf": thing("app", "good")}, "ada")
+        team.merge(pull)
+        team.until("a run that waits for net", lambda: team.runs("app")[0].get("waiting_for") and team.runs("net")[1]["status"] in ENDED)
+        team.settle(lambda: "app.good" in cloud.things())
+        assert results(team, pull.merge_commit) == {"success"}
+        assert state_at_rest(team, "app") == "up_to_date"
+
+
+if __name__ == "__main__":
+    stories = [failed_plan_during_an_apply, revoked_token_during_an_apply, lost_and_reverted, lost_without_paths]
+    stories += [output_renamed_for_a_held_reader]
+    run_stories(stories, *sys.argv[1:])
