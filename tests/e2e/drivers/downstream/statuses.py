@@ -9,8 +9,8 @@ import urllib.error
 from collections.abc import Iterator
 from http import HTTPStatus
 
-from cloud import in_cloud, thing
-from scripted import OUTPUTS, READS_NET, TWO_LAYERS, merged, newest, next_second, run_stories
+from cloud import Cloud, in_cloud, thing
+from scripted import OUTPUTS, READS_NET, TWO_LAYERS, merged, newest, next_second, reject, run_stories
 from team import ENDED, WAITING, Files, Team, project
 
 ONE_ESTATE = project({"app": []}) | {"app/main.tf": thing("app", "own")}
@@ -100,16 +100,40 @@ def layers_with_output(name: str) -> Files:
     }
 
 
-def output_renamed_for_a_held_reader(plumb: str) -> None:
-    """The commit that app was rolled back to does not fit the new output, but the head does."""
+@contextlib.contextmanager
+def held_reader(plumb: str) -> Iterator[tuple[Team, Cloud]]:
+    """Two layers, of which app is rolled back."""
     with in_cloud(plumb, TWO_LAYERS | layers_with_output("old")) as (team, cloud):
         undoing = merged(team, {"app/bad.tf": thing("app", "bad")})
         next_second(team)
         undoing.roll_back()
         team.settle(lambda: "app.bad" not in cloud.things())
+        next_second(team)
+        yield team, cloud
+
+
+def rejected_head_of_a_held_reader(plumb: str) -> None:
+    """The commit that app was rolled back to still gets the new output, and the head does not count as applied."""
+    with held_reader(plumb) as (team, cloud):
+        net = thing("net", "own") + 'output "old" { value = "changed" }\n'
+        pull = team.host.open({"net/main.tf": net, "app/more.tf": thing("app", "more")}, "ada")
+        team.merge(pull)
+        head_run = newest(team, "app", WAITING)
+        next_second(team)
+        reject(team, head_run)
+        team.until("its end", lambda: team.status(head_run) in ENDED)
+        team.settle(lambda: cloud.things()["app.own"]["tags"] == {"v": "changed"})
+        assert cloud.things()["app.own"]["tags"] == {"v": "changed"} and "app.more" not in cloud.things()
+        assert results(team, pull.merge_commit) == {"failure"}
+        rollout = str(team.api(f"/rollouts/{pull.merge_commit}"))
+        assert head_run["run"] in rollout and team.runs("app")[0]["run"] not in rollout, rollout
+
+
+def output_renamed_for_a_held_reader(plumb: str) -> None:
+    """The commit that app was rolled back to does not fit the new output, but the head does."""
+    with held_reader(plumb) as (team, cloud):
         team.estate_settings = {"net": "approvals = { required = true }\n"}
         team.enable(team.host.main, is_combined=True)
-        next_second(team)
         team.merge(team.host.open({"net/first.tf": thing("net", "first")}, "ada"))
         newest(team, "net", WAITING)
         next_second(team)
@@ -123,5 +147,5 @@ def output_renamed_for_a_held_reader(plumb: str) -> None:
 
 if __name__ == "__main__":
     stories = [failed_plan_during_an_apply, revoked_token_during_an_apply, lost_and_reverted, lost_without_paths]
-    stories += [output_renamed_for_a_held_reader]
+    stories += [rejected_head_of_a_held_reader, output_renamed_for_a_held_reader]
     run_stories(stories, *sys.argv[1:])

@@ -50,7 +50,9 @@ impl Ledger {
         }
         match (open.scope, ending.outcome) {
             (Scope::Partial, Outcome::Applied | Outcome::PartlyApplied) => {
-                self.has_part_of_other |= open.commit.as_deref() != self.applied_commit();
+                self.has_part_of_other |= open.commit.is_none()
+                    || self.brought(open.reach).next().is_some()
+                    || self.goes_back(open.reach);
             }
             (Scope::Partial, _) | (_, Outcome::Skipped) => {}
             (_, Outcome::NotEnabled) if self.is_behind(open.reach) => {}
@@ -100,7 +102,7 @@ impl Ledger {
         self.failure = Some(Failure { run, commit: open.commit.clone(), at: ending.now });
         // The end of an older commit's run says nothing about the run that the head is owed.
         if ending.outcome != Outcome::Interrupted && !open.is_submitted_behind() {
-            self.drop_owed_run(open.seen);
+            self.drop_owed_run(open);
         }
         let is_decided = ending.outcome == Outcome::Declined || ending.was_stopped;
         if !is_decided && open.phase != Phase::Blocked {

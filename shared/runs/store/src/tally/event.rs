@@ -4,6 +4,7 @@
 use engine_model::environment::identifiers::RunId;
 use engine_model::record_format::key::{Decoded, decode, encode};
 use run_model::artifact::digest;
+use run_model::order::Rollout;
 use run_model::run::{AnyRequest, Run};
 use serde::{Deserialize, Serialize};
 
@@ -11,6 +12,8 @@ use serde::{Deserialize, Serialize};
 const DIGEST: usize = 12;
 /// The detail of the end of a run that [was passed over](Run::was_passed_over).
 const PASSED_OVER: &str = "passed";
+/// What a key has in place of "true" for the follow-up of an older commit.
+const OLDER: &str = "older";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -70,6 +73,10 @@ pub struct Event {
     pub kind: EventKind,
     pub requested: i64,
     pub(super) is_follow_up: bool,
+    /// Whether it is the follow-up of a rolled-back estate, and plans another commit than the
+    /// rollout's. That is known once the run is fetched.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) is_of_older_commit: bool,
     /// Distinguishes a run's events of one kind. It has no dot.
     pub(super) detail: String,
 }
@@ -86,12 +93,16 @@ impl Event {
             }
             _ => None,
         };
+        let request = state.unverified_request();
+        let is_of_other_rollout = |commit| Rollout::for_commit(commit) != request.rollout();
         Event {
             estate: state.estate.0.to_string(),
             run: state.id.clone(),
             kind,
-            requested: state.unverified_request().requested,
-            is_follow_up: state.unverified_request().cause.is_some(),
+            requested: request.requested,
+            is_follow_up: request.cause.is_some(),
+            is_of_older_commit: request.wants_applied_commit
+                && request.commit.as_ref().is_some_and(is_of_other_rollout),
             detail: detail.unwrap_or_default(),
         }
     }
@@ -128,16 +139,21 @@ impl Event {
         let estate = encode(&self.estate);
         let run = encode(self.run.as_str());
         let kind = self.kind.name();
-        format!("{estate}/{requested}.{is_follow_up}.{kind}.{detail}.{run}")
+        let role =
+            if self.is_of_older_commit { OLDER.to_owned() } else { is_follow_up.to_string() };
+        format!("{estate}/{requested}.{role}.{kind}.{detail}.{run}")
     }
 
     pub(super) fn parse(name: &str) -> Option<Event> {
         let (estate, rest) = name.split_once('/')?;
         let mut parts = rest.splitn(5, '.');
+        let requested = parts.next()?.parse().ok()?;
+        let role = parts.next()?;
         Some(Event {
             estate: decoded(estate),
-            requested: parts.next()?.parse().ok()?,
-            is_follow_up: parts.next()?.parse().ok()?,
+            requested,
+            is_follow_up: role == OLDER || role.parse().ok()?,
+            is_of_older_commit: role == OLDER,
             kind: EventKind::parse(parts.next()?)?,
             detail: parts.next()?.to_owned(),
             run: RunId::from_stored(decoded(parts.next()?)),

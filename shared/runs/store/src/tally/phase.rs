@@ -99,6 +99,7 @@ fn own_standings(
         runs.entry(&event.run).or_default().push(event);
     }
     let mut candidates = Vec::new();
+    let mut of_older_commit = Vec::new();
     for (run, events) in &runs {
         let Some(first) = events.first() else { continue };
         let phase = for_run(events, &ended, is_preview);
@@ -114,8 +115,18 @@ fn own_standings(
             _ => Weight::Full,
         };
         let rank = (weight, first.requested, first.is_follow_up, phase);
-        candidates.push((first.estate.clone(), rank, Some((*run).clone())));
+        let candidate = (first.estate.clone(), rank, Some((*run).clone()));
+        if events.iter().any(|event| event.is_of_older_commit) {
+            of_older_commit.push(candidate);
+        } else {
+            candidates.push(candidate);
+        }
     }
+    // The run of an older commit shows the estate's progress only if this commit has had none.
+    let with_run = candidates.iter().filter(|(_, (weight, ..), _)| *weight != Weight::None);
+    let with_run: BTreeSet<&String> = with_run.map(|(estate, ..)| estate).collect();
+    of_older_commit.retain(|(estate, ..)| !with_run.contains(estate));
+    candidates.append(&mut of_older_commit);
     for (estate, expected) in members.iter().flat_map(|members| &members.estates) {
         let (rank, run) = match expected {
             Some(Expected { run, .. }) if runs.contains_key(run) => continue,
@@ -130,18 +141,6 @@ fn own_standings(
         let rank = (Weight::Full, *since, false, Phase::Untouched);
         candidates.push((decoded(&encode(estate)), rank, None));
     }
-    // The follow-up of a held estate plans an older commit, so its result does not count while the
-    // commit's own run goes on.
-    let mut unfinished = BTreeSet::new();
-    for (estate, (_, _, is_follow_up, phase), run) in &candidates {
-        let has_begun = run.as_ref().is_some_and(|run| runs.contains_key(run));
-        if has_begun && !is_follow_up && !phase.has_ended() {
-            unfinished.insert(estate.clone());
-        }
-    }
-    candidates.retain(|(estate, (_, _, is_follow_up, phase), _)| {
-        !(*is_follow_up && phase.has_ended() && unfinished.contains(estate))
-    });
     // A later entry replaces an earlier one.
     candidates.sort();
     let mut newest = BTreeMap::new();

@@ -68,7 +68,8 @@ pub(super) async fn update_estate(
     Ok(has_comment)
 }
 
-/// The runs among an estate's events that have planned another commit.
+/// The runs among an estate's events that are for another commit. One that is not fetched yet may
+/// be, and otherwise sets the status itself.
 async fn later_runs(
     states: &RunStates,
     commit: &Commit,
@@ -83,7 +84,7 @@ async fn later_runs(
             continue;
         }
         let origin = states.origin(&estate, &event.run).await?;
-        if origin.and_then(|origin| origin.commit).is_some_and(|own| own.sha != commit.sha) {
+        if origin.and_then(|origin| origin.commit).is_none_or(|own| own.sha != commit.sha) {
             runs.insert(event.run.clone());
         }
     }

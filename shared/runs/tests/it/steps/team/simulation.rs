@@ -23,8 +23,9 @@ const GATE: Range<u64> = 0..2;
 const OVERTAKEN_ROLLBACKS: [u64; 4] = [134, 189, 740_125, 750_174];
 /// Seeds in which an applied commit's run is superseded, a destroyed estate plans again, the run of
 /// an unrelated commit is skipped, many unrelated commits follow a superseded one, the host lags
-/// behind a webhook, it fails to give a commit's title, and a held estate follows an output.
-const MISLEADING_REPORTS: [u64; 7] = [1002, 1004, 1039, 1083, 740_015, 740_136, 770_052];
+/// behind a webhook, it fails to give a commit's title, a held estate follows an output, and a
+/// rollback is superseded before a follow-up is fetched.
+const MISLEADING_REPORTS: [u64; 8] = [1002, 1004, 1039, 1083, 740_015, 740_136, 770_052, 801_067];
 /// Seeds in which a commit's runs start late or never, because the webhook's handler dies or the
 /// host lags.
 const LOST_RUNS: [u64; 3] = [760_058, 760_133, 760_185];
