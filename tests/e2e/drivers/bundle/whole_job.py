@@ -163,7 +163,7 @@ def run(programs, folder):
         rounds = [job.round(14, 7) if number % 2 else job.round(7, 14) for number in range(int(sys.argv[3]))]
         shutil.copy(TIMELINE, job.folder / "timeline")
         job.require_approvals()
-        approved = [job.with_plumbline(14 if number % 2 == 0 else 7)["Total"] for number in range(len(rounds) + 1, 2 * len(rounds) + 1)]
+        approved = [job.with_plumbline(14 if number % 2 == 0 else 7)["Total"] for number in range(len(rounds), 2 * len(rounds))]
         shutil.copy(job.folder / "timeline", TIMELINE)
     ours, theirs = ({name: statistics.median(it[name] for it in figures) for name in figures[0]} for figures in zip(*rounds, strict=True))
     print_header("Program", "Step", "Elapsed", "Requests to the store")

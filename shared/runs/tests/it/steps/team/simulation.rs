@@ -29,8 +29,9 @@ const MISLEADING_REPORTS: [u64; 8] = [1002, 1004, 1039, 1083, 740_015, 740_136, 
 /// Seeds in which a commit's runs start late or never, because the webhook's handler dies or the
 /// host lags.
 const LOST_RUNS: [u64; 3] = [760_058, 760_133, 760_185];
-/// A seed in which a force push returns to a merge, whose merger then approves.
-const RESET_TO_MERGE: u64 = 790_010;
+/// Seeds in which a force push returns to a merge, and an estate applies a merge queue's push
+/// before another has fetched it.
+const MERGES: [u64; 2] = [790_010, 802_168];
 const SOAK: Range<u64> = 0..200;
 const ACTIONS: usize = 5;
 /// The most scheduled checks after the last action that may still start a run.
@@ -248,8 +249,7 @@ fn seeds() -> Vec<u64> {
         }
         Err(_) if std::env::var_os("PLUMB_TEST_SOAK").is_some() => SOAK.collect(),
         Err(_) => {
-            let found =
-                [&OVERTAKEN_ROLLBACKS[..], &MISLEADING_REPORTS, &LOST_RUNS, &[RESET_TO_MERGE]];
+            let found = [&OVERTAKEN_ROLLBACKS[..], &MISLEADING_REPORTS, &LOST_RUNS, &MERGES];
             GATE.chain(found.concat()).collect()
         }
     }

@@ -5,7 +5,7 @@ use crate::notify::comment::{MAX_STATUS_LENGTH, shortened};
 use crate::notify::host_update::StatusUpdate;
 use crate::notify::outbox::{DeliveryError, Sender};
 use crate::notify::shared_comment::estates;
-use run_model::ledger::Impact;
+use run_model::ledger::{self, Impact};
 use run_model::reference::{EstateReference, Mode};
 use run_model::source::Commit;
 use run_store::ledger::branch::{Branch, follower};
@@ -46,7 +46,19 @@ impl CommitRuns<'_> {
         if estates.is_empty() {
             return Ok(false);
         }
-        let ledgers = self.sender.states().ledgers(&estates).await?;
+        let states = self.sender.states();
+        let deployment = &self.sender.outbox.hosts.deployment;
+        let branch = Branch::from_commit(self.commit);
+        let mut ledgers = states.ledgers(&estates).await?;
+        // A ledger learns of a push only when its run is fetched.
+        if let Some(log) = states.branch_log(&branch).await? {
+            for (name, ledger) in &mut ledgers {
+                if Branch::from_settings(deployment, name).as_ref() == Some(&branch) {
+                    let estate = follower(deployment, name);
+                    ledger.handle(&ledger::Event::BranchMoved { estate, log: &log });
+                }
+            }
+        }
         let mut applying = ledgers.values().filter(|ledger| !ledger.is_read_only());
         Ok(applying.any(|ledger| ledger.is_unapplied(&self.commit.sha)))
     }

@@ -161,6 +161,12 @@ impl Oracle {
             "applied" if !run["rollback_of"].is_null() => {
                 (history.contents.rolled_back_from == Some(head_content), "behind: rolled back")
             }
+            // Only the plan of this run will show that the later commits concern the estate.
+            "fetched" if !is_of_head => {
+                let later = git.edits(estate, position(run["commit"]["sha"].as_str()?), git.head);
+                let is_unknown = later.iter().all(|commit| history.knowledge.is_doubtful(*commit));
+                (is_unknown && upstream.may_wait, "behind: waits for another estate")
+            }
             _ if !is_of_head => return None,
             _ if is_among(&history.stopped) => (true, "behind: stopped"),
             "waiting_for_approval" => (true, "behind: waits for an approval"),

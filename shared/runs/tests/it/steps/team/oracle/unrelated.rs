@@ -29,6 +29,10 @@ impl Knowledge {
         git.changes(commit, estate) || self.doubtful.contains(&commit)
     }
 
+    pub(super) fn is_doubtful(&self, commit: usize) -> bool {
+        self.doubtful.contains(&commit)
+    }
+
     pub(super) fn pushed(&mut self, git: &Git, estate: usize, before: usize) {
         let mut unplanned = git.added(self.planned, before).into_iter();
         if self.planned == 0
