@@ -9,7 +9,16 @@ import urllib.error
 from http import HTTPStatus
 
 from cloud import held_id, in_cloud, thing
-from scripted import OUTPUTS, READS_NET, TWO_LAYERS, merged, newest, next_second, reject, run_stories
+from scripted import (
+    OUTPUTS,
+    READS_NET,
+    TWO_LAYERS,
+    merged,
+    newest,
+    next_second,
+    reject,
+    run_stories,
+)
 from team import ENDED, WAITING, Files, Team, project
 from undoing import Undoing
 

@@ -10,7 +10,16 @@ from collections.abc import Iterator
 from http import HTTPStatus
 
 from cloud import Cloud, in_cloud, thing
-from scripted import OUTPUTS, READS_NET, TWO_LAYERS, merged, newest, next_second, reject, run_stories
+from scripted import (
+    OUTPUTS,
+    READS_NET,
+    TWO_LAYERS,
+    merged,
+    newest,
+    next_second,
+    reject,
+    run_stories,
+)
 from team import ENDED, WAITING, Files, Team, project
 
 ONE_ESTATE = project({"app": []}) | {"app/main.tf": thing("app", "own")}
