@@ -112,6 +112,10 @@ impl Service {
                 self.dispatch("reconcile", name, json!({"reconcile": request, "machine": ""}))?;
                 Next::Nothing
             }
+            Next::StartRuns(id) => {
+                self.dispatch("start runs", name, json!({"start_runs": id, "machine": ""}))?;
+                Next::Nothing
+            }
             Next::Deliver(delivery) => {
                 let payload = json!({"delivery": delivery, "machine": ""});
                 let rest = undelivered(self.dispatch("deliver", name, payload)?);

@@ -15,6 +15,7 @@ pub(super) const SECRET: &str = "secret";
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum Next {
     Reconcile(Value),
+    StartRuns(Value),
     Deliver(Delivery),
     Run(Box<RunReference>, Stage),
     Nothing,
@@ -75,8 +76,9 @@ impl Machine {
 
     /// The executions that have yet to fetch their commit, or to start the runs that will.
     pub(super) fn unfetched(&self) -> BTreeSet<String> {
-        let is_unfetched =
-            |next: &Next| matches!(next, Next::Reconcile(_) | Next::Run(_, Stage::Fetch));
+        let is_unfetched = |next: &Next| {
+            matches!(next, Next::Reconcile(_) | Next::StartRuns(_) | Next::Run(_, Stage::Fetch))
+        };
         self.ready()
             .into_iter()
             .filter(|(_, next)| is_unfetched(next))
@@ -121,13 +123,17 @@ impl Machine {
 #[async_trait]
 impl Executions for Machine {
     async fn start(&self, name: &str, input: &Value) -> Result<(), ExecutionError> {
-        let first = match (input.get("run").cloned(), input.get("delivery").cloned()) {
-            (Some(run), _) => {
-                let stage = if run["mode"] == "apply" { Stage::Validate } else { Stage::Fetch };
-                Next::Run(serde_json::from_value(run).unwrap(), stage)
-            }
-            (_, Some(delivery)) => Next::Deliver(serde_json::from_value(delivery).unwrap()),
-            _ => Next::Reconcile(input["reconcile"].clone()),
+        let first = if let Some(run) = input.get("run") {
+            let stage = if run["mode"] == "apply" { Stage::Validate } else { Stage::Fetch };
+            Next::Run(serde_json::from_value(run.clone()).unwrap(), stage)
+        } else if let Some(delivery) = input.get("delivery") {
+            Next::Deliver(serde_json::from_value(delivery.clone()).unwrap())
+        } else if let Some(id) = input.get("start_runs") {
+            Next::StartRuns(id.clone())
+        } else if let Some(request) = input.get("reconcile") {
+            Next::Reconcile(request.clone())
+        } else {
+            panic!("the simulation has no execution for {input}")
         };
         self.0.lock().unwrap().entry(name.to_owned()).or_insert(first);
         Ok(())
