@@ -361,6 +361,7 @@ impl Origin {
             (RunKind::Submitted, _) => Trigger::Request,
             (RunKind::SavedPlan, _) => Trigger::SavedPlan,
             (RunKind::FollowUp, _) if self.repeats_request => Trigger::RepeatedRequest,
+            (RunKind::FollowUp, _) if self.wants_applied_commit => Trigger::Upstream,
             (RunKind::FollowUp, Some(Reason::Stale)) => Trigger::Repetition,
             (RunKind::FollowUp, _) => Trigger::Upstream,
             (RunKind::Push, _) if previous_commit(self.before.as_deref()).is_none() => {

@@ -21,9 +21,11 @@ from scripted import (
     run_stories,
 )
 from team import ENDED, WAITING, Files, Team, project
+from undoing import Undoing
 
 ONE_ESTATE = project({"app": []}) | {"app/main.tf": thing("app", "own")}
 TWO_ESTATES = project({"net": [], "web": []}) | {"net/main.tf": thing("net", "own"), "web/main.tf": thing("web", "own")}
+CHANGED_OUTPUT = {"net/main.tf": thing("net", "own") + 'output "old" { value = "changed" }\n'}
 
 
 def state_at_rest(team: Team, estate: str) -> str:
@@ -110,7 +112,7 @@ def layers_with_output(name: str) -> Files:
 
 
 @contextlib.contextmanager
-def held_reader(plumb: str) -> Iterator[tuple[Team, Cloud]]:
+def held_reader(plumb: str) -> Iterator[tuple[Team, Cloud, Undoing]]:
     """Two layers, of which app is rolled back."""
     with in_cloud(plumb, TWO_LAYERS | layers_with_output("old")) as (team, cloud):
         undoing = merged(team, {"app/bad.tf": thing("app", "bad")})
@@ -118,29 +120,49 @@ def held_reader(plumb: str) -> Iterator[tuple[Team, Cloud]]:
         undoing.roll_back()
         team.settle(lambda: "app.bad" not in cloud.things())
         next_second(team)
-        yield team, cloud
+        yield team, cloud, undoing
 
 
 def rejected_head_of_a_held_reader(plumb: str) -> None:
-    """The commit that app was rolled back to still gets the new output, and the head does not count as applied."""
-    with held_reader(plumb) as (team, cloud):
-        net = thing("net", "own") + 'output "old" { value = "changed" }\n'
-        pull = team.host.open({"net/main.tf": net, "app/more.tf": thing("app", "more")}, "ada")
+    """The commit that app was rolled back to gets the new output when a person submits it."""
+    with held_reader(plumb) as (team, cloud, undoing):
+        pull = team.host.open(CHANGED_OUTPUT | {"app/more.tf": thing("app", "more")}, "ada")
         team.merge(pull)
         head_run = newest(team, "app", WAITING)
         next_second(team)
         reject(team, head_run)
-        team.until("its end", lambda: team.status(head_run) in ENDED)
+        assert results(team, pull.merge_commit) == {"failure"}
+        next_second(team)
+        undoing.confirm("ada", "-estate=app", "submit", "-apply", undoing.commit)
         team.settle(lambda: cloud.things()["app.own"]["tags"] == {"v": "changed"})
         assert cloud.things()["app.own"]["tags"] == {"v": "changed"} and "app.more" not in cloud.things()
+        assert team.runs("app")[1]["run"] == head_run["run"], team.runs("app")
         assert results(team, pull.merge_commit) == {"failure"}
-        rollout = str(team.api(f"/rollouts/{pull.merge_commit}"))
-        assert head_run["run"] in rollout and team.runs("app")[0]["run"] not in rollout, rollout
+        assert state_at_rest(team, "app") == "on_hold"
+
+
+def stale_outputs_for_a_held_reader(plumb: str) -> None:
+    """The run that brings the output is repeated, at the commit that app was rolled back to."""
+    with held_reader(plumb) as (team, cloud, undoing):
+        pull = team.host.open(CHANGED_OUTPUT, "ada")
+        team.merge(pull)
+        for_outputs = newest(team, "app", WAITING)
+        next_second(team)
+        undoing.confirm("ada", "-estate=app", "submit", "-apply", "-target=test_thing.own", undoing.commit)
+        team.approve(newest(team, "app", WAITING), "lin")
+        newest(team, "app", "applied")
+        next_second(team)
+        team.approve(for_outputs, "lin")
+        repetition = team.until("a repetition", lambda: (runs := team.runs("app"))[2]["run"] == for_outputs["run"] and runs[0])
+        team.settle(lambda: team.status(repetition) in ENDED)
+        assert team.status(repetition) == "nothing_to_do" and "app.bad" not in cloud.things()
+        team.until("a green commit", lambda: team.host.statuses[pull.merge_commit][-1][1] == "success")
+        assert state_at_rest(team, "app") == "on_hold"
 
 
 def output_renamed_for_a_held_reader(plumb: str) -> None:
     """The commit that app was rolled back to does not fit the new output, but the head does."""
-    with held_reader(plumb) as (team, cloud):
+    with held_reader(plumb) as (team, cloud, _):
         team.estate_settings = {"net": "approvals = { required = true }\n"}
         team.enable(team.host.main, is_combined=True)
         team.merge(team.host.open({"net/first.tf": thing("net", "first")}, "ada"))
@@ -156,5 +178,5 @@ def output_renamed_for_a_held_reader(plumb: str) -> None:
 
 if __name__ == "__main__":
     stories = [failed_plan_during_an_apply, revoked_token_during_an_apply, lost_and_reverted, lost_without_paths]
-    stories += [rejected_head_of_a_held_reader, output_renamed_for_a_held_reader]
+    stories += [rejected_head_of_a_held_reader, stale_outputs_for_a_held_reader, output_renamed_for_a_held_reader]
     run_stories(stories, *sys.argv[1:])

@@ -102,7 +102,7 @@ impl Ledger {
         self.failure = Some(Failure { run, commit: open.commit.clone(), at: ending.now });
         // The end of an older commit's run says nothing about the run that the head is owed.
         if ending.outcome != Outcome::Interrupted && !open.is_submitted_behind() {
-            self.drop_owed_run(open);
+            self.drop_owed_run(open.seen);
         }
         let is_decided = ending.outcome == Outcome::Declined || ending.was_stopped;
         if !is_decided && open.phase != Phase::Blocked {

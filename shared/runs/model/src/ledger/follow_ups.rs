@@ -200,11 +200,9 @@ impl Ledger {
         }
     }
 
-    /// A run that has not succeeded is not repeated for the same reason. The applied commit of a
-    /// rolled-back estate still gets its run if only the head has had one.
-    pub(super) fn drop_owed_run(&mut self, ended: &OpenRun) {
-        let was_of_head = ended.trigger != Trigger::Upstream && !ended.is_behind;
-        self.owed.take_if(|owed| owed.notice <= ended.seen && (owed.is_at_head || !was_of_head));
+    /// A run that has not succeeded is not repeated for the same reason.
+    pub(super) fn drop_owed_run(&mut self, seen: Notice) {
+        self.owed.take_if(|owed| owed.notice <= seen);
     }
 
     pub(super) fn block(&mut self, run: &RunFacts, by: &EstateReference) {

@@ -38,25 +38,27 @@ pub(super) struct CommitRuns<'a> {
 }
 
 impl CommitRuns<'_> {
-    /// Whether any of these estates still lists this commit as unapplied in its ledger. The runs'
-    /// results are not enough to know that: if a later commit's webhook arrived first, this
-    /// commit's run ends as "estate not affected" although its changes are not applied yet.
-    async fn is_unapplied_in(&self, estates: Vec<String>) -> Result<bool, DeliveryError> {
-        let estates: Vec<_> = estates.into_iter().filter_map(|name| name.try_into().ok()).collect();
+    /// Whether an estate without a run in the rollout still lists this commit as unapplied in its
+    /// ledger. If a later commit's webhook arrived first, the estate may have no run of this
+    /// commit, or one that ends as "estate not affected", although it lacks the changes.
+    async fn is_unapplied_outside(
+        &self,
+        in_rollout: &BTreeSet<String>,
+    ) -> Result<bool, DeliveryError> {
+        let deployment = &self.sender.outbox.hosts.deployment;
+        let branch = Branch::from_commit(self.commit);
+        let mut estates = branch.estates(deployment);
+        estates.retain(|estate| !in_rollout.contains(estate.0.as_str()));
         if estates.is_empty() {
             return Ok(false);
         }
         let states = self.sender.states();
-        let deployment = &self.sender.outbox.hosts.deployment;
-        let branch = Branch::from_commit(self.commit);
         let mut ledgers = states.ledgers(&estates).await?;
         // A ledger learns of a push only when its run is fetched.
         if let Some(log) = states.branch_log(&branch).await? {
             for (name, ledger) in &mut ledgers {
-                if Branch::from_settings(deployment, name).as_ref() == Some(&branch) {
-                    let estate = follower(deployment, name);
-                    ledger.handle(&ledger::Event::BranchMoved { estate, log: &log });
-                }
+                let estate = follower(deployment, name);
+                ledger.handle(&ledger::Event::BranchMoved { estate, log: &log });
             }
         }
         let mut applying = ledgers.values().filter(|ledger| !ledger.is_read_only());
@@ -89,6 +91,8 @@ impl CommitRuns<'_> {
             if let Ok(estate) = EstateReference::try_from(event.estate.clone())
                 && deployment.estate(&estate.0).is_ok()
                 && let Some(origin) = states.origin(&estate, &event.run).await?
+                // A rolled-back estate takes the commit's outputs, and none of its files.
+                && !origin.wants_applied_commit
                 && let Some(applied) = origin.commit
                 && applied.sha != self.commit.sha
                 && Branch::from_commit(&applied) == Branch::from_commit(self.commit)
@@ -151,10 +155,9 @@ impl CommitRuns<'_> {
         }
         let (mut state, mut description) =
             summary(&phases, if has_rollout { "applied" } else { "planned" });
-        let others = phases.into_keys().filter(|estate| !in_rollout.contains(estate));
         if has_rollout
             && state == CommitState::Success
-            && self.is_unapplied_in(others.collect()).await?
+            && self.is_unapplied_outside(&in_rollout).await?
         {
             state = CommitState::Pending;
             description = "Its changes are in the runs of another commit".to_owned();
