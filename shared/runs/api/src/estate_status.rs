@@ -21,7 +21,7 @@ pub(crate) struct EstateFacts<'a> {
 impl EstateFacts<'_> {
     pub(crate) fn status(&self, now: i64) -> EstateStatus {
         let EstateFacts { deployment, estate, ledger, runs } = *self;
-        let hold = HoldNotice::new(&ledger.hold, deployment, estate);
+        let hold = hold_notice(deployment, estate, ledger);
         let unfinished = || runs.unfinished.iter().filter(|run| run.mode != Mode::Plan);
         let waiting: Vec<&RunSummary> =
             unfinished().filter(|run| run.is_waiting(now, deployment.plan_expiry())).collect();
@@ -92,6 +92,23 @@ pub(crate) fn shown_hold(
     estate: &EstateReference,
     ledger: &LedgerView,
 ) -> Option<ShownHold> {
-    let HoldNotice { cause, exit } = HoldNotice::new(&ledger.hold, deployment, estate)?;
+    let HoldNotice { cause, exit } = hold_notice(deployment, estate, ledger)?;
     Some(ShownHold { cause, exit })
+}
+
+fn hold_notice(
+    deployment: &Deployment,
+    estate: &EstateReference,
+    ledger: &LedgerView,
+) -> Option<HoldNotice> {
+    let mut notice = HoldNotice::new(&ledger.hold, deployment, estate)?;
+    if let Some(commit) = &ledger.commit_lacking_outputs {
+        let estate = shell_word(estate.0.as_str());
+        let commit = shell_word(commit);
+        notice.exit += &format!(
+            " It also lacks changed upstream outputs. To apply only those, run \
+             `{COMMAND} -estate={estate} submit -apply {commit}`."
+        );
+    }
+    Some(notice)
 }

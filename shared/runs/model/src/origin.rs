@@ -349,6 +349,12 @@ impl Origin {
         self.rollback.is_some() && self.facts().trigger.is_submitted()
     }
 
+    /// Whether it is the automatic run that gives changed outputs to a rolled-back estate.
+    #[doc(hidden)]
+    pub fn brings_outputs_to_applied_commit(&self) -> bool {
+        self.kind() == RunKind::FollowUp && self.wants_applied_commit && !self.repeats_request
+    }
+
     /// The run as its estate's ledger sees it.
     pub fn facts(&self) -> RunFacts {
         let scope = match &self.options {
@@ -361,7 +367,7 @@ impl Origin {
             (RunKind::Submitted, _) => Trigger::Request,
             (RunKind::SavedPlan, _) => Trigger::SavedPlan,
             (RunKind::FollowUp, _) if self.repeats_request => Trigger::RepeatedRequest,
-            (RunKind::FollowUp, _) if self.wants_applied_commit => Trigger::Upstream,
+            _ if self.brings_outputs_to_applied_commit() => Trigger::Upstream,
             (RunKind::FollowUp, Some(Reason::Stale)) => Trigger::Repetition,
             (RunKind::FollowUp, _) => Trigger::Upstream,
             (RunKind::Push, _) if previous_commit(self.before.as_deref()).is_none() => {

@@ -4,6 +4,7 @@
 """
 
 import contextlib
+import re
 import sys
 import urllib.error
 from collections.abc import Iterator
@@ -28,12 +29,12 @@ TWO_ESTATES = project({"net": [], "web": []}) | {"net/main.tf": thing("net", "ow
 CHANGED_OUTPUT = {"net/main.tf": thing("net", "own") + 'output "old" { value = "changed" }\n'}
 
 
-def state_at_rest(team: Team, estate: str) -> str:
-    def state() -> str | None:
-        entry = next(entry for entry in team.api("/estates?status")["estates"] if entry["name"] == estate)
-        return None if entry["status"]["state"] == "running" else entry["status"]["state"]
+def status_of(team: Team, estate: str) -> dict:
+    return next(entry["status"] for entry in team.api("/estates?status")["estates"] if entry["name"] == estate)
 
-    return team.until("an estate at rest", state)
+
+def state_at_rest(team: Team, estate: str) -> str:
+    return team.until("an estate at rest", lambda: (state := status_of(team, estate)["state"]) != "running" and state)
 
 
 def results(team: Team, sha: str) -> set[str]:
@@ -124,7 +125,7 @@ def held_reader(plumb: str) -> Iterator[tuple[Team, Cloud, Undoing]]:
 
 
 def rejected_head_of_a_held_reader(plumb: str) -> None:
-    """The commit that app was rolled back to gets the new output when a person submits it."""
+    """The commit that app was rolled back to gets the new output by the command that its status shows."""
     with held_reader(plumb) as (team, cloud, undoing):
         pull = team.host.open(CHANGED_OUTPUT | {"app/more.tf": thing("app", "more")}, "ada")
         team.merge(pull)
@@ -133,12 +134,13 @@ def rejected_head_of_a_held_reader(plumb: str) -> None:
         reject(team, head_run)
         assert results(team, pull.merge_commit) == {"failure"}
         next_second(team)
-        undoing.confirm("ada", "-estate=app", "submit", "-apply", undoing.commit)
+        advice = team.until("advice", lambda: re.search(r"upstream outputs.*`plumb (.*)`", status_of(team, "app")["hold"]["exit"]))
+        undoing.confirm("ada", *advice[1].split())
         team.settle(lambda: cloud.things()["app.own"]["tags"] == {"v": "changed"})
         assert cloud.things()["app.own"]["tags"] == {"v": "changed"} and "app.more" not in cloud.things()
         assert team.runs("app")[1]["run"] == head_run["run"], team.runs("app")
         assert results(team, pull.merge_commit) == {"failure"}
-        assert state_at_rest(team, "app") == "on_hold"
+        assert "outputs" not in status_of(team, "app")["hold"]["exit"]
 
 
 def stale_outputs_for_a_held_reader(plumb: str) -> None:
@@ -160,6 +162,39 @@ def stale_outputs_for_a_held_reader(plumb: str) -> None:
         assert state_at_rest(team, "app") == "on_hold"
 
 
+def stale_outputs_after_a_part_of_the_head(plumb: str) -> None:
+    """A repetition of the run that brings the output would destroy what a person has just applied."""
+    with held_reader(plumb) as (team, cloud, undoing):
+        team.merge(team.host.open(CHANGED_OUTPUT, "ada"))
+        for_outputs = newest(team, "app", WAITING)
+        next_second(team)
+        undoing.confirm("ada", "-estate=app", "submit", "-apply", "-target=test_thing.bad", "main")
+        team.approve(newest(team, "app", WAITING), "lin")
+        targeted = newest(team, "app", "applied")
+        next_second(team)
+        team.approve(for_outputs, "lin")
+        team.until("its follow-up", lambda: f"{for_outputs['run']}: follow up: step finished" in team.log.read_text())
+        assert team.runs("app")[0]["run"] == targeted["run"] and "app.bad" in cloud.things()
+
+
+def first_run_of_an_added_estate(plumb: str) -> None:
+    """Its rejection does not concern the commits from before the estate was added."""
+    with in_cloud(plumb, TWO_ESTATES | project({"net": []})) as (team, _):
+        earlier = team.host.open({"net/new.tf": thing("net", "new"), "web/new.tf": thing("web", "new")}, "ada")
+        assert team.roll_out(earlier)
+        next_second(team)
+        team.estates = ["net", "web"]
+        team.estate_settings = {"web": "approvals = { required = true }\n"}
+        team.configure(by_review="false", combined_status="true")
+        adding = team.host.open(project({"net": [], "web": []}) | {"web/more.tf": thing("web", "more")}, "ada")
+        team.merge(adding)
+        first = newest(team, "web", WAITING)
+        reject(team, first)
+        team.until("its follow-up", lambda: f"{first['run']}: follow up: step finished" in team.log.read_text())
+        assert results(team, adding.merge_commit) == {"failure"}
+        assert results(team, earlier.merge_commit) == {"success"}
+
+
 def output_renamed_for_a_held_reader(plumb: str) -> None:
     """The commit that app was rolled back to does not fit the new output, but the head does."""
     with held_reader(plumb) as (team, cloud, _):
@@ -178,5 +213,6 @@ def output_renamed_for_a_held_reader(plumb: str) -> None:
 
 if __name__ == "__main__":
     stories = [failed_plan_during_an_apply, revoked_token_during_an_apply, lost_and_reverted, lost_without_paths]
-    stories += [rejected_head_of_a_held_reader, stale_outputs_for_a_held_reader, output_renamed_for_a_held_reader]
+    stories += [rejected_head_of_a_held_reader, stale_outputs_for_a_held_reader, stale_outputs_after_a_part_of_the_head]
+    stories += [first_run_of_an_added_estate, output_renamed_for_a_held_reader]
     run_stories(stories, *sys.argv[1:])

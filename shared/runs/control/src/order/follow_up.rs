@@ -231,6 +231,12 @@ impl Coordinator<'_> {
         if !is_stale || is_repetition || is_unwanted || origin.check_trusted_source().is_err() {
             return Ok(None);
         }
+        // The repetition would undo whatever a person has applied meanwhile.
+        if origin.brings_outputs_to_applied_commit()
+            && !origin.commit.as_ref().is_some_and(|commit| ledger.has_only(&commit.sha))
+        {
+            return Ok(None);
+        }
         // Applying this older source would revert the configuration of a newer run.
         let newer = self.newer_run(state, ledger).await?;
         if newer.is_some_and(|newer| newer.id != repetition_id(&state.id))

@@ -14,7 +14,6 @@ use run_model::order::{Cause, Reason, Rollout, UpstreamRun};
 use run_model::origin::Origin;
 use run_model::reference::{EstateReference, Mode};
 use run_model::run::{Run, StoredRun};
-use run_model::run_facts::Trigger;
 use run_model::source::{Revision, RevisionName, RunSource};
 use run_model::state::NewRun;
 use run_store::approval;
@@ -77,18 +76,12 @@ impl Coordinator<'_> {
     /// Creates, but does not start, one more run of the same source with the same options.
     pub(super) async fn begin_repetition(&self, stale: &Run) -> Result<StoredRun, RunStateError> {
         let origin = &stale.request;
-        // The outputs for a rolled-back estate go to the commit that is applied by then.
-        let wants_applied_commit =
-            origin.wants_applied_commit && stale.facts().trigger == Trigger::Upstream;
-        let source = match &origin.commit {
-            Some(commit) if !wants_applied_commit => RunSource::Commit(commit.clone()),
-            _ => origin.source.clone(),
-        };
+        let source = origin.commit.clone().map_or_else(|| origin.source.clone(), RunSource::Commit);
         let mut again =
             self.states.new_origin(&automatic_run(repetition_id(&stale.id), &stale.estate, source));
         self.inherit_authors(&mut again, origin).await?;
         again.options = origin.options.clone();
-        again.wants_applied_commit = wants_applied_commit;
+        again.wants_applied_commit = origin.brings_outputs_to_applied_commit();
         again.cause = Some(cause_of(stale, Reason::Stale));
         again.repeats_request = stale.facts().trigger.is_submitted();
         again.trigger = origin.trigger;

@@ -50,6 +50,16 @@ impl Ledger {
         (!self.runs.iter().any(is_in_the_way)).then_some(owed)
     }
 
+    /// The commit that the estate is rolled back to, if it lacks changed outputs and no run will
+    /// bring them.
+    pub fn commit_lacking_outputs(&self) -> Option<&str> {
+        let is_left = !self.outputs.is_empty()
+            && self.owed.is_none()
+            && self.blocked_by.is_none()
+            && self.is_rolled_back_now();
+        self.applied_commit().filter(|commit| is_left && self.has_only(commit))
+    }
+
     /// It grows whenever an upstream estate hands work to this one.
     pub fn last_notice(&self) -> Notice {
         self.last_notice

@@ -125,7 +125,7 @@ impl Ledger {
     }
 
     /// Whether the estate has applied this commit, and no failed or targeted apply has left a part of another.
-    fn has_only(&self, commit: &str) -> bool {
+    pub fn has_only(&self, commit: &str) -> bool {
         self.applied_commit() == Some(commit)
             && !self.has_part_of_other
             && self.changes.iter().all(|change| change.state != State::PartlyApplied)

@@ -128,17 +128,24 @@ impl Ledger {
     }
 
     /// Whether a commit or its push has changed the estate, and is not applied.
-    pub fn is_unapplied(&self, commit: &str) -> bool {
-        self.changes_if_enabled().any(|change| {
-            let is_of_commit = change.has(commit) || change.push.as_deref() == Some(commit);
-            let is_pushed = change.push.is_some() && change.impact == Impact::Affected;
-            is_of_commit && is_pushed && change.is_pending()
-        })
+    pub(super) fn is_unapplied(&self, commit: &str) -> bool {
+        self.pending_changes_of(commit)
+            .any(|change| change.push.is_some() && change.impact == Impact::Affected)
+    }
+
+    /// Whether the estate has yet to apply a commit that changed it while it followed the branch.
+    /// An estate that was added later owes nothing to the commits before it.
+    pub fn owes(&self, commit: &str) -> bool {
+        self.pending_changes_of(commit).any(|change| change.push.is_some() && change.is_confirmed())
     }
 
     /// Whether a commit or its push may have changed the estate, and is not applied.
     pub fn may_lack(&self, commit: &str) -> bool {
-        self.changes_if_enabled().any(|change| {
+        self.pending_changes_of(commit).next().is_some()
+    }
+
+    fn pending_changes_of(&self, commit: &str) -> impl Iterator<Item = &Change> {
+        self.changes_if_enabled().filter(move |change| {
             (change.has(commit) || change.push.as_deref() == Some(commit)) && change.is_pending()
         })
     }

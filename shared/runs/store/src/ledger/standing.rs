@@ -44,6 +44,8 @@ pub struct LedgerView {
     pub is_not_enabled: bool,
     /// See [`Ledger::unexamined_failure`].
     pub unexamined_failure: Option<RunId>,
+    /// See [`Ledger::commit_lacking_outputs`].
+    pub commit_lacking_outputs: Option<String>,
 }
 
 impl Standing {
@@ -105,9 +107,13 @@ impl RunStates {
             standing.applied_run = Some(applied.run.clone());
             standing.applied_title = self.title_of(estate, &ledger, &applied.commit).await;
         }
-        let is_not_enabled = ledger.is_not_enabled();
-        let unexamined_failure = ledger.unexamined_failure().cloned();
-        Ok(LedgerView { standing, hold: ledger.hold_on_head(), is_not_enabled, unexamined_failure })
+        Ok(LedgerView {
+            standing,
+            hold: ledger.hold_on_head(),
+            is_not_enabled: ledger.is_not_enabled(),
+            unexamined_failure: ledger.unexamined_failure().cloned(),
+            commit_lacking_outputs: ledger.commit_lacking_outputs().map(str::to_owned),
+        })
     }
 
     #[doc(hidden)]

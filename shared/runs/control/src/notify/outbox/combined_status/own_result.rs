@@ -62,7 +62,7 @@ impl CommitRuns<'_> {
             }
         }
         let mut applying = ledgers.values().filter(|ledger| !ledger.is_read_only());
-        Ok(applying.any(|ledger| ledger.is_unapplied(&self.commit.sha)))
+        Ok(applying.any(|ledger| ledger.owes(&self.commit.sha)))
     }
 
     /// The estates whose run of this commit did not succeed, and that have applied only other files
