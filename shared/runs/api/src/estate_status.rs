@@ -106,8 +106,8 @@ fn hold_notice(
         let estate = shell_word(estate.0.as_str());
         let commit = shell_word(commit);
         notice.exit += &format!(
-            " It also lacks changed upstream outputs. To apply only those, run \
-             `{COMMAND} -estate={estate} submit -apply {commit}`."
+            " It also lacks changed upstream outputs. To plan them, run \
+             `{COMMAND} -estate={estate} submit {commit}`. If that plan is right, add -apply."
         );
     }
     Some(notice)

@@ -14,17 +14,18 @@ struct RunReader {
     submit: String,
     /// The arguments of `submit` that repeat the run.
     repeat: String,
+    /// Those that make a new plan.
+    replan: String,
 }
 
 impl Audience for RunReader {
     fn render(&self, remedy: Remedy<'_>) -> String {
-        let RunReader { program, submit, repeat } = self;
+        let RunReader { program, submit, repeat, replan } = self;
         match remedy {
             Remedy::Program => program.clone(),
             Remedy::Submit => submit.clone(),
-            Remedy::Resubmit | Remedy::Plan | Remedy::Validate | Remedy::Apply => {
-                format!("{submit} {repeat}")
-            }
+            Remedy::Plan => format!("{submit} {replan}"),
+            Remedy::Resubmit | Remedy::Validate | Remedy::Apply => format!("{submit} {repeat}"),
             Remedy::Adopt(address, id) => {
                 let id = id.map(|id| format!(" -id={id}")).unwrap_or_default();
                 format!("{submit} -adopt={}{id}", shell_quoted(&address))
@@ -47,10 +48,14 @@ impl RunReader {
     fn new(state: &Run, api: Option<&str>) -> RunReader {
         let source = state.commit().map(|commit| shell_word(&commit.sha));
         let source = source.as_deref().unwrap_or("-bundle=ARCHIVE");
+        let repeat = format!("-apply {}{source}", submit_options(state));
+        // A request waives the approval that this run needed, and the commit is an old one.
+        let shows_plan_first = state.request.brings_outputs_to_applied_commit();
         RunReader {
             program: format!("{COMMAND} {}", estate_option(state)),
             submit: submit_command(state, api),
-            repeat: format!("-apply {}{source}", submit_options(state)),
+            replan: if shows_plan_first { source.to_owned() } else { repeat.clone() },
+            repeat,
         }
     }
 }

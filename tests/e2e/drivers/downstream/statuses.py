@@ -124,8 +124,14 @@ def held_reader(plumb: str) -> Iterator[tuple[Team, Cloud, Undoing]]:
         yield team, cloud, undoing
 
 
+def follow_advice_for_outputs(team: Team, undoing: Undoing) -> None:
+    advice = team.until("advice", lambda: re.search(r"upstream outputs.*`plumb (.*)`", status_of(team, "app")["hold"]["exit"]))
+    undoing.confirm("ada", *advice[1].split())
+    newest(team, "app", "told")
+
+
 def rejected_head_of_a_held_reader(plumb: str) -> None:
-    """The commit that app was rolled back to gets the new output by the command that its status shows."""
+    """The commit that app was rolled back to gets the new output. Its status advises a plan first."""
     with held_reader(plumb) as (team, cloud, undoing):
         pull = team.host.open(CHANGED_OUTPUT | {"app/more.tf": thing("app", "more")}, "ada")
         team.merge(pull)
@@ -134,11 +140,12 @@ def rejected_head_of_a_held_reader(plumb: str) -> None:
         reject(team, head_run)
         assert results(team, pull.merge_commit) == {"failure"}
         next_second(team)
-        advice = team.until("advice", lambda: re.search(r"upstream outputs.*`plumb (.*)`", status_of(team, "app")["hold"]["exit"]))
-        undoing.confirm("ada", *advice[1].split())
+        follow_advice_for_outputs(team, undoing)
+        assert cloud.things()["app.own"]["tags"] == {"v": "old"}
+        undoing.confirm("ada", "-estate=app", "submit", "-apply", undoing.commit)
         team.settle(lambda: cloud.things()["app.own"]["tags"] == {"v": "changed"})
         assert cloud.things()["app.own"]["tags"] == {"v": "changed"} and "app.more" not in cloud.things()
-        assert team.runs("app")[1]["run"] == head_run["run"], team.runs("app")
+        assert team.runs("app")[2]["run"] == head_run["run"], team.runs("app")
         assert results(team, pull.merge_commit) == {"failure"}
         assert "outputs" not in status_of(team, "app")["hold"]["exit"]
 
@@ -174,7 +181,11 @@ def stale_outputs_after_a_part_of_the_head(plumb: str) -> None:
         next_second(team)
         team.approve(for_outputs, "lin")
         team.until("its follow-up", lambda: f"{for_outputs['run']}: follow up: step finished" in team.log.read_text())
-        assert team.runs("app")[0]["run"] == targeted["run"] and "app.bad" in cloud.things()
+        assert team.runs("app")[0]["run"] == targeted["run"]
+        shown = undoing.confirm("ada", "runs", "show", for_outputs["run"])
+        assert "make a new plan with" in shown and "-apply" not in shown, shown
+        follow_advice_for_outputs(team, undoing)
+        assert "app.bad" in cloud.things()
 
 
 def first_run_of_an_added_estate(plumb: str) -> None:
@@ -193,6 +204,26 @@ def first_run_of_an_added_estate(plumb: str) -> None:
         team.until("its follow-up", lambda: f"{first['run']}: follow up: step finished" in team.log.read_text())
         assert results(team, adding.merge_commit) == {"failure"}
         assert results(team, earlier.merge_commit) == {"success"}
+
+
+def late_and_reverted_after_new_paths(plumb: str) -> None:
+    """A commit whose change was rejected and then reverted stays red."""
+    with in_cloud(plumb, TWO_ESTATES) as (team, cloud):
+        team.estate_settings = {"web": "approvals = { required = true }\n"}
+        write = team.write
+        team.write = lambda name, text: write(name, text.replace('paths = ["web"]', 'paths = ["web", "modules"]'))
+        team.enable(team.host.main, True)
+        next_second(team)
+        late = team.host.open({"web/more.tf": thing("web", "more"), "net/a.tf": thing("net", "a")}, "ada")
+        team.host.merge(late)
+        team.merge(team.host.open({"net/b.tf": thing("net", "b")}, "ada"))
+        waiting = newest(team, "web", WAITING)
+        team.send(*team.host.push_event(late.merge_commit, "grace"))
+        reject(team, waiting)
+        team.until("a result", lambda: team.has_result(late.merge_commit))
+        assert team.roll_out(team.host.open({"web/more.tf": "\n"}, "ada"))
+        assert "web.more" not in cloud.things()
+        assert results(team, late.merge_commit) == {"failure"}, team.host.statuses[late.merge_commit]
 
 
 def output_renamed_for_a_held_reader(plumb: str) -> None:
@@ -214,5 +245,5 @@ def output_renamed_for_a_held_reader(plumb: str) -> None:
 if __name__ == "__main__":
     stories = [failed_plan_during_an_apply, revoked_token_during_an_apply, lost_and_reverted, lost_without_paths]
     stories += [rejected_head_of_a_held_reader, stale_outputs_for_a_held_reader, stale_outputs_after_a_part_of_the_head]
-    stories += [first_run_of_an_added_estate, output_renamed_for_a_held_reader]
+    stories += [first_run_of_an_added_estate, late_and_reverted_after_new_paths, output_renamed_for_a_held_reader]
     run_stories(stories, *sys.argv[1:])

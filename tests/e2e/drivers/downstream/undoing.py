@@ -54,13 +54,14 @@ class Undoing:
         self.confirm("lin", "rollout", "-approve", run["commit"]["sha"])
         self.team.until("the start of an apply", lambda: self.team.status(run) != run["status"])
 
-    def confirm(self, person: str, verb: str, *arguments: str) -> None:
+    def confirm(self, person: str, verb: str, *arguments: str) -> str:
         team = self.team
         token = (team.root / ".plumb/serve/tokens" / person).read_text().strip()
         environment = team.environment | {"PLUMB_REMOTE": team.address, "PLUMB_TOKEN": token}
         command = [team.program, verb, *arguments]
         done = subprocess.run(command, cwd=team.root, env=environment, input="yes\n", capture_output=True, text=True, check=False)
         assert done.returncode == 0, f"{command}: {done.returncode}\n{done.stdout}{done.stderr}"
+        return done.stdout
 
     def roll_back(self) -> None:
         self.confirm("ada", "rollback", f"-to={self.commit}")

@@ -121,7 +121,9 @@ fn hold_warning(state: &Run) -> Option<String> {
     }
     let mut warnings = Vec::new();
     if !origin.hold.is_empty() {
-        let branch = if origin.rollback.is_some() { None } else { origin.source.branch() };
+        // A run of the branch would undo the rollback, and not continue this plan.
+        let is_behind = origin.rollback.is_some() || origin.wants_applied_commit;
+        let branch = if is_behind { None } else { origin.source.branch() };
         warnings.push(origin.hold.warning(branch));
     }
     if !origin.overruled_hold.is_empty() {

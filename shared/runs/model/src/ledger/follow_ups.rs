@@ -56,8 +56,8 @@ impl Ledger {
         let is_left = !self.outputs.is_empty()
             && self.owed.is_none()
             && self.blocked_by.is_none()
-            && self.is_rolled_back_now();
-        self.applied_commit().filter(|commit| is_left && self.has_only(commit))
+            && !self.runs.iter().any(OpenRun::is_live);
+        if is_left && self.is_rolled_back_now() { self.applied_commit() } else { None }
     }
 
     /// It grows whenever an upstream estate hands work to this one.

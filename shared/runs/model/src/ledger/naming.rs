@@ -42,15 +42,15 @@ impl Ledger {
         let reach = self.reach_of(run);
         let mut commits = BTreeSet::new();
         let mut changed = BTreeSet::new();
-        let mut confirmed = BTreeSet::new();
+        let mut counted = BTreeSet::new();
         for change in self.included(run).filter(|change| reach.contains(change)) {
             let Some(push) = change.push.as_deref() else { continue };
             commits.extend([change.commit.as_str(), push]);
             if change.impact == Impact::Affected {
                 changed.insert(change.commit.as_str());
             }
-            if change.is_confirmed() {
-                confirmed.insert(change.commit.as_str());
+            if self.counts_for_commit(change) {
+                counted.insert(change.commit.as_str());
             }
         }
         let unapplied = log.heads_after(self.applied_commit().unwrap_or_default());
@@ -79,7 +79,7 @@ impl Ledger {
         for step in log.moves().iter().rev().skip_while(|step| step.after != own) {
             let sha = step.after.as_str();
             if !removed.contains(sha) && commits.remove(sha) {
-                let changes_estate = confirmed.contains(sha);
+                let changes_estate = counted.contains(sha);
                 if sha != own {
                     let is_needed = changes_estate || step.push == sha;
                     let list = if is_needed { &mut carried } else { &mut least_needed };

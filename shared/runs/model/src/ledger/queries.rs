@@ -133,10 +133,17 @@ impl Ledger {
             .any(|change| change.push.is_some() && change.impact == Impact::Affected)
     }
 
-    /// Whether the estate has yet to apply a commit that changed it while it followed the branch.
-    /// An estate that was added later owes nothing to the commits before it.
+    /// Whether the estate has yet to apply a commit whose result depends on it.
     pub fn owes(&self, commit: &str) -> bool {
-        self.pending_changes_of(commit).any(|change| change.push.is_some() && change.is_confirmed())
+        self.pending_changes_of(commit).any(|change| self.counts_for_commit(change))
+    }
+
+    /// Whether the result of a change's commit depends on this estate. An estate that was added
+    /// later owes nothing to the commits before it.
+    pub(super) fn counts_for_commit(&self, change: &Change) -> bool {
+        change.push.is_some()
+            && change.impact == Impact::Affected
+            && (change.is_expected || self.has_ever_applied())
     }
 
     /// Whether a commit or its push may have changed the estate, and is not applied.
