@@ -30,11 +30,12 @@ AT_ONCE = 4
 HURRIED = {"four", "killed", "overrun"}
 # Cases that change the functions or the stack, so that each runs by itself.
 ALONE = ["logs", "unconfigured", "scheduled", "preview-role", "plan-role", "reads", "quotas", "off"]
-# Cases that run only if they are named, because they need a stack in which no other run waits.
 TRIALS = ["trial", "trial-each"]
+# Cases that run only if they are named, because they need a stack in which no other run waits.
+NAMED_ONLY = [*TRIALS, "logs"]
 # Cases that run only if named, in scripts/soak or with EVERY_CASE, each with the case or suite that covers its mechanism in the gate.
 REPETITIONS = {"stale": "busy", "four": "killed", "limited": "hosts", "whole": "overrun", "failing": "secrets", "bundles": "main",
-               "units": "tests/e2e/terragrunt", "logs": "denied"}
+               "units": "tests/e2e/terragrunt"}
 # The estates of the drift scan: one that has drifted, those with secrets, some that cannot be checked, a Terragrunt unit, and those of
 # `plumb setup`. The others would repeat the first, so they have a schedule that no case makes due, except in scripts/soak.
 SCANNED = {"main", "secrets", "credentials", "denied", "scheduled", "units", team.UPSTREAM, team.DOWNSTREAM}
@@ -207,7 +208,7 @@ def assert_permitted():
 
 
 def run(programs, folder):
-    left_out = TRIALS if SOAK or "EVERY_CASE" in os.environ else [*TRIALS, *REPETITIONS]
+    left_out = NAMED_ONLY if SOAK or "EVERY_CASE" in os.environ else [*NAMED_ONLY, *REPETITIONS]
     wanted = sys.argv[2:] or ["main", *(name for name in CASES if name not in left_out), "altered"]
     estates = {name: CASES[name][1] if name in CASES else "" for name in wanted if name != "guide"}
     if "ordered" in wanted:
