@@ -204,7 +204,7 @@ class OnGitHub(BothHosts, unittest.TestCase):
         self.host.routes = lambda query, body: routes(query, body) | {"POST /slack": lambda: titles.append(body["text"])}
         settings = ".plumb/serve/deployment.toml"
         channel = '[[notifications.chat]]\nservice = "slack"\nurl_secret = "slack"\nestates = ["app"]\n'
-        self.server.write(settings, (self.server.root / settings).read_text().replace('"approve"]', '"approve", "drift"]') + channel)
+        self.server.write(settings, (self.server.root / settings).read_text().replace('"approve"', '"approve", "drift"') + channel)
         self.server.write(".plumb/serve/secrets/slack", f"{self.host.address}/slack\n")
 
         def check(name):
