@@ -5,8 +5,8 @@
 //! plan would add for other resources. The resources that these plans leave alone therefore ignore
 //! their own drift.
 //!
-//! The digest covers the unset `zone` of an updated object, which validation disregards. The new
-//! plan does not see its drift.
+//! The digest covers the unset, computed `zone` of an object that is updated, replaced or deleted.
+//! Validation leaves it to the service, so the new plan does not see its drift.
 
 use super::property_review::reviewed_changes;
 use super::{add_unmanaged, change_digest, remove, save_plan, validate};
@@ -158,7 +158,7 @@ fn check(seed: u64) -> Vec<bool> {
         let reference = estate.copy();
         for name in estate.names() {
             let address = format!("test_thing.{}]", name.replace('-', "["));
-            if actions.contains(&(address, "update".to_owned())) {
+            if actions.iter().any(|(changed, _)| *changed == address) {
                 reference.drift(&name, "zone", planned.thing(&name)["zone"].clone());
             }
         }
