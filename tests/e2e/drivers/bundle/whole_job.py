@@ -84,10 +84,14 @@ class Job:
         entered = {event["stateEnteredEventDetails"]["name"]: event["timestamp"].timestamp()
                    for event in self.cloud.history(run) if "stateEnteredEventDetails" in event}
         figures = collections.Counter({"Total": entered["Announce"] - began - pause})
+        invoked = {}
         for line in TIMELINE.read_text().splitlines():
             at, caller, action, _ = line.split(" ", 3)
             if (function := re.search(r"-(\w+)Role-", caller)) and float(at) <= entered["Announce"]:
-                figures[function[1]] += {"invocation": -1, "response": 1}.get(action, 0) * (float(at) - began)
+                if action == "invocation":
+                    invoked[function[1]] = float(at)
+                elif action == "response":
+                    figures[function[1]] += float(at) - invoked.pop(function[1])
                 figures[function[1], "requests"] += action.startswith("s3:")
         unpacked = len(list(sandboxes.rglob("terraform-provider-aws*")))
         shutil.rmtree(sandboxes)
