@@ -124,7 +124,8 @@ impl Ledger {
         self.runs.iter().rfind(includes).map(|open| &open.run)
     }
 
-    /// Whether the estate has applied this commit, and no failed or targeted apply has left a part of another.
+    /// Whether the estate has applied this commit, and no failed or targeted apply has left a part
+    /// of another.
     pub fn has_only(&self, commit: &str) -> bool {
         self.applied_commit() == Some(commit)
             && !self.has_part_of_other
