@@ -96,7 +96,7 @@ pub(crate) fn shown_hold(
     Some(ShownHold { cause, exit })
 }
 
-fn hold_notice(
+pub(crate) fn hold_notice(
     deployment: &Deployment,
     estate: &EstateReference,
     ledger: &LedgerView,

@@ -1,7 +1,7 @@
 //! Reads runs and estates.
 
 use super::error::ApiError;
-use super::estate_status::EstateFacts;
+use super::estate_status::{EstateFacts, hold_notice};
 use super::finishing::RecoveryAge;
 use super::names::named;
 use super::{Api, ApiRequest, ApiResponse, response_size};
@@ -9,11 +9,9 @@ use crate::responses::{EstateFindings, EstateList, EstateView, RunDetails, RunLi
 use engine_model::environment::identifiers::RunId;
 use run_control::run_log::run_log;
 use run_model::deployment::Action;
-use run_model::hold_notice::HoldNotice;
 use run_model::reference::EstateReference;
 use run_model::run::Run;
 use run_store::drift::FindingsRecord;
-use run_store::ledger::standing::LedgerView;
 use run_store::states::RunStateError;
 use run_store::summary::{ReadBudget, RunSummary};
 use std::collections::BTreeMap;
@@ -31,8 +29,9 @@ impl Api<'_> {
             tracing::warn!(%error, "cannot finish an interrupted request");
         }
         let states = self.states.with_event_checks(&estate, states, LISTED).await?;
-        let LedgerView { standing, hold, .. } = self.states.ledger_view(&estate).await?;
-        let hold = HoldNotice::new(&hold, &self.deployment, &estate);
+        let ledger = self.states.ledger_view(&estate).await?;
+        let hold = hold_notice(&self.deployment, &estate, &ledger);
+        let standing = ledger.standing;
         let runs = states.iter().map(|state| RunView {
             rolled_back: standing.has_undone(&RunSummary::from_run(state)),
             ..RunView::from(state)

@@ -14,18 +14,17 @@ struct RunReader {
     submit: String,
     /// The arguments of `submit` that repeat the run.
     repeat: String,
-    /// Those that make a new plan.
-    replan: String,
 }
 
 impl Audience for RunReader {
     fn render(&self, remedy: Remedy<'_>) -> String {
-        let RunReader { program, submit, repeat, replan } = self;
+        let RunReader { program, submit, repeat } = self;
         match remedy {
             Remedy::Program => program.clone(),
             Remedy::Submit => submit.clone(),
-            Remedy::Plan => format!("{submit} {replan}"),
-            Remedy::Resubmit | Remedy::Validate | Remedy::Apply => format!("{submit} {repeat}"),
+            Remedy::Plan | Remedy::Resubmit | Remedy::Validate | Remedy::Apply => {
+                format!("{submit} {repeat}")
+            }
             Remedy::Adopt(address, id) => {
                 let id = id.map(|id| format!(" -id={id}")).unwrap_or_default();
                 format!("{submit} -adopt={}{id}", shell_quoted(&address))
@@ -46,16 +45,10 @@ impl Audience for RunReader {
 
 impl RunReader {
     fn new(state: &Run, api: Option<&str>) -> RunReader {
-        let source = state.commit().map(|commit| shell_word(&commit.sha));
-        let source = source.as_deref().unwrap_or("-bundle=ARCHIVE");
-        let repeat = format!("-apply {}{source}", submit_options(state));
-        // A request waives the approval that this run needed, and the commit is an old one.
-        let shows_plan_first = state.request.brings_outputs_to_applied_commit();
         RunReader {
             program: format!("{COMMAND} {}", estate_option(state)),
             submit: submit_command(state, api),
-            replan: if shows_plan_first { source.to_owned() } else { repeat.clone() },
-            repeat,
+            repeat: repeat_arguments(state),
         }
     }
 }
@@ -75,7 +68,17 @@ fn submit_command(state: &Run, api: Option<&str>) -> String {
     format!("{COMMAND} {} submit -remote={remote}", estate_option(state))
 }
 
-/// The run's options for a command that repeats it, each followed by a space.
-pub fn submit_options(state: &Run) -> String {
-    state.shown_options().arguments().into_iter().map(|argument| argument + " ").collect()
+/// The arguments of `submit` that repeat a run.
+pub fn repeat_arguments(state: &Run) -> String {
+    let mut arguments = Vec::new();
+    // With `-apply`, the request would waive the hold, and apply a plan that no one has seen.
+    if !state.request.brings_outputs_to_applied_commit() {
+        arguments.push("-apply".to_owned());
+    }
+    arguments.extend(state.shown_options().arguments());
+    arguments.push(match state.commit() {
+        Some(commit) => shell_word(&commit.sha),
+        None => "-bundle=ARCHIVE".to_owned(),
+    });
+    arguments.join(" ")
 }

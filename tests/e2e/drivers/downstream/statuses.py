@@ -7,6 +7,7 @@ import contextlib
 import re
 import sys
 import urllib.error
+import urllib.request
 from collections.abc import Iterator
 from http import HTTPStatus
 
@@ -35,6 +36,13 @@ def status_of(team: Team, estate: str) -> dict:
 
 def state_at_rest(team: Team, estate: str) -> str:
     return team.until("an estate at rest", lambda: (state := status_of(team, estate)["state"]) != "running" and state)
+
+
+def page_text(team: Team, run: dict) -> str:
+    token = (team.root / ".plumb/serve/tokens/grace").read_text().strip()
+    headers = {"authorization": f"Bearer {token}", "accept": "text/html"}
+    with team.opener.open(urllib.request.Request(f"{team.address}/runs/{run['run']}", headers=headers)) as response:
+        return re.sub("<[^>]*>", "", response.read().decode())
 
 
 def results(team: Team, sha: str) -> set[str]:
@@ -126,6 +134,7 @@ def held_reader(plumb: str) -> Iterator[tuple[Team, Cloud, Undoing]]:
 
 def follow_advice_for_outputs(team: Team, undoing: Undoing) -> None:
     advice = team.until("advice", lambda: re.search(r"upstream outputs.*`plumb (.*)`", status_of(team, "app")["hold"]["exit"]))
+    assert team.api("/runs?estate=app")["hold"] == status_of(team, "app")["hold"]
     undoing.confirm("ada", *advice[1].split())
     newest(team, "app", "told")
 
@@ -184,6 +193,8 @@ def stale_outputs_after_a_part_of_the_head(plumb: str) -> None:
         assert team.runs("app")[0]["run"] == targeted["run"]
         shown = undoing.confirm("ada", "runs", "show", for_outputs["run"])
         assert "make a new plan with" in shown and "-apply" not in shown, shown
+        page = page_text(team, for_outputs)
+        assert "Plan this commit again" in page and f"-apply {undoing.commit}" not in page, page
         follow_advice_for_outputs(team, undoing)
         assert "app.bad" in cloud.things()
 

@@ -228,11 +228,10 @@ fn next_decision(state: &Run, approval: Option<&Approval>, remote: &str) -> Opti
 
 /// Offers to submit the run's commit again. `None` if it has no commit.
 fn plan_again(state: &Run, remote: &str, sentence: &str) -> Option<NextStep> {
-    let commit = shell_word(&state.commit()?.sha);
+    state.commit()?;
     let estate = shell_word(state.estate.0.as_str());
-    let options = advice::submit_options(state);
-    let submit =
-        format!("{COMMAND} -estate={estate} submit -remote={remote} -apply {options}{commit}");
+    let arguments = advice::repeat_arguments(state);
+    let submit = format!("{COMMAND} -estate={estate} submit -remote={remote} {arguments}");
     Some(next_step(sentence, vec![("Plan this commit again", submit)]))
 }
 
