@@ -196,7 +196,7 @@ fn render(format: &str, values: &[Value]) -> Result<String, Failure> {
         let verb = parse_verb(format, at, next)?;
         at += verb.raw.len();
         highest = highest.max(verb.argument);
-        next = verb.argument + 1;
+        next = verb.argument.saturating_add(1);
         write_verb(&verb, values, &mut out)?;
         check_length(out.len())?;
     }

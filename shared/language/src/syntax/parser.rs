@@ -360,7 +360,7 @@ impl<'t> Parser<'t> {
             if !self.recovering {
                 let token = self.peek();
                 let detail = format!(
-                    "Brackets, templates, operators and blocks can be nested at most {MAX_NESTING} \
+                    "Brackets, templates and operators can be nested at most {MAX_NESTING} \
                      levels deep. Move the inner parts into local values."
                 );
                 self.report("Configuration nested too deeply", detail, token);

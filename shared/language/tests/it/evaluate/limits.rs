@@ -21,6 +21,12 @@ fn is_too_large(text: &str) {
 const MEBIBYTE: &str = "format(\"%1048576s\", \"\")";
 
 #[test]
+fn format_refuses_a_huge_index() {
+    let error = refused("format(\"%[99999999999999999999999]d\", 1)");
+    assert!(error.contains("not enough arguments"), "{error}");
+}
+
+#[test]
 fn functions_refuse_results_without_bound() {
     assert!(refused("range(1e12)").contains("more than 1024 values"));
     let padded = refused("format(\"%999999999s\", 1)");
