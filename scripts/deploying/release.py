@@ -96,7 +96,7 @@ class Release:
             return
         if not shutil.which("cargo"):
             raise Failure("Building the functions needs Rust. Install it, or give a release's files with --from.")
-        say("\n== Building the functions. The first build takes about 50 minutes of CPU time.")
+        say("\n== Building the functions. The first build takes about an hour of CPU time.")
         command = [sys.executable, str(ROOT / "scripts" / "package"), architecture or "arm64", "--only", "functions"]
         if subprocess.run(command, stdout=subprocess.DEVNULL, check=False).returncode != 0:
             raise Failure("The functions could not be built. Correct the error above, and run this command again.")
