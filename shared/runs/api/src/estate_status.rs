@@ -106,8 +106,8 @@ pub(crate) fn hold_notice(
         let estate = shell_word(estate.0.as_str());
         let commit = shell_word(commit);
         notice.exit += &format!(
-            " It also lacks changed upstream outputs. To plan them, run \
-             `{COMMAND} -estate={estate} submit {commit}`. If that plan is right, add -apply."
+            " It also lacks changed upstream outputs. To apply them and stay rolled back, run \
+             `{COMMAND} -estate={estate} submit -apply {commit}`, and have its plan approved."
         );
     }
     Some(notice)

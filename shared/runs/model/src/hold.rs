@@ -107,6 +107,14 @@ impl HoldReasons {
             .any(|reason| matches!(reason, HoldReason::Earlier(earlier) if earlier.is_in_stage))
     }
 
+    /// The commit that the estate is rolled back to.
+    pub fn rolled_back_to(&self) -> Option<&str> {
+        self.iter().find_map(|reason| match reason {
+            HoldReason::RolledBack { to } => Some(to.as_str()),
+            _ => None,
+        })
+    }
+
     /// The warning for a run that waits for these reasons. `branch` is the branch that a person can
     /// submit instead.
     pub fn warning(&self, branch: Option<&str>) -> String {

@@ -3,6 +3,7 @@
 use crate::deployment::Deployment;
 use crate::hold::{EarlierProblem, HoldReason, HoldReasons, Problem, Push};
 use crate::reference::EstateReference;
+use indexmap::{IndexMap, IndexSet};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::fmt;
@@ -14,7 +15,7 @@ const MAX_CAUSES: usize = 3;
 /// Why an estate is on hold, and what ends that, as text for people.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct HoldNotice {
-    /// For example `rolled back to 1a2b3c4`. Of several causes, the newest comes first.
+    /// For example `rolled back to 1a2b3c4`. Of several causes, the estate's own come first.
     pub cause: String,
     /// The sentences that say how to end the hold.
     pub exit: String,
@@ -39,9 +40,10 @@ impl HoldNotice {
         estate: &EstateReference,
         branch: Option<&str>,
     ) -> Option<HoldNotice> {
-        let mut causes: Vec<String> = reasons.iter().filter_map(cause).collect();
+        let mut causes: Vec<String> = reasons.iter().filter_map(own_cause).collect();
         causes.dedup();
         causes.reverse();
+        causes.extend(earlier_causes(reasons));
         let more = causes.len().saturating_sub(MAX_CAUSES);
         causes.truncate(MAX_CAUSES);
         if more > 0 {
@@ -50,8 +52,10 @@ impl HoldNotice {
         let estate = shell_word(estate.0.as_str());
         let source = branch.map_or_else(|| "-bundle=ARCHIVE".to_owned(), shell_word);
         let submit = format!("`{COMMAND} -estate={estate} submit -apply {source}`");
-        let is_rolled_back =
-            reasons.iter().any(|reason| matches!(reason, HoldReason::RolledBack { .. }));
+        let is_rolled_back = reasons.iter().any(|reason| match reason {
+            HoldReason::Earlier(earlier) => earlier.problem == Problem::RolledBack,
+            _ => matches!(reason, HoldReason::RolledBack { .. }),
+        });
         let is_renamed = reasons.iter().any(|reason| matches!(reason, HoldReason::Renamed(_)));
         let exit = match branch {
             _ if is_renamed => format!(
@@ -59,7 +63,8 @@ impl HoldNotice {
                  object again. Only if it is new, approve its run, or start one with {submit}."
             ),
             Some(branch) if is_rolled_back => format!(
-                "To end the hold, revert the change on {branch}. To apply it again, run {submit}."
+                "To end the hold, revert the change on {branch}. To apply the rolled-back change \
+                 instead, run {submit}."
             ),
             Some(branch) => {
                 format!("To end the hold, approve a run of {branch}, or start one with {submit}.")
@@ -76,8 +81,8 @@ impl fmt::Display for HoldNotice {
     }
 }
 
-/// `None` for a reason that holds only one run.
-fn cause(reason: &HoldReason) -> Option<String> {
+/// `None` for the problem of an earlier estate, and for a reason that holds only one run.
+fn own_cause(reason: &HoldReason) -> Option<String> {
     Some(match reason {
         HoldReason::Declined { run } => {
             format!("run {:.8} was rejected or cancelled", run.as_str())
@@ -91,12 +96,32 @@ fn cause(reason: &HoldReason) -> Option<String> {
         HoldReason::BlockerRemoved { estate } => {
             format!("{} blocked it, and no longer comes before it", estate.0)
         }
-        HoldReason::Earlier(earlier) => earlier_cause(earlier),
         _ => return None,
     })
 }
 
-fn earlier_cause(EarlierProblem { estate, push, problem, .. }: &EarlierProblem) -> String {
+/// The problems of earlier estates, newest first. Estates with the same problem share a cause.
+fn earlier_causes(reasons: &HoldReasons) -> Vec<String> {
+    let mut groups: IndexMap<String, IndexSet<&str>> = IndexMap::new();
+    for reason in reasons.iter() {
+        if let HoldReason::Earlier(earlier) = reason {
+            groups.entry(what_happened(earlier)).or_default().insert(earlier.estate.0.as_str());
+        }
+    }
+    let mut causes = Vec::new();
+    for (what, estates) in groups.into_iter().rev() {
+        let places = match Vec::from_iter(estates).as_slice() {
+            [first, others @ ..] if others.len() > 1 => {
+                format!("{first} and {} more estates", others.len())
+            }
+            few => few.join(" and "),
+        };
+        causes.push(format!("{what} in {places}"));
+    }
+    causes
+}
+
+fn what_happened(EarlierProblem { push, problem, .. }: &EarlierProblem) -> String {
     let push = match push {
         Push::Commit(sha) => format!("commit {sha:.7}"),
         Push::Outputs(_) => "a change of outputs".to_owned(),
@@ -109,5 +134,5 @@ fn earlier_cause(EarlierProblem { estate, push, problem, .. }: &EarlierProblem) 
         Problem::Superseded => "was superseded",
         Problem::Unapplied => "is not applied",
     };
-    format!("{push} {problem} in {}", estate.0)
+    format!("{push} {problem}")
 }

@@ -238,12 +238,17 @@ impl Site {
         stages.dedup();
         let mut all_changes = offers.iter().flat_map(|(.., plan)| &plan.changes);
         let mut cautions = BTreeMap::<&str, Vec<&str>>::new();
+        let mut holds = BTreeMap::<&str, Vec<&str>>::new();
         for (estate, ..) in &offers {
             if let Some(caution) = &estate.caution {
                 cautions.entry(caution).or_default().push(&estate.name);
             }
+            if let Some(cause) = &estate.hold {
+                holds.entry(cause).or_default().push(&estate.name);
+            }
         }
         let is_dangerous = !cautions.is_empty()
+            || !holds.is_empty()
             || all_changes.any(|change| change.danger > Danger::None)
             || !overrides.is_empty();
         html! {
@@ -256,6 +261,10 @@ impl Site {
                             (names(plain.iter().map(|(estate, ..)| &*estate.name).collect()))
                             " below."
                         }
+                    }
+                    @for (cause, estates) in holds.into_iter().take(NAMED) {
+                        @let verb = if estates.len() == 1 { "is" } else { "are" };
+                        p class="message bad" { (names(estates)) " " (verb) " on hold: " (cause) "." }
                     }
                     @if offers.iter().any(|(estate, ..)| estate.is_early) {
                         p {

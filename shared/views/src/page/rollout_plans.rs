@@ -22,6 +22,8 @@ pub struct RolloutEstate {
     pub run: Option<RunRow>,
     /// The caution of its run's headline.
     pub caution: Option<String>,
+    /// The cause of the hold under which its plan was shown.
+    pub hold: Option<String>,
     /// Why its run has failed.
     pub errors: Vec<Message>,
     pub plan: Option<PlanReport>,

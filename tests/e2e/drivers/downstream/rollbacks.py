@@ -3,6 +3,7 @@
     rollbacks.py PLUMB [STORY...]
 """
 
+import re
 import subprocess
 import sys
 import urllib.error
@@ -59,6 +60,29 @@ def redirected_output(plumb: str) -> None:
         merged(team, {"net/main.tf": net, "app/new.tf": thing("app", "new")}).roll_back()
         team.approve(newest(team, "app", WAITING), "lin")
         assert WARNING in text(team, newest(team, "net", WAITING))
+
+
+def entry_of_an_output(plumb: str) -> None:
+    """No commit of app has added the use, so only a destroy can remove it first, as the warning says."""
+
+    def net(*names: str) -> str:
+        return "".join(thing("net", name) for name in names) + output("{" + ", ".join(f"{name} = test_thing.{name}.id" for name in names) + "}")
+
+    app = READS_NET + thing("app", "user", f"for_each = {OUTPUTS}.id\n kind = each.value").replace("app.user", "app.${each.key}")
+    with in_cloud(plumb, TWO_LAYERS | {"net/main.tf": net("a"), "app/main.tf": app}) as (team, cloud):
+        write = team.write
+        team.write = lambda name, text: write(name, text.replace('actions = [', 'actions = ["destroy", '))
+        undoing = merged(team, {"net/main.tf": net("a", "b")})
+        next_second(team)
+        undoing.roll_back()
+        rollback = newest(team, "net", WAITING)
+        advice = re.search(rf"{WARNING}.*`plumb (.*?)`", " ".join(text(team, rollback).split()))
+        assert advice, text(team, rollback)
+        undoing.confirm("ada", *advice[1].replace("NAME", "app").replace("ADDRESS", 'test_thing.user["b"]').split())
+        assert team.approve(newest(team, "app", WAITING), "lin") == "applied"
+        team.settle(lambda: "net.b" not in cloud.things())
+        assert cloud.calls()[-2:] == [("delete", "app.b"), ("delete", "net.b")], cloud.calls()
+        assert cloud.things().keys() == {"net.a", "app.a"} and not team.failures(), team.failures()
 
 
 def output_of_another_type(plumb: str) -> None:
@@ -262,5 +286,5 @@ if __name__ == "__main__":
     stories = [partly_applied_reader, redirected_output, output_of_another_type, dependency_of_the_same_commit]
     stories += [unfinished_follow_ups, second_rollback, submitted_run_downstream, busy_estate]
     stories += [output_after_a_rejection, failed_reader, superseded_reader, queued_push]
-    stories += [reader_that_fails_after_a_rollback, targeted_apply_after_a_rollback]
+    stories += [reader_that_fails_after_a_rollback, targeted_apply_after_a_rollback, entry_of_an_output]
     run_stories(stories, *sys.argv[1:])

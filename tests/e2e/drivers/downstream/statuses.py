@@ -6,6 +6,7 @@
 import contextlib
 import re
 import sys
+import time
 import urllib.error
 import urllib.request
 from collections.abc import Iterator
@@ -38,10 +39,10 @@ def state_at_rest(team: Team, estate: str) -> str:
     return team.until("an estate at rest", lambda: (state := status_of(team, estate)["state"]) != "running" and state)
 
 
-def page_text(team: Team, run: dict) -> str:
+def page_text(team: Team, path: str) -> str:
     token = (team.root / ".plumb/serve/tokens/grace").read_text().strip()
     headers = {"authorization": f"Bearer {token}", "accept": "text/html"}
-    with team.opener.open(urllib.request.Request(f"{team.address}/runs/{run['run']}", headers=headers)) as response:
+    with team.opener.open(urllib.request.Request(team.address + path, headers=headers)) as response:
         return re.sub("<[^>]*>", "", response.read().decode())
 
 
@@ -132,15 +133,20 @@ def held_reader(plumb: str) -> Iterator[tuple[Team, Cloud, Undoing]]:
         yield team, cloud, undoing
 
 
-def follow_advice_for_outputs(team: Team, undoing: Undoing) -> None:
+def follow_advice_for_outputs(team: Team, undoing: Undoing) -> dict:
+    """Returns the run, which must show its plan to a person although app requires no approvals."""
     advice = team.until("advice", lambda: re.search(r"upstream outputs.*`plumb (.*)`", status_of(team, "app")["hold"]["exit"]))
     assert team.api("/runs?estate=app")["hold"] == status_of(team, "app")["hold"]
+    next_second(team)
     undoing.confirm("ada", *advice[1].split())
-    newest(team, "app", "told")
+    run = newest(team, "app", WAITING, *ENDED)
+    assert (run["status"], run["commit"]["sha"]) == (WAITING, undoing.commit), run
+    assert "-apply main" not in undoing.confirm("ada", "runs", "show", run["run"])
+    return run
 
 
 def rejected_head_of_a_held_reader(plumb: str) -> None:
-    """The commit that app was rolled back to gets the new output. Its status advises a plan first."""
+    """The commit that app was rolled back to gets the new output, as its status advises."""
     with held_reader(plumb) as (team, cloud, undoing):
         pull = team.host.open(CHANGED_OUTPUT | {"app/more.tf": thing("app", "more")}, "ada")
         team.merge(pull)
@@ -148,13 +154,9 @@ def rejected_head_of_a_held_reader(plumb: str) -> None:
         next_second(team)
         reject(team, head_run)
         assert results(team, pull.merge_commit) == {"failure"}
-        next_second(team)
-        follow_advice_for_outputs(team, undoing)
-        assert cloud.things()["app.own"]["tags"] == {"v": "old"}
-        undoing.confirm("ada", "-estate=app", "submit", "-apply", undoing.commit)
-        team.settle(lambda: cloud.things()["app.own"]["tags"] == {"v": "changed"})
+        assert team.approve(follow_advice_for_outputs(team, undoing), "lin") == "applied"
         assert cloud.things()["app.own"]["tags"] == {"v": "changed"} and "app.more" not in cloud.things()
-        assert team.runs("app")[2]["run"] == head_run["run"], team.runs("app")
+        assert team.runs("app")[1]["run"] == head_run["run"], team.runs("app")
         assert results(team, pull.merge_commit) == {"failure"}
         assert "outputs" not in status_of(team, "app")["hold"]["exit"]
 
@@ -191,12 +193,61 @@ def stale_outputs_after_a_part_of_the_head(plumb: str) -> None:
         team.approve(for_outputs, "lin")
         team.until("its follow-up", lambda: f"{for_outputs['run']}: follow up: step finished" in team.log.read_text())
         assert team.runs("app")[0]["run"] == targeted["run"]
-        shown = undoing.confirm("ada", "runs", "show", for_outputs["run"])
-        assert "make a new plan with" in shown and "-apply" not in shown, shown
-        page = page_text(team, for_outputs)
-        assert "Plan this commit again" in page and f"-apply {undoing.commit}" not in page, page
-        follow_advice_for_outputs(team, undoing)
+        reject(team, follow_advice_for_outputs(team, undoing))
+        next_second(team)
+        undoing.confirm("ada", "-estate=app", "retry", for_outputs["run"])
+        assert newest(team, "app", WAITING, *ENDED)["status"] == WAITING
         assert "app.bad" in cloud.things()
+
+
+def outputs_after_half_a_rollback(plumb: str) -> None:
+    """The applied commit is still the bad one, but the advice finishes the rollback."""
+    with in_cloud(plumb, TWO_LAYERS | layers_with_output("old")) as (team, cloud):
+        stuck = thing("app", "stuck", 'fail_on = "delete"')
+        undoing = merged(team, {"app/bad.tf": stuck + thing("app", "bad", "depends_on = [test_thing.stuck]")})
+        next_second(team)
+        undoing.roll_back()
+        assert team.approve(newest(team, "app", WAITING), "lin") == "failed"
+        next_second(team)
+        team.merge(team.host.open(CHANGED_OUTPUT, "ada"))
+        reject(team, newest(team, "app", WAITING))
+        follow_advice_for_outputs(team, undoing)
+        assert "app.bad" not in cloud.things()
+
+
+def rollback_before_a_waiting_run(plumb: str) -> None:
+    """The approver of app learns that the commit was rolled back, and that a revert ends the hold."""
+    layers = ["net", "dns", "lb", "db"]
+    files = project({name: [] for name in layers} | {"app": layers}) | {f"{name}/main.tf": thing(name, "own") for name in [*layers, "app"]}
+    with in_cloud(plumb, files) as (team, cloud):
+        team.estate_settings = {"app": "approvals = { required = true }\n"}
+        team.enable(team.host.main, True)
+        undoing = Undoing(team, team.host.main, {})
+        pull = team.host.open({f"{name}/bad.tf": thing(name, "bad") for name in team.estates}, "ada")
+        team.merge(pull)
+        run = newest(team, "app", WAITING)
+        team.comment(pull, "app", run["run"])
+        next_second(team)
+        undoing.roll_back()
+        for name in layers:
+            assert team.approve(newest(team, name, WAITING), "lin") == "applied"
+
+        def refusal() -> str | None:
+            command = team.host.comment_event(pull, "lin", "plumb approve")
+            count = len(pull.comments)
+            team.send(*command)
+            reply = team.until("a reply", lambda: len(pull.comments) > count and pull.comments[-1])
+            return "on hold" in reply["body"] and reply["body"]
+
+        team.host.seconds = int(time.time()) + 60
+        reply = team.until("a refusal", refusal)
+        assert "'-" not in reply and "only if you still want it" in reply, reply
+        cause = f"commit {pull.merge_commit[:7]} was rolled back in "
+        hold = status_of(team, "app")["hold"]
+        assert re.fullmatch(rf"{cause}\w+ and 3 more estates", hold["cause"]) and "revert" in hold["exit"], hold
+        page = page_text(team, f"/rollouts/{pull.merge_commit}")
+        assert f"app is on hold: {cause}" in page[page.index("Next step") : page.index("Approve 1 estate")]
+        assert "app.bad" not in cloud.things()
 
 
 def first_run_of_an_added_estate(plumb: str) -> None:
@@ -257,4 +308,5 @@ if __name__ == "__main__":
     stories = [failed_plan_during_an_apply, revoked_token_during_an_apply, lost_and_reverted, lost_without_paths]
     stories += [rejected_head_of_a_held_reader, stale_outputs_for_a_held_reader, stale_outputs_after_a_part_of_the_head]
     stories += [first_run_of_an_added_estate, late_and_reverted_after_new_paths, output_renamed_for_a_held_reader]
+    stories += [outputs_after_half_a_rollback, rollback_before_a_waiting_run]
     run_stories(stories, *sys.argv[1:])

@@ -40,7 +40,7 @@ async fn run(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     session.reporter.print(&listing(&rollback));
     if rollback.estates.is_empty() {
         let detail = format!(
-            "No estate that can be rolled back has applied a change since commit {:.7}.",
+            "No estate that can be rolled back has applied a change of its files since commit {:.7}. An estate that has only followed an output goes back when the estate upstream does.",
             rollback.commit
         );
         return Err(Failure::error("Nothing to roll back", detail));
@@ -56,7 +56,7 @@ fn select(rollback: &mut RollbackView, names: &[String]) -> Result<(), Failure> 
     rollback.left_out.retain(|part| unknown.remove(part.estate.as_str()));
     for estate in std::mem::take(&mut rollback.unaffected) {
         if unknown.remove(estate.as_str()) {
-            let reason = "it has applied no change since that commit".to_owned();
+            let reason = "it has applied no change of its files since that commit".to_owned();
             rollback.left_out.push(LeftOutEstate { estate, reason });
         }
     }

@@ -93,6 +93,11 @@ impl Api<'_> {
                     is_incomplete = true;
                     OUT_OF_TIME.to_owned()
                 }
+                Err(ApiError::StagesChanged { warning, .. }) => format!(
+                    "not approved, because this has changed since it was planned: {} Read the \
+                     page of its run, and repeat the command only if you still want it applied.",
+                    code(&warning)
+                ),
                 Err(error) if error.status() >= 500 => UNAVAILABLE.to_owned(),
                 Err(error) => format!("not approved. {}", code(&error.to_string())),
             };

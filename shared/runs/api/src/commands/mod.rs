@@ -105,6 +105,16 @@ fn list(results: &[(String, String)]) -> String {
 
 /// Formats text as inline code, so that it cannot become a link, a mention or a command.
 fn code(text: &str) -> String {
-    let plain = |c: char| if c == '`' || c.is_control() { '\'' } else { c };
-    format!("`{}`", text.chars().take(MAX_QUOTE_LENGTH).map(plain).collect::<String>())
+    let mut quoted = String::new();
+    for character in text.chars().take(MAX_QUOTE_LENGTH) {
+        quoted.push(match character {
+            '`' => '\'',
+            _ if character.is_control() => ' ',
+            _ => character,
+        });
+    }
+    if text.chars().nth(MAX_QUOTE_LENGTH).is_some() {
+        quoted.push('…');
+    }
+    format!("`{quoted}`")
 }

@@ -13,6 +13,7 @@ use run_model::run::Run;
 use run_model::status::Status;
 use std::collections::BTreeSet;
 use values::remedy;
+use views::product::COMMAND;
 use views::run_report::{Fact, Message, NextStep, RunReport};
 
 /// How many downstream estates a report names.
@@ -103,7 +104,7 @@ pub(crate) fn rollback_warning(state: &Run) -> Option<String> {
 }
 
 /// The hold under which a run's plan was shown.
-pub(crate) fn hold_notice(state: &Run) -> Option<HoldNotice> {
+pub fn hold_notice(state: &Run) -> Option<HoldNotice> {
     let origin = state.origin()?;
     let reasons = origin.hold.iter().chain(origin.overruled_hold.iter()).cloned().collect();
     HoldNotice::for_branch(&reasons, &state.estate, origin.source.branch())
@@ -122,7 +123,9 @@ fn hold_warning(state: &Run) -> Option<String> {
     let mut warnings = Vec::new();
     if !origin.hold.is_empty() {
         // A run of the branch would undo the rollback, and not continue this plan.
-        let is_behind = origin.rollback.is_some() || origin.wants_applied_commit;
+        let is_behind = origin.rollback.is_some()
+            || origin.wants_applied_commit
+            || origin.hold.rolled_back_to().is_some();
         let branch = if is_behind { None } else { origin.source.branch() };
         warnings.push(origin.hold.warning(branch));
     }
@@ -147,10 +150,13 @@ pub(crate) fn downstream_warning(
         return None;
     }
     let consequence = if state.request.options.destroy {
-        "This run does not destroy them, and they may still use what it destroys."
+        "This run does not destroy them, and they may still use what it destroys.".to_owned()
     } else if changes.is_some_and(|counts| counts.destroy > 0) {
-        "They may still use what this rollback destroys. If one does, cancel this run, and remove \
-         that use first, for example by rolling that estate back."
+        format!(
+            "They may still use what this rollback destroys. If one does, remove that use first. \
+             Roll that estate back or, if it has only followed an output, destroy its object with \
+             `{COMMAND} -estate=NAME submit -apply -destroy -target=ADDRESS`."
+        )
     } else {
         return None;
     };

@@ -57,7 +57,15 @@ impl Ledger {
             && self.owed.is_none()
             && self.blocked_by.is_none()
             && !self.runs.iter().any(OpenRun::is_live);
-        if is_left && self.is_rolled_back_now() { self.applied_commit() } else { None }
+        if !is_left {
+            return None;
+        }
+        let target = self.rolled_back_to()?;
+        // After half a rollback, the applied commit is the one that was to be undone.
+        match self.applied_commit() {
+            Some(applied) if !self.has_only(applied) => Some(target),
+            applied => applied,
+        }
     }
 
     /// It grows whenever an upstream estate hands work to this one.
