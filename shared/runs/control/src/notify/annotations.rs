@@ -125,7 +125,7 @@ fn hold_warning(state: &Run) -> Option<String> {
         // A run of the branch would undo the rollback, and not continue this plan.
         let is_behind = origin.rollback.is_some()
             || origin.wants_applied_commit
-            || origin.hold.rolled_back_to().is_some();
+            || state.commit().is_some_and(|own| origin.hold.rolled_back_to() == Some(&own.sha));
         let branch = if is_behind { None } else { origin.source.branch() };
         warnings.push(origin.hold.warning(branch));
     }
