@@ -103,11 +103,11 @@ pub(crate) fn hold_notice(
 ) -> Option<HoldNotice> {
     let mut notice = HoldNotice::new(&ledger.hold, deployment, estate)?;
     if let Some(commit) = &ledger.commit_lacking_outputs {
-        let estate = shell_word(estate.0.as_str());
+        let submit = format!("{COMMAND} -estate={} submit", shell_word(estate.0.as_str()));
         let commit = shell_word(commit);
         notice.exit += &format!(
-            " It also lacks changed upstream outputs. To apply them and stay rolled back, run \
-             `{COMMAND} -estate={estate} submit -apply {commit}`, and have its plan approved."
+            " It also lacks changed upstream outputs. To plan them, run `{submit} {commit}`. If \
+             that plan is right, run `{submit} -apply {commit}`."
         );
     }
     Some(notice)

@@ -70,7 +70,11 @@ fn submit_command(state: &Run, api: Option<&str>) -> String {
 
 /// The arguments of `submit` that repeat a run.
 pub fn repeat_arguments(state: &Run) -> String {
-    let mut arguments = vec!["-apply".to_owned()];
+    let mut arguments = Vec::new();
+    // With `-apply`, the request would waive the hold, and apply a plan that no one has seen.
+    if !state.request.brings_outputs_to_applied_commit() {
+        arguments.push("-apply".to_owned());
+    }
     arguments.extend(state.shown_options().arguments());
     arguments.push(match state.commit() {
         Some(commit) => shell_word(&commit.sha),

@@ -133,20 +133,21 @@ def held_reader(plumb: str) -> Iterator[tuple[Team, Cloud, Undoing]]:
         yield team, cloud, undoing
 
 
-def follow_advice_for_outputs(team: Team, undoing: Undoing) -> dict:
-    """Returns the run, which must show its plan to a person although app requires no approvals."""
-    advice = team.until("advice", lambda: re.search(r"upstream outputs.*`plumb (.*)`", status_of(team, "app")["hold"]["exit"]))
+def follow_advice_for_outputs(team: Team, undoing: Undoing) -> list[str]:
+    """The first command only plans. Returns the one that the plan then advises."""
+    advice = team.until("advice", lambda: re.search(r"upstream outputs.*?`plumb (.*?)`", status_of(team, "app")["hold"]["exit"]))
     assert team.api("/runs?estate=app")["hold"] == status_of(team, "app")["hold"]
     next_second(team)
     undoing.confirm("ada", *advice[1].split())
-    run = newest(team, "app", WAITING, *ENDED)
-    assert (run["status"], run["commit"]["sha"]) == (WAITING, undoing.commit), run
-    assert "-apply main" not in undoing.confirm("ada", "runs", "show", run["run"])
-    return run
+    plan = newest(team, "app", "told")
+    assert plan["commit"]["sha"] == undoing.commit, plan
+    [command] = re.findall(r"`plumb (.*?)`", undoing.confirm("ada", "runs", "show", plan["run"]))
+    next_second(team)
+    return command.split()
 
 
 def rejected_head_of_a_held_reader(plumb: str) -> None:
-    """The commit that app was rolled back to gets the new output, as its status advises."""
+    """The commit that app was rolled back to gets the new output. Its status advises a plan first."""
     with held_reader(plumb) as (team, cloud, undoing):
         pull = team.host.open(CHANGED_OUTPUT | {"app/more.tf": thing("app", "more")}, "ada")
         team.merge(pull)
@@ -154,9 +155,12 @@ def rejected_head_of_a_held_reader(plumb: str) -> None:
         next_second(team)
         reject(team, head_run)
         assert results(team, pull.merge_commit) == {"failure"}
-        assert team.approve(follow_advice_for_outputs(team, undoing), "lin") == "applied"
+        apply = follow_advice_for_outputs(team, undoing)
+        assert cloud.things()["app.own"]["tags"] == {"v": "old"}
+        undoing.confirm("ada", *apply)
+        team.settle(lambda: cloud.things()["app.own"]["tags"] == {"v": "changed"})
         assert cloud.things()["app.own"]["tags"] == {"v": "changed"} and "app.more" not in cloud.things()
-        assert team.runs("app")[1]["run"] == head_run["run"], team.runs("app")
+        assert team.runs("app")[2]["run"] == head_run["run"], team.runs("app")
         assert results(team, pull.merge_commit) == {"failure"}
         assert "outputs" not in status_of(team, "app")["hold"]["exit"]
 
@@ -193,10 +197,11 @@ def stale_outputs_after_a_part_of_the_head(plumb: str) -> None:
         team.approve(for_outputs, "lin")
         team.until("its follow-up", lambda: f"{for_outputs['run']}: follow up: step finished" in team.log.read_text())
         assert team.runs("app")[0]["run"] == targeted["run"]
-        reject(team, follow_advice_for_outputs(team, undoing))
-        next_second(team)
-        undoing.confirm("ada", "-estate=app", "retry", for_outputs["run"])
-        assert newest(team, "app", WAITING, *ENDED)["status"] == WAITING
+        shown = undoing.confirm("ada", "runs", "show", for_outputs["run"])
+        assert "make a new plan with" in shown and "-apply" not in shown, shown
+        page = page_text(team, f"/runs/{for_outputs['run']}")
+        assert "Plan this commit again" in page and f"-apply {undoing.commit}" not in page, page
+        follow_advice_for_outputs(team, undoing)
         assert "app.bad" in cloud.things()
 
 
@@ -211,7 +216,8 @@ def outputs_after_half_a_rollback(plumb: str) -> None:
         next_second(team)
         team.merge(team.host.open(CHANGED_OUTPUT, "ada"))
         reject(team, newest(team, "app", WAITING))
-        follow_advice_for_outputs(team, undoing)
+        undoing.confirm("ada", *follow_advice_for_outputs(team, undoing))
+        assert newest(team, "app", WAITING, *ENDED)["status"] == WAITING
         assert "app.bad" not in cloud.things()
 
 

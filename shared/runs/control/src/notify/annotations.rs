@@ -12,7 +12,7 @@ use run_model::reference::EstateReference;
 use run_model::run::Run;
 use run_model::status::Status;
 use std::collections::BTreeSet;
-use values::remedy;
+use values::remedy::{self, Remedy};
 use views::product::COMMAND;
 use views::run_report::{Fact, Message, NextStep, RunReport};
 
@@ -113,6 +113,14 @@ pub fn hold_notice(state: &Run) -> Option<HoldNotice> {
 fn hold_warning(state: &Run) -> Option<String> {
     let origin = state.origin()?;
     if state.kind() == RunKind::Preview {
+        // The hold's exit would apply the branch, which this plan does not show.
+        let target = origin.overruled_hold.rolled_back_to();
+        if state.commit().is_some_and(|commit| target == Some(&commit.sha)) {
+            return Some(format!(
+                "The estate is rolled back to this commit. To apply it, run `{}`.",
+                Remedy::Resubmit
+            ));
+        }
         return hold_notice(state).map(|HoldNotice { cause, exit }| {
             format!(
                 "Warning: the estate is on hold: {cause}. This plan may undo that. While the hold \
@@ -123,9 +131,7 @@ fn hold_warning(state: &Run) -> Option<String> {
     let mut warnings = Vec::new();
     if !origin.hold.is_empty() {
         // A run of the branch would undo the rollback, and not continue this plan.
-        let is_behind = origin.rollback.is_some()
-            || origin.wants_applied_commit
-            || state.commit().is_some_and(|own| origin.hold.rolled_back_to() == Some(&own.sha));
+        let is_behind = origin.rollback.is_some() || origin.wants_applied_commit;
         let branch = if is_behind { None } else { origin.source.branch() };
         warnings.push(origin.hold.warning(branch));
     }
@@ -153,8 +159,9 @@ pub(crate) fn downstream_warning(
         "This run does not destroy them, and they may still use what it destroys.".to_owned()
     } else if changes.is_some_and(|counts| counts.destroy > 0) {
         format!(
-            "They may still use what this rollback destroys. If one does, remove that use first. \
-             Roll that estate back or, if it has only followed an output, destroy its object with \
+            "They may still use what this rollback destroys. If one does, cancel this run, and \
+             roll that estate back first. If it has only followed an output, instead destroy its \
+             object, and what depends on that, with \
              `{COMMAND} -estate=NAME submit -apply -destroy -target=ADDRESS`."
         )
     } else {

@@ -74,22 +74,9 @@ impl Ledger {
     /// Why a run's plan needs a person's approval even if the estate requires none.
     pub fn hold_on(&self, run: &RunFacts) -> HoldReasons {
         match &self.hold {
-            Some(hold) if !hold.is_decided_by(run) || self.stays_rolled_back(run) => {
-                hold.reasons.clone()
-            }
+            Some(hold) if !hold.is_decided_by(run) => hold.reasons.clone(),
             _ => self.is_unconfirmed(run).then_some(HoldReason::Unconfirmed).into_iter().collect(),
         }
-    }
-
-    /// Whether a run plans the older commit that a rollback has left the estate at. Its plan may
-    /// bring outputs that a person has rejected, or undo a targeted apply, and a request for that
-    /// commit shows neither.
-    fn stays_rolled_back(&self, run: &RunFacts) -> bool {
-        self.is_rolled_back_now()
-            && run.scope.is_full()
-            && run.commit.as_deref().is_some_and(|commit| self.applied_commit() == Some(commit))
-            && !self.is_current(run)
-            && self.rollback_of(run).is_none()
     }
 
     /// Whether an automatic run would apply the branch although no push has asked for that.
