@@ -33,6 +33,16 @@ impl Oracle {
         }
     }
 
+    /// A push that is reverted before staging has applied it is superseded, even if its run has not
+    /// started yet, because the handler of its webhook has died.
+    pub(super) fn note_unapplied_revert(&mut self, run: &Run) {
+        let applied = self.estates[&run.estate].applied_commit();
+        let differs = |commit: Push| self.differs(run.estate, applied, commit);
+        if !differs(run.commit) && (applied..run.commit).any(differs) {
+            self.note_trouble_in_staging(Ending::Replaced);
+        }
+    }
+
     /// An outage counts as a failure in staging, even if it ends no run.
     pub(in super::super) fn host_failed(&mut self) {
         self.excuses.has_trouble_in_staging = true;

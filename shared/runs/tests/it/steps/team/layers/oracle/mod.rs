@@ -278,6 +278,9 @@ impl Oracle {
         if !self.has_files_of(run.estate, run.commit) {
             return;
         }
+        if run.estate.stage == STAGING {
+            self.note_unapplied_revert(run);
+        }
         let is_older = run.commit < self.estates[&run.estate].applied_commit();
         let is_rollback = self.is_rollback(run) || (is_older && self.is_requested(run));
         let admitted = self.run(run).admitted;
