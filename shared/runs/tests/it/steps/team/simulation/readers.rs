@@ -2,7 +2,7 @@
 
 use super::super::files::estate_named;
 use super::super::git::{BROKEN, Commit, ESTATES, GUARDED, OPEN, REVIEWED};
-use super::super::{APPROVER, MERGER, Team};
+use super::super::{APPROVER, Team};
 
 impl Team {
     pub(super) fn read_estate_pages(&mut self) {
@@ -46,7 +46,8 @@ impl Team {
             self.deliver(event);
             self.work();
         }
-        let push = self.move_branch(MERGER, commit);
+        // These commits have no pull request, so the person who pushes them is an author.
+        let push = self.move_branch("ada", commit);
         self.deliver(push);
         self.work();
         let mut waiting = self.waiting();
