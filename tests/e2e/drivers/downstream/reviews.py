@@ -86,6 +86,7 @@ class ReviewedMerge:
     def apply_by_hand(self, estate: str, extra: str, *options: str) -> None:
         before = self.team.objects(estate)
         self.team.write(f"{estate}/hotfix.tf", extra)
+        self.team.plumb(estate, "init")
         self.team.plumb(estate, "apply", "-auto-approve", *options)
         (self.team.root / estate / "hotfix.tf").unlink()
         self.unreviewed |= ids(self.team.objects(estate)) - ids(before)
