@@ -148,7 +148,8 @@ impl RunStates {
             Some(planner) => self.rendering(&new.estate, planner).await?,
             None => None,
         };
-        let mut state = StoredRun::new(new, WriteId::new(&*self.random), self.clock.seconds());
+        let now = self.clock.now();
+        let mut state = StoredRun::new(new, WriteId::new(&*self.random), now.as_second());
         // A run that applies an earlier plan has no plan step that would record its changes.
         if let Some(rendering) = saved_plan {
             state.progress.changes = Some(rendering.counts());
@@ -156,7 +157,7 @@ impl RunStates {
         }
         // Write the index entry first. If the request is interrupted, recovery can only find and
         // finish a run that is in the index.
-        let entry = recent(&state)?;
+        let entry = recent(&state, now)?;
         self.create_record(&entry, state.id.to_string().into()).await?;
         self.join_tallies(&state).await?;
         let key = keys::run_state(&state.estate, &state.id)?;

@@ -135,6 +135,19 @@ async fn runs_are_listed_by_estate_the_newest_first() {
 }
 
 #[tokio::test]
+async fn runs_of_one_second_keep_their_order() {
+    let (states, clock) = states();
+    // The last run is in the next second.
+    for (run, pause) in [("r2", 0), ("r4", 1), ("r1", 950), ("r3", 48), ("r5", 1)] {
+        clock.advance_milliseconds(pause);
+        states.begin(new(run, "network", Author::Schedule)).await.unwrap();
+    }
+    let listed = states.newest(&estate("network"), 10).await.unwrap();
+    let runs: Vec<&str> = listed.iter().map(|state| state.run.as_str()).collect();
+    assert_eq!(runs, ["r5", "r3", "r1", "r4", "r2"]);
+}
+
+#[tokio::test]
 async fn a_run_is_listed_before_it_is_there_and_once() {
     let clock = Arc::new(SetClock::at(1_000_000));
     let torn_off = Arc::new(AtomicBool::new(true));

@@ -10,16 +10,7 @@ import urllib.error
 from http import HTTPStatus
 
 from cloud import held_id, in_cloud, thing
-from scripted import (
-    OUTPUTS,
-    READS_NET,
-    TWO_LAYERS,
-    merged,
-    newest,
-    next_second,
-    reject,
-    run_stories,
-)
+from scripted import OUTPUTS, READS_NET, TWO_LAYERS, merged, newest, reject, run_stories
 from team import ENDED, WAITING, Files, Team, project
 from undoing import Undoing
 
@@ -73,7 +64,6 @@ def entry_of_an_output(plumb: str) -> None:
         write = team.write
         team.write = lambda name, text: write(name, text.replace('actions = [', 'actions = ["destroy", '))
         undoing = merged(team, {"net/main.tf": net("a", "b")})
-        next_second(team)
         undoing.roll_back()
         rollback = newest(team, "net", WAITING)
         advice = re.search(rf"{WARNING}.*`plumb (.*?)`", " ".join(text(team, rollback).split()))
@@ -277,7 +267,6 @@ def targeted_apply_after_a_rollback(plumb: str) -> None:
         reject(team, newest(team, "app", WAITING))
         undoing.confirm("ada", "-estate=app", "submit", "-apply", "-target=test_thing.user", "main")
         team.settle(lambda: "app.user" in cloud.things())
-        next_second(team)
         undoing.roll_back()
         assert WARNING in text(team, newest(team, "net", WAITING))
 

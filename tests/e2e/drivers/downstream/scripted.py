@@ -1,7 +1,6 @@
 """What the scripted stories of rollbacks and statuses share."""
 
 import os
-import time
 from collections.abc import Callable
 
 from team import Files, Team, project
@@ -25,12 +24,6 @@ def merged(team: Team, files: Files) -> Undoing:
 
 def reject(team: Team, run: dict) -> None:
     team.api(f"/runs/{run['run']}/reject", {"estate": run["estate"], "plan_digest": run["plan_digest"]}, "lin")
-
-
-def next_second(team: Team) -> None:
-    """Runs are ordered by times in whole seconds."""
-    now = int(time.time())
-    team.until("the next second", lambda: int(time.time()) > now)
 
 
 def run_stories(stories: list[Callable[[str], None]], plumb: str, *names: str) -> None:

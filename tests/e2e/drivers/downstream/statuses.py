@@ -13,22 +13,19 @@ from collections.abc import Iterator
 from http import HTTPStatus
 
 from cloud import Cloud, in_cloud, thing
-from scripted import (
-    OUTPUTS,
-    READS_NET,
-    TWO_LAYERS,
-    merged,
-    newest,
-    next_second,
-    reject,
-    run_stories,
-)
+from scripted import OUTPUTS, READS_NET, TWO_LAYERS, merged, newest, reject, run_stories
 from team import ENDED, WAITING, Files, Team, project
 from undoing import Undoing
 
 ONE_ESTATE = project({"app": []}) | {"app/main.tf": thing("app", "own")}
 TWO_ESTATES = project({"net": [], "web": []}) | {"net/main.tf": thing("net", "own"), "web/main.tf": thing("web", "own")}
 CHANGED_OUTPUT = {"net/main.tf": thing("net", "own") + 'output "old" { value = "changed" }\n'}
+
+
+def next_second(team: Team) -> None:
+    """The statuses of commits and estates compare the times of runs in whole seconds."""
+    now = int(time.time())
+    team.until("the next second", lambda: int(time.time()) > now)
 
 
 def status_of(team: Team, estate: str) -> dict:

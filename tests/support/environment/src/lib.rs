@@ -17,26 +17,33 @@ use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
 use std::time::Duration;
 
 /// A clock that moves only when a test advances it.
-pub struct SetClock(AtomicI64);
+pub struct SetClock {
+    milliseconds: AtomicI64,
+}
 
 impl SetClock {
     /// Starts at this many seconds since the epoch.
     pub fn at(seconds: i64) -> SetClock {
-        SetClock(AtomicI64::new(seconds))
+        SetClock { milliseconds: AtomicI64::new(seconds * 1000) }
     }
 
     /// Moves the clock forward.
     pub fn advance(&self, seconds: i64) {
-        self.0.fetch_add(seconds, Ordering::SeqCst);
+        self.advance_milliseconds(seconds * 1000);
+    }
+
+    /// Moves the clock forward by a part of a second.
+    pub fn advance_milliseconds(&self, milliseconds: i64) {
+        self.milliseconds.fetch_add(milliseconds, Ordering::SeqCst);
     }
 }
 
 impl Clock for SetClock {
     fn now(&self) -> Timestamp {
-        Timestamp::from_second(self.0.load(Ordering::SeqCst)).unwrap()
+        Timestamp::from_millisecond(self.milliseconds.load(Ordering::SeqCst)).unwrap()
     }
     fn elapsed(&self) -> Duration {
-        Duration::from_secs(self.0.load(Ordering::SeqCst).unsigned_abs())
+        Duration::from_millis(self.milliseconds.load(Ordering::SeqCst).unsigned_abs())
     }
 }
 
