@@ -200,6 +200,7 @@ impl Ledger {
             change.set_state(state);
         }
         if outcome == Outcome::PartlyApplied && undoes {
+            self.is_half_rolled_back = true;
             self.place_hold(HoldReason::RolledBack { to: commit.clone() }, Some(now));
         }
     }
@@ -242,6 +243,7 @@ impl Ledger {
         }
         self.applied = Some(Applied { commit: commit.clone(), run: open.run.clone() });
         self.has_part_of_other = false;
+        self.is_half_rolled_back = false;
         self.predecessor = None;
         let unapplied = self.unapplied_pushes();
         self.earlier_problems.retain(|earlier| unapplied.contains(&earlier.push));

@@ -1,7 +1,7 @@
 //! The runs that an estate is owed because of other estates: after their outputs have changed, and
 //! when they no longer block it.
 
-use super::change::{Notice, Number, State};
+use super::change::{Notice, Number};
 use super::open_run::{OpenRun, Phase};
 use super::{Ledger, MAX_LIST_LENGTH};
 use crate::hold::{HoldReason, Push};
@@ -62,12 +62,8 @@ impl Ledger {
         }
         let target = self.rolled_back_to()?;
         let applied = self.applied_commit()?;
-        // After half a rollback, the applied commit is the one that was to be undone.
-        let is_half_undone = self.reach_of_commit(applied).is_some_and(|reach| {
-            let mut own = self.changes.iter().filter(|change| reach.contains(change));
-            own.any(|change| change.state == State::PartlyApplied)
-        });
-        Some(if is_half_undone { target } else { applied })
+        // After half a rollback, the applied commit is still the one from before it.
+        Some(if self.is_half_rolled_back { target } else { applied })
     }
 
     /// It grows whenever an upstream estate hands work to this one.

@@ -2,6 +2,7 @@
 
 mod families;
 mod first_runs;
+mod half_rollbacks;
 mod layers;
 mod layout;
 mod merges;

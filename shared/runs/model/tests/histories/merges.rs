@@ -19,6 +19,18 @@ pub(crate) fn push(log: &mut BranchLog, commit: &str, estates: &[&str]) {
 }
 
 pub(crate) fn plan(ledger: &mut Ledger, name: &str, log: &BranchLog, commit: &str) -> RunFacts {
+    let within = (commit != log.head()).then(|| log.head().to_owned());
+    let position = CommitPosition { later: within.iter().cloned().collect(), within };
+    plan_at(ledger, name, log, commit, position)
+}
+
+pub(crate) fn plan_at(
+    ledger: &mut Ledger,
+    name: &str,
+    log: &BranchLog,
+    commit: &str,
+    position: CommitPosition,
+) -> RunFacts {
     let run = RunFacts {
         id: RunId::from_stored(commit),
         commit: Some(commit.to_owned()),
@@ -29,8 +41,6 @@ pub(crate) fn plan(ledger: &mut Ledger, name: &str, log: &BranchLog, commit: &st
         planned_by: None,
         requested: 0,
     };
-    let within = (commit != log.head()).then(|| log.head().to_owned());
-    let position = CommitPosition { later: within.iter().cloned().collect(), within };
     let paths = [name.into()].into_iter().collect();
     let usage = &PlanUsage { paths, read: None, is_complete: true };
     let estate =

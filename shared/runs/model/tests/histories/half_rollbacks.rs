@@ -1,0 +1,62 @@
+//! The commit that a rolled-back estate is advised to plan, when it lacks changed outputs.
+
+use crate::merges::{apply, plan, plan_at, push};
+use engine_model::environment::identifiers::RunId;
+use engine_model::record_format::key::EstateName;
+use run_model::branch_log::{BranchLog, CommitPosition};
+use run_model::hold::Push;
+use run_model::ledger::{Ending, Event, Ledger, Outcome};
+use run_model::order::{Cause, Reason, Rollout, UpstreamRun};
+use run_model::reference::EstateReference;
+use run_model::run_facts::{RunFacts, Trigger};
+
+const COMMITS: [&str; 3] = ["good", "harmless", "bad"];
+
+fn plan_older(ledger: &mut Ledger, log: &BranchLog, commit: &str) -> RunFacts {
+    let later = COMMITS.into_iter().skip_while(|other| *other != commit).skip(1);
+    let position = CommitPosition { later: later.map(str::to_owned).collect(), within: None };
+    plan_at(ledger, "app", log, commit, position)
+}
+
+fn end(ledger: &mut Ledger, run: &RunFacts, outcome: Outcome) {
+    let ending =
+        Ending { outcome, was_stopped: false, has_follow_up: false, approved: None, now: 0 };
+    ledger.handle(&Event::Ended { run, ending });
+}
+
+/// An upstream estate changes an output, and the run that would bring it fails.
+fn miss_outputs(ledger: &mut Ledger, earlier: RunFacts) {
+    let id = RunId::from_stored("upstream");
+    let estate = EstateReference(EstateName::new("net").expect("a valid name"));
+    let after = UpstreamRun::new(estate, id.clone(), Rollout::for_single_run(&id));
+    let cause = &Cause::new(Reason::OutputsChanged, after, [].into());
+    ledger.handle(&Event::OutputsChanged { cause, pushes: &[Push::Outputs(id)] });
+    let run = RunFacts { id: RunId::from_stored("outputs"), trigger: Trigger::Upstream, ..earlier };
+    end(ledger, &run, Outcome::Failed);
+}
+
+#[test]
+fn the_advice_finishes_half_a_rollback() {
+    for bad_outcome in [Outcome::Applied, Outcome::PartlyApplied] {
+        for is_followed_by_apply in [false, true] {
+            let log = &mut BranchLog::starting_at("start");
+            let ledger = &mut Ledger::default();
+            apply(ledger, "app", log, "start");
+            for commit in COMMITS {
+                push(log, commit, &["app"]);
+                let run = plan(ledger, "app", log, commit);
+                end(ledger, &run, if commit == "bad" { bad_outcome } else { Outcome::Failed });
+            }
+            let rollback = plan_older(ledger, log, "good");
+            end(ledger, &rollback, Outcome::PartlyApplied);
+            if is_followed_by_apply {
+                let run = plan_older(ledger, log, "harmless");
+                end(ledger, &run, Outcome::Applied);
+            }
+
+            miss_outputs(ledger, rollback);
+            let expected = if is_followed_by_apply { "harmless" } else { "good" };
+            assert_eq!(ledger.commit_lacking_outputs(), Some(expected), "{bad_outcome:?}");
+        }
+    }
+}
