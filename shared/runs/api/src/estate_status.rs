@@ -96,12 +96,15 @@ pub(crate) fn shown_hold(
     Some(ShownHold { cause, exit })
 }
 
+/// The present hold of an estate.
 pub(crate) fn hold_notice(
     deployment: &Deployment,
     estate: &EstateReference,
     ledger: &LedgerView,
 ) -> Option<HoldNotice> {
-    let mut notice = HoldNotice::new(&ledger.hold, deployment, estate)?;
+    let settings = deployment.estate(&estate.0).ok();
+    let branch = settings.filter(|table| table.repository.is_some()).map(|table| &*table.branch);
+    let mut notice = HoldNotice::new(&ledger.hold, estate, branch)?;
     if let Some(commit) = &ledger.commit_lacking_outputs {
         let submit = format!("{COMMAND} -estate={} submit", shell_word(estate.0.as_str()));
         let commit = shell_word(commit);

@@ -1,6 +1,5 @@
 //! An estate's hold as pages, comments, chat messages and the CLI show it.
 
-use crate::deployment::Deployment;
 use crate::hold::{EarlierProblem, HoldReason, HoldReasons, Problem, Push};
 use crate::reference::EstateReference;
 use indexmap::{IndexMap, IndexSet};
@@ -22,20 +21,8 @@ pub struct HoldNotice {
 }
 
 impl HoldNotice {
-    /// `None` if the estate is not held.
+    /// `None` if the estate is not held. An estate that takes only uploads has no branch.
     pub fn new(
-        reasons: &HoldReasons,
-        deployment: &Deployment,
-        estate: &EstateReference,
-    ) -> Option<HoldNotice> {
-        let settings = deployment.estate(&estate.0).ok();
-        let branch =
-            settings.filter(|table| table.repository.is_some()).map(|table| &*table.branch);
-        HoldNotice::for_branch(reasons, estate, branch)
-    }
-
-    /// Like [`Self::new`]. An estate that takes only uploads has no branch.
-    pub fn for_branch(
         reasons: &HoldReasons,
         estate: &EstateReference,
         branch: Option<&str>,

@@ -7,7 +7,7 @@ use crate::rollouts::{AT_ONCE, Member, Offer, Rollout, rollout_name};
 use crate::{Api, ApiRequest, ApiResponse};
 use engine_model::verdict::Outcome;
 use futures::stream::{StreamExt, TryStreamExt, iter};
-use run_control::notify::hold_notice;
+use run_control::notify::hold_of_plan;
 use run_control::run_output::{details, early_part, fingerprints};
 use run_model::author::short_name;
 use run_model::deployment::Action;
@@ -137,7 +137,7 @@ impl Api<'_> {
         }
         part.run = Some(run_row(&self.deployment, &member.estate, &summary, &status));
         part.caution = summary.headline().caution;
-        part.hold = hold_notice(run).map(|notice| notice.cause);
+        part.hold = hold_of_plan(run).map(|notice| notice.cause);
         if run.status() == Status::NothingToDo {
             return Ok(part);
         }

@@ -104,10 +104,10 @@ pub(crate) fn rollback_warning(state: &Run) -> Option<String> {
 }
 
 /// The hold under which a run's plan was shown.
-pub fn hold_notice(state: &Run) -> Option<HoldNotice> {
+pub fn hold_of_plan(state: &Run) -> Option<HoldNotice> {
     let origin = state.origin()?;
     let reasons = origin.hold.iter().chain(origin.overruled_hold.iter()).cloned().collect();
-    HoldNotice::for_branch(&reasons, &state.estate, origin.source.branch())
+    HoldNotice::new(&reasons, &state.estate, origin.source.branch())
 }
 
 fn hold_warning(state: &Run) -> Option<String> {
@@ -121,7 +121,7 @@ fn hold_warning(state: &Run) -> Option<String> {
                 Remedy::Resubmit
             ));
         }
-        return hold_notice(state).map(|HoldNotice { cause, exit }| {
+        return hold_of_plan(state).map(|HoldNotice { cause, exit }| {
             format!(
                 "Warning: the estate is on hold: {cause}. This plan may undo that. While the hold \
                  lasts, a merge needs an approval, even after a review. {exit}"
@@ -159,10 +159,12 @@ pub(crate) fn downstream_warning(
         "This run does not destroy them, and they may still use what it destroys.".to_owned()
     } else if changes.is_some_and(|counts| counts.destroy > 0) {
         format!(
-            "They may still use what this rollback destroys. If one does, cancel this run, and \
-             roll that estate back first. If it has only followed an output, instead destroy its \
-             object, and what depends on that, with \
-             `{COMMAND} -estate=NAME submit -apply -destroy -target=ADDRESS`."
+            "They may still use what this rollback destroys.\n\
+             If a commit has added that use, cancel this run, and roll that estate back first.\n\
+             If the estate has only followed an output, leave this run waiting, and first destroy \
+             its object, with everything that depends on it: \
+             `{COMMAND} -estate=NAME submit -apply -destroy -target=ADDRESS`. That needs the \
+             actions `destroy` and `target`."
         )
     } else {
         return None;

@@ -21,7 +21,7 @@ mod sns;
 mod sweep_report;
 mod webhook;
 
-pub use annotations::hold_notice;
+pub use annotations::hold_of_plan;
 pub use comment::{comment, status_line};
 pub use details::{APPROVE, run_report};
 pub use notifier::{HostNotifier, Notifier, NotifyError};

@@ -6,7 +6,7 @@
 mod payload;
 
 use super::Report;
-use super::annotations::hold_notice;
+use super::annotations::hold_of_plan;
 use super::comment::subject;
 use super::shared_comment::estates;
 use run_model::deployment::ChatEvent;
@@ -68,7 +68,7 @@ impl ChatMessage {
         lines.extend(source.iter().cloned());
         lines.extend(explanation::explanation(state));
         let waits = report.status == Status::WaitingForApproval;
-        let hold = if waits { hold_notice(state) } else { None };
+        let hold = if waits { hold_of_plan(state) } else { None };
         lines.extend(hold.as_ref().map(HoldNotice::to_string));
         let label = if waits { "Review the plan" } else { "Open the run" };
         let headline = headline(&state.request);

@@ -7,7 +7,7 @@ use super::progress::{EstateUpdate, Progress};
 use super::slot::Position;
 use super::{Outbox, Retry, combined};
 use crate::notify::Report;
-use crate::notify::annotations::hold_notice;
+use crate::notify::annotations::hold_of_plan;
 use crate::notify::chat::ChatMessage;
 use crate::notify::comment::{MAX_STATUS_LENGTH, shortened};
 use crate::notify::exemption::Exemption;
@@ -141,7 +141,7 @@ impl Notifier for TallyNotifier {
         let mut status = StatusUpdate::from_report(report, StatusKind::Estate);
         if let Some(status) = &mut status
             && (report.mode == Mode::Plan || report.status == Status::WaitingForApproval)
-            && let Some(hold) = hold_notice(state)
+            && let Some(hold) = hold_of_plan(state)
         {
             let description = format!("{} (on hold: {})", status.description, hold.cause);
             status.description = shortened(&description, MAX_STATUS_LENGTH);
