@@ -4,9 +4,9 @@ use crate::keys;
 use crate::states::{RunStateError, RunStates};
 use engine_model::environment::identifiers::RunId;
 use futures::future::try_join_all;
+use indexmap::IndexSet;
 use run_model::reference::EstateReference;
 use run_model::run::StoredRun;
-use std::collections::BTreeSet;
 
 /// The batch size for reading states when the number needed is not known in advance.
 const AT_ONCE: usize = 10;
@@ -73,17 +73,19 @@ impl RunStates {
     }
 
     async fn listed_in(&self, prefix: String, limit: usize) -> Result<Vec<RunId>, RunStateError> {
-        // The extra entries make up for the duplicates that are skipped below.
-        let entries = self.store().list_first(&prefix, limit.saturating_mul(2)).await?;
-        let runs = entries.iter().filter_map(|entry| {
-            let name =
-                entry.key.as_str().strip_prefix(&prefix).filter(|name| !name.contains('/'))?;
-            name.split_once('-').map(|(_, run)| RunId::from_stored(run))
-        });
-        // A request that was interrupted before it wrote the state leaves an entry, and its retry
-        // writes another.
-        let mut seen = BTreeSet::new();
-        Ok(runs.filter(|run| seen.insert(run.clone())).take(limit).collect())
+        // A run has several entries if its request was repeated before its state was written.
+        let mut count = limit.saturating_mul(2);
+        loop {
+            let entries = self.store().list_first(&prefix, count).await?;
+            let names = entries.iter().filter_map(|entry| entry.key.as_str().strip_prefix(&prefix));
+            let names: Vec<&str> = names.filter(|name| !name.contains('/')).collect();
+            let runs: IndexSet<&str> =
+                names.iter().filter_map(|name| Some(name.split_once('-')?.1)).collect();
+            if runs.len() >= limit || names.len() < count {
+                return Ok(runs.into_iter().take(limit).map(RunId::from_stored).collect());
+            }
+            count = count.saturating_mul(4);
+        }
     }
 
     async fn read_all(

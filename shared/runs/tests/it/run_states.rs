@@ -171,6 +171,38 @@ async fn a_run_is_listed_before_it_is_there_and_once() {
     assert_eq!(listed[0].requested, 1_000_060);
 }
 
+#[tokio::test]
+async fn repeated_requests_displace_no_run() {
+    let clock = Arc::new(SetClock::at(1_000_000));
+    let is_interrupted = Arc::new(AtomicBool::new(false));
+    let answer = {
+        let is_interrupted = is_interrupted.clone();
+        move |write: &Write| {
+            let is_entry = write.key.as_str().contains("/recent/");
+            if is_entry && is_interrupted.load(Ordering::SeqCst) {
+                Answer::Lose
+            } else {
+                Answer::Deliver
+            }
+        }
+    };
+    let store = Arc::new(ObservedStore::new(MemoryStore::new(), answer));
+    let states = RunStates::new(store, clock.clone(), Arc::new(Counter::default()));
+    for run in ["r1", "r2", "r3"] {
+        for attempt in (0..30).rev() {
+            is_interrupted.store(attempt > 0, Ordering::SeqCst);
+            clock.advance_milliseconds(1);
+            let begun = states.begin(new(run, "network", Author::Schedule)).await;
+            assert_eq!(begun.is_ok(), attempt == 0);
+        }
+    }
+    for (limit, expected) in [(2, ["r3", "r2"].as_slice()), (5, &["r3", "r2", "r1"])] {
+        let listed = states.newest(&estate("network"), limit).await.unwrap();
+        let runs: Vec<&str> = listed.iter().map(|state| state.run.as_str()).collect();
+        assert_eq!(runs, expected);
+    }
+}
+
 fn ada() -> Principal {
     Principal::from_stored("arn:aws:iam::111122223333:user/ada")
 }
