@@ -158,17 +158,17 @@ async fn pin(
     origin::pin(step, resolved_commit).await
 }
 
-/// The commit of a revision, or the applied one if the run asks for that and the branch has it.
+/// The commit of a revision, or the estate's own if the run asks for that and the branch has it.
 async fn resolve(
     step: &Step<'_>,
     repository: &dyn Repository,
     revision: &Revision,
 ) -> Result<Commit, StepError> {
     if step.origin()?.wants_applied_commit
-        && let Some(applied) = Box::pin(step.states.ledger(&step.state)).await?.applied_commit()
+        && let Some(commit) = Box::pin(step.states.ledger(&step.state)).await?.intended_commit()
     {
-        let applied = Revision { name: RevisionName::Hash(applied.to_owned()), ..revision.clone() };
-        match repository::resolve(repository, &applied, step.run.mode).await {
+        let intended = Revision { name: RevisionName::Hash(commit.to_owned()), ..revision.clone() };
+        match repository::resolve(repository, &intended, step.run.mode).await {
             Err(RepositoryError::OffBranch { .. }) => {}
             result => return Ok(result?),
         }

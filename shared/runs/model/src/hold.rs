@@ -115,6 +115,14 @@ impl HoldReasons {
         })
     }
 
+    pub(crate) fn move_rollback_to(&mut self, commit: &str) {
+        for reason in &mut self.0 {
+            if let HoldReason::RolledBack { to } = reason {
+                commit.clone_into(to);
+            }
+        }
+    }
+
     /// The warning for a run that waits for these reasons. `branch` is the branch that a person can
     /// submit instead.
     pub fn warning(&self, branch: Option<&str>) -> String {

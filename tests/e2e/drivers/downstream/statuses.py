@@ -203,7 +203,7 @@ def stale_outputs_after_a_part_of_the_head(plumb: str) -> None:
 
 
 def outputs_after_half_a_rollback(plumb: str) -> None:
-    """The applied commit is still the bad one, but the advice finishes the rollback."""
+    """The applied commit is still the bad one, but the run and the advice finish the rollback."""
     with in_cloud(plumb, TWO_LAYERS | layers_with_output("old")) as (team, cloud):
         stuck = thing("app", "stuck", 'fail_on = "delete"')
         undoing = merged(team, {"app/bad.tf": stuck + thing("app", "bad", "depends_on = [test_thing.stuck]")})
@@ -212,9 +212,58 @@ def outputs_after_half_a_rollback(plumb: str) -> None:
         assert team.approve(newest(team, "app", WAITING), "lin") == "failed"
         next_second(team)
         team.merge(team.host.open(CHANGED_OUTPUT, "ada"))
-        reject(team, newest(team, "app", WAITING))
+        for_outputs = newest(team, "app", WAITING)
+        assert for_outputs["commit"]["sha"] == undoing.commit and for_outputs["rollback_of"], for_outputs
+        reject(team, for_outputs)
         undoing.confirm("ada", *follow_advice_for_outputs(team, undoing))
         assert newest(team, "app", WAITING, *ENDED)["status"] == WAITING
+        assert "app.bad" not in cloud.things()
+
+
+def outputs_after_a_harmless_commit(plumb: str) -> None:
+    """The estate goes back two commits, and then applies the first again. All advice keeps it there."""
+    with in_cloud(plumb, TWO_LAYERS | layers_with_output("old")) as (team, cloud):
+        first = merged(team, {"app/fine.tf": thing("app", "fine")})
+        undoing = merged(team, {"app/bad.tf": thing("app", "bad")})
+        next_second(team)
+        first.roll_back()
+        team.settle(lambda: "app.fine" not in cloud.things())
+        next_second(team)
+        undoing.confirm("ada", "-estate=app", "submit", "-apply", undoing.commit)
+        team.settle(lambda: "app.fine" in cloud.things())
+        team.merge(team.host.open(CHANGED_OUTPUT, "ada"))
+        reject(team, newest(team, "app", WAITING))
+        undoing.confirm("ada", *follow_advice_for_outputs(team, undoing))
+        newest(team, "app", "applied")
+        assert cloud.things("app").keys() == {"app.own", "app.fine"}
+        assert cloud.things()["app.own"]["tags"] == {"v": "changed"}
+
+
+def hotfix_after_a_plan(plumb: str) -> None:
+    """The command that the plan has advised would now destroy the hotfix, so it needs an approval."""
+    with held_reader(plumb) as (team, cloud, undoing):
+        team.merge(team.host.open(CHANGED_OUTPUT | {"app/fix.tf": thing("app", "fix")}, "ada"))
+        reject(team, newest(team, "app", WAITING))
+        apply = follow_advice_for_outputs(team, undoing)
+        undoing.confirm("grace", "-estate=app", "submit", "-apply", "-target=test_thing.fix", "main")
+        assert team.approve(newest(team, "app", WAITING), "lin") == "applied"
+        undoing.confirm("ada", *apply)
+        run = newest(team, "app", WAITING, *ENDED)
+        assert run["status"] == WAITING and run["rollback_of"], run
+        assert "app.fix" in cloud.things()
+
+
+def expired_push_to_a_held_estate(plumb: str) -> None:
+    """Its page must not bring back the bad commit unseen."""
+    with held_reader(plumb) as (team, cloud, undoing):
+        team.settings += '[plans]\nexpiry = "1s"\n'
+        team.enable(team.host.main, is_combined=True)
+        team.merge(team.host.open({"app/more.tf": thing("app", "more")}, "ada"))
+        page = page_text(team, f"/runs/{newest(team, 'app', 'timed_out')['run']}")
+        advice = re.search(r"Plan this commit again\s*plumb (.*?[0-9a-f]{40})", page)
+        assert advice, page
+        undoing.confirm("ada", *advice[1].split())
+        assert newest(team, "app", *ENDED)["status"] == "told"
         assert "app.bad" not in cloud.things()
 
 
@@ -312,4 +361,5 @@ if __name__ == "__main__":
     stories += [rejected_head_of_a_held_reader, stale_outputs_for_a_held_reader, stale_outputs_after_a_part_of_the_head]
     stories += [first_run_of_an_added_estate, late_and_reverted_after_new_paths, output_renamed_for_a_held_reader]
     stories += [outputs_after_half_a_rollback, rollback_before_a_waiting_run]
+    stories += [outputs_after_a_harmless_commit, hotfix_after_a_plan, expired_push_to_a_held_estate]
     run_stories(stories, *sys.argv[1:])

@@ -114,19 +114,17 @@ fn hold_warning(state: &Run) -> Option<String> {
     let origin = state.origin()?;
     if state.kind() == RunKind::Preview {
         // The hold's exit would apply the branch, which this plan does not show.
+        let HoldNotice { cause, exit } = hold_of_plan(state)?;
         let target = origin.overruled_hold.rolled_back_to();
-        if state.commit().is_some_and(|commit| target == Some(&commit.sha)) {
-            return Some(format!(
-                "The estate is rolled back to this commit. To apply it, run `{}`.",
-                Remedy::Resubmit
-            ));
-        }
-        return hold_of_plan(state).map(|HoldNotice { cause, exit }| {
+        let advice = if state.commit().is_some_and(|commit| target == Some(&commit.sha)) {
+            format!("To plan this commit again and apply it, run `{}`.", Remedy::Resubmit)
+        } else {
             format!(
-                "Warning: the estate is on hold: {cause}. This plan may undo that. While the hold \
-                 lasts, a merge needs an approval, even after a review. {exit}"
+                "This plan may undo that. While the hold lasts, a merge needs an approval, even \
+                 after a review. {exit}"
             )
-        });
+        };
+        return Some(format!("Warning: the estate is on hold: {cause}. {advice}"));
     }
     let mut warnings = Vec::new();
     if !origin.hold.is_empty() {

@@ -232,7 +232,12 @@ fn plan_again(state: &Run, remote: &str, sentence: &str) -> Option<NextStep> {
     let estate = shell_word(state.estate.0.as_str());
     let arguments = advice::repeat_arguments(state);
     let submit = format!("{COMMAND} -estate={estate} submit -remote={remote} {arguments}");
-    Some(next_step(sentence, vec![("Plan this commit again", submit)]))
+    let label = if advice::repeats_with_apply(state) {
+        "Plan and apply this commit"
+    } else {
+        "Plan this commit again"
+    };
+    Some(next_step(sentence, vec![(label, submit)]))
 }
 
 fn next_step(sentence: &str, commands: Vec<(&str, String)>) -> NextStep {

@@ -97,6 +97,10 @@ pub(super) struct Change {
     /// Whether it was applied in full before it was undone.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(super) was_applied: bool,
+    /// Whether a run with options has applied a part of it since the last full apply. That leaves
+    /// its `state` as it is, because the change still needs its own run.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(super) has_applied_part: bool,
     /// Whether it stands for older pushes too, whose names are lost.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(super) is_combined: bool,
@@ -213,7 +217,7 @@ impl Change {
     }
 
     pub(super) fn is_in_place(&self) -> bool {
-        matches!(self.state, State::Applied | State::PartlyApplied)
+        self.has_applied_part || matches!(self.state, State::Applied | State::PartlyApplied)
     }
 
     pub(super) fn has(&self, commit: &str) -> bool {
@@ -262,6 +266,7 @@ impl Change {
         self.other_files.add(&older.other_files);
         self.is_shortened |= older.is_shortened;
         self.is_combined = true;
+        self.has_applied_part |= older.has_applied_part;
         self.was_applied &= older.was_applied;
         self.inherit(&older);
         self.shorten();

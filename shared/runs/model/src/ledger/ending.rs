@@ -53,6 +53,7 @@ impl Ledger {
                 self.has_part_of_other |= open.commit.is_none()
                     || self.brought(open.reach).next().is_some()
                     || self.goes_back(open.reach);
+                self.mark_applied_part(&open);
             }
             (Scope::Partial, _) | (_, Outcome::Skipped) => {}
             (_, Outcome::NotEnabled) if self.is_behind(open.reach) => {}
@@ -200,7 +201,6 @@ impl Ledger {
             change.set_state(state);
         }
         if outcome == Outcome::PartlyApplied && undoes {
-            self.is_half_rolled_back = true;
             self.place_hold(HoldReason::RolledBack { to: commit.clone() }, Some(now));
         }
     }
@@ -243,7 +243,7 @@ impl Ledger {
         }
         self.applied = Some(Applied { commit: commit.clone(), run: open.run.clone() });
         self.has_part_of_other = false;
-        self.is_half_rolled_back = false;
+        self.move_rollback_to(commit);
         self.predecessor = None;
         let unapplied = self.unapplied_pushes();
         self.earlier_problems.retain(|earlier| unapplied.contains(&earlier.push));
@@ -266,6 +266,13 @@ impl Ledger {
         self.inputs.retain(|input| is_live(&input.run));
     }
 
+    fn mark_applied_part(&mut self, open: &OpenRun) {
+        for change in &mut self.changes {
+            change.has_applied_part |=
+                open.commit.is_some() && change.is_pending() && open.reach.touches(change);
+        }
+    }
+
     /// Returns whether a change of the branch was undone on purpose.
     fn mark_applied(&mut self, reach: Reach, is_rollback: bool) -> bool {
         let mut has_undone = false;
@@ -279,6 +286,7 @@ impl Ledger {
                 change.set_state(if is_rollback { State::Undone } else { State::Failed });
                 has_undone |= is_rollback && change.impact != Impact::Unaffected;
             }
+            change.has_applied_part = false;
         }
         let applied =
             self.changes.iter().take_while(|change| change.state == State::Applied).count();

@@ -57,13 +57,7 @@ impl Ledger {
             && self.owed.is_none()
             && self.blocked_by.is_none()
             && !self.runs.iter().any(OpenRun::is_live);
-        if !is_left {
-            return None;
-        }
-        let target = self.rolled_back_to()?;
-        let applied = self.applied_commit()?;
-        // After half a rollback, the applied commit is still the one from before it.
-        Some(if self.is_half_rolled_back { target } else { applied })
+        if is_left && self.is_rolled_back_now() { self.intended_commit() } else { None }
     }
 
     /// It grows whenever an upstream estate hands work to this one.

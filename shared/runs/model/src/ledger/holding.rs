@@ -66,9 +66,21 @@ impl Ledger {
         self.rolled_back_to().is_some()
     }
 
-    /// The commit of the rollback that holds the estate, even if that has failed halfway.
-    pub(super) fn rolled_back_to(&self) -> Option<&str> {
+    /// The applied commit, or the target of a rollback that has failed halfway since.
+    pub fn intended_commit(&self) -> Option<&str> {
+        let applied = self.applied_commit()?;
+        Some(self.rolled_back_to().unwrap_or(applied))
+    }
+
+    fn rolled_back_to(&self) -> Option<&str> {
         self.hold.as_ref()?.reasons.rolled_back_to()
+    }
+
+    /// If a rolled-back estate applies another commit and stays on hold, the hold names that one.
+    pub(super) fn move_rollback_to(&mut self, commit: &str) {
+        if let Some(hold) = &mut self.hold {
+            hold.reasons.move_rollback_to(commit);
+        }
     }
 
     /// Why a run's plan needs a person's approval even if the estate requires none.

@@ -79,9 +79,6 @@ pub struct Ledger {
     /// Whether a run with options has applied a part of another commit since.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     has_part_of_other: bool,
-    /// Whether a rollback has failed halfway since.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
-    is_half_rolled_back: bool,
     /// The last change at which the estate was not enabled. It lacks no change up to that one.
     #[serde(skip_serializing_if = "Option::is_none")]
     not_enabled_at: Option<Number>,

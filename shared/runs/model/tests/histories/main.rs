@@ -2,11 +2,11 @@
 
 mod families;
 mod first_runs;
-mod half_rollbacks;
 mod layers;
 mod layout;
 mod merges;
 mod oracle;
+mod partial_applies;
 mod pushers;
 mod repository;
 mod restored;

@@ -3,7 +3,7 @@
 use crate::merges::held_for;
 use engine_model::environment::identifiers::RunId;
 use run_model::ledger::Ledger;
-use run_model::ledger::released::{Related, ReleasedLedger};
+use run_model::ledger::released::{Related, ReleasedLedger, StageNotes};
 use run_model::run_facts::{RunFacts, Scope, Trigger};
 use serde_json::{Value, json};
 
@@ -37,4 +37,19 @@ fn a_push_that_no_run_has_judged_passes_only_if_staging_applied_it() {
         let causes = held_for(run, &production, staging.abridged());
         assert_eq!(causes.is_empty(), passes, "{causes:?}");
     }
+}
+
+#[test]
+fn a_hold_names_the_commit_that_was_applied_after_its_rollback() {
+    let reason = json!({"kind": "rolled_back", "to": "a"});
+    let hold = json!({"reason": reason, "since": 1, "last": 0, "earlier_runs": []});
+    let applied = json!({"commit": "b", "run": "q"});
+    let stored =
+        json!({"format": 2, "head": "c", "planned": "c", "applied": applied, "hold": hold});
+    assert_eq!(upgraded(stored).intended_commit(), Some("b"));
+
+    let stored = json!({"applied": applied, "hold": hold});
+    let mut ledger: Ledger = serde_json::from_value(stored).expect("a ledger of format 3");
+    StageNotes::default().upgrade(&mut ledger, None);
+    assert_eq!(ledger.intended_commit(), Some("b"));
 }

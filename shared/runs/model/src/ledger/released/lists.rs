@@ -1,6 +1,6 @@
 //! Converts the ledgers of formats 1 and 2, which listed commits instead of moves.
 
-use super::order::{add_setbacks, hold_for_stage};
+use super::order::{add_setbacks, hold_for_stage, update_rollback_target};
 use crate::branch_log::LoggedCommit;
 use crate::changed_paths::ChangedPaths;
 use crate::hold::{HoldReason, Predecessor, Problem, Push};
@@ -193,6 +193,7 @@ impl ReleasedLedger {
         for (reason, since) in self.holds(related) {
             add_hold(&mut ledger, reason, since);
         }
+        update_rollback_target(&mut ledger);
         self.add_runs(&mut ledger, related);
         for run in &related.current_plans {
             ledger.begin_plan(run);

@@ -40,6 +40,7 @@ impl StageNotes {
     /// Completes a ledger that was read from the same record. `ahead_of` is the estate of an
     /// earlier stage that its last run was planned ahead of.
     pub fn upgrade(&self, ledger: &mut Ledger, ahead_of: Option<EstateReference>) {
+        update_rollback_target(ledger);
         for judged in &self.changes {
             let change = ledger.changes.iter().find(|change| change.number == judged.number);
             let Some(push) =
@@ -153,5 +154,14 @@ impl Ledger {
             .filter(|change| !change.push.as_ref().is_none_or(is_known))
             .map(Change::push)
             .collect()
+    }
+}
+
+/// Earlier releases kept the target of a rollback in the hold, even after a later apply.
+pub(super) fn update_rollback_target(ledger: &mut Ledger) {
+    if let Some(applied) = ledger.applied.clone()
+        && ledger.has_only(&applied.commit)
+    {
+        ledger.move_rollback_to(&applied.commit);
     }
 }

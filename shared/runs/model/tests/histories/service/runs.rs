@@ -138,7 +138,7 @@ impl Service {
     fn resolve(&mut self, index: usize) {
         let git = &self.oracle.git;
         let run = &self.runs[index];
-        let applied = self.ledger(run.estate).applied_commit().map(number);
+        let applied = self.ledger(run.estate).intended_commit().map(number);
         let commit = match applied {
             Some(applied) if run.wants_applied_commit && git.contains(git.head, applied) => applied,
             _ => git.head,

@@ -113,6 +113,8 @@ struct EstateHistory {
     is_submitted: bool,
     /// The runs that people have stopped since the last full apply.
     stopped: Vec<Run>,
+    /// The commits that runs with options have applied in part since then, and when.
+    parts: Vec<(usize, Moment)>,
     /// Whether it was ever rolled back, destroyed, stopped, renamed or force-pushed.
     has_left_branch: bool,
     contents: Contents,
@@ -586,6 +588,7 @@ impl Oracle {
             is_approved = true;
         }
         assert!(is_labelled || !is_rollback, "an older commit is applied without a label: {run:?}");
+        self.check_parts(run, is_labelled);
         assert!(!is_rejected, "a rejected run is applied: {run:?}");
         assert!(!self.runs[&run.id].is_cancelled, "a cancelled run is applied: {run:?}");
         let stopped = &self.estates[run.estate].stopped;
@@ -637,7 +640,26 @@ impl Oracle {
             estate.empty_plan = None;
             estate.is_submitted = run.is_requested;
             estate.stopped.clear();
+            estate.parts.clear();
             estate.settled.insert(run.commit);
+        }
+    }
+
+    /// Asserts that a full run is labelled as a rollback if it undoes what a run with options had
+    /// applied before it began.
+    fn check_parts(&mut self, run: &Run, is_labelled: bool) {
+        if run.is_destroy {
+            return;
+        }
+        if !run.is_full {
+            let now = self.tick();
+            return self.estates[run.estate].parts.push((run.commit, now));
+        }
+        let started = self.runs[&run.id].started;
+        let mut parts = self.estates[run.estate].parts.iter();
+        if parts.any(|(commit, applied)| *applied < started && self.undoes(run, *commit)) {
+            assert!(is_labelled, "a part of a later commit is undone without a label: {run:?}");
+            self.count("rollbacks of a part");
         }
     }
 
@@ -684,6 +706,7 @@ impl Oracle {
         let estate = &mut self.estates[run.estate];
         estate.settled.insert(run.commit);
         estate.stopped.clear();
+        estate.parts.clear();
         if is_rollback || !is_older {
             estate.empty_plan = Some((run.id.clone(), applied));
             estate.applied = run.commit;

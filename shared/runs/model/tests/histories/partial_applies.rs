@@ -1,4 +1,4 @@
-//! The commit that a rolled-back estate is advised to plan, when it lacks changed outputs.
+//! Estates that have only a part of a commit, or of its rollback.
 
 use crate::merges::{apply, plan, plan_at, push};
 use engine_model::environment::identifiers::RunId;
@@ -8,7 +8,7 @@ use run_model::hold::Push;
 use run_model::ledger::{Ending, Event, Ledger, Outcome};
 use run_model::order::{Cause, Reason, Rollout, UpstreamRun};
 use run_model::reference::EstateReference;
-use run_model::run_facts::{RunFacts, Trigger};
+use run_model::run_facts::{RunFacts, Scope, Trigger};
 
 const COMMITS: [&str; 3] = ["good", "harmless", "bad"];
 
@@ -57,6 +57,33 @@ fn the_advice_finishes_half_a_rollback() {
             miss_outputs(ledger, rollback);
             let expected = if is_followed_by_apply { "harmless" } else { "good" };
             assert_eq!(ledger.commit_lacking_outputs(), Some(expected), "{bad_outcome:?}");
+            assert_eq!(ledger.intended_commit(), Some(expected));
+            assert_eq!(ledger.hold().rolled_back_to(), Some(expected));
         }
+    }
+}
+
+#[test]
+fn undoing_a_targeted_apply_is_a_rollback() {
+    for (outcome, undone) in [(Outcome::Applied, Some("harmless")), (Outcome::Failed, None)] {
+        let log = &mut BranchLog::starting_at("start");
+        let ledger = &mut Ledger::default();
+        apply(ledger, "app", log, "start");
+        for commit in COMMITS {
+            push(log, commit, &["app"]);
+            let run = plan(ledger, "app", log, commit);
+            end(ledger, &run, if commit == "good" { Outcome::Applied } else { Outcome::Failed });
+        }
+        let full = plan_older(ledger, log, "harmless");
+        end(ledger, &full, Outcome::Failed);
+        let targeted = RunFacts { scope: Scope::Partial, ..full };
+        ledger.handle(&Event::Entered(&targeted));
+        end(ledger, &targeted, outcome);
+
+        let older = plan_older(ledger, log, "good");
+        assert_eq!(ledger.rollback_of(&older).as_deref(), undone);
+        end(ledger, &older, Outcome::Applied);
+        let again = plan_older(ledger, log, "good");
+        assert_eq!(ledger.rollback_of(&again), None);
     }
 }
