@@ -28,7 +28,7 @@ const OVERTAKEN_ROLLBACKS: [u64; 4] = [134, 189, 740_125, 750_174];
 const MISLEADING_REPORTS: [u64; 8] = [1002, 1004, 1039, 1083, 740_015, 740_136, 770_052, 801_067];
 /// Seeds in which a commit's runs start late or never, because the webhook's handler dies or the
 /// host lags.
-const LOST_RUNS: [u64; 4] = [760_058, 760_133, 760_185, 804_044];
+const LOST_RUNS: [u64; 5] = [760_058, 760_133, 760_185, 804_044, 810_185];
 /// Seeds in which a force push returns to a merge, and an estate applies a merge queue's push
 /// before another has fetched it.
 const MERGES: [u64; 2] = [790_010, 802_168];

@@ -2,7 +2,7 @@
 //!
 //! A webhook names its estates before it records their runs, and its handler may die in between.
 //! An estate that lacks the commit then gets a run from the check of the branch. Any other gets
-//! none.
+//! none. No run starts for an estate that has left the deployment, even if it was recorded.
 
 use crate::notify::outbox::{DeliveryError, Sender};
 use run_model::branch_log::Move;
@@ -14,8 +14,8 @@ use run_store::states::RunStateError;
 use run_store::tally::{EventKind, Phase, Standing, Tally, standing_of};
 use std::collections::BTreeMap;
 
-/// The results of the estates whose runs were never recorded, and that do not lack the commit. It
-/// is empty while the rollout waits for anything else.
+/// The results of the estates whose runs were lost, and that will get no other. It is empty
+/// while the rollout waits for anything else.
 pub(super) async fn results(
     sender: Sender<'_>,
     commit: &Commit,
@@ -41,7 +41,8 @@ pub(super) async fn results(
     for (name, mut ledger) in ledgers {
         let estate = follower(&sender.outbox.hosts.deployment, &name);
         ledger.handle(&Event::BranchMoved { estate, log: &log });
-        if ledger.position() != Some(log.head()) || ledger.may_lack(&commit.sha) {
+        let may_lack = ledger.position() != Some(log.head()) || ledger.may_lack(&commit.sha);
+        if may_lack && is_deployed(sender, &name) {
             continue;
         }
         // Unless another run has applied the commit, a later change may have reverted it.
@@ -60,8 +61,12 @@ pub(super) async fn results(
     Ok(results)
 }
 
+fn is_deployed(sender: Sender<'_>, estate: &EstateReference) -> bool {
+    sender.outbox.hosts.deployment.estates.contains_key(estate.0.as_str())
+}
+
 /// The estates that have not ended, if any run has a result for the commit, and none of them has a
-/// run. A webhook records all its runs before it starts any.
+/// run that can start. A webhook records all its runs before it starts any.
 async fn without_runs(
     sender: Sender<'_>,
     tally: &Tally,
@@ -78,8 +83,8 @@ async fn without_runs(
         let (Some(run), Phase::Expected) = standing else { continue };
         let Ok(estate) = EstateReference::try_from(estate.clone()) else { continue };
         match sender.states().stored_run(&estate, run).await {
-            Ok(_) => return Ok(Vec::new()),
-            Err(RunStateError::Absent { .. }) => estates.push(estate),
+            Ok(_) if is_deployed(sender, &estate) => return Ok(Vec::new()),
+            Ok(_) | Err(RunStateError::Absent { .. }) => estates.push(estate),
             Err(error) => return Err(error),
         }
     }
