@@ -1026,7 +1026,7 @@ components:
         at_applied_commit:
           type: boolean
           default: false
-          description: With targets and no source, plans the estate's applied commit, or the target of a rollback that has failed halfway, or the branch's head if the branch has neither
+          description: With targets and no source, plans the estate's applied commit, or the branch's head if the branch has no applied commit
         authors:
           type: array
           maxItems: 100

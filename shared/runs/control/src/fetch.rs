@@ -164,16 +164,30 @@ async fn resolve(
     repository: &dyn Repository,
     revision: &Revision,
 ) -> Result<Commit, StepError> {
-    if step.origin()?.wants_applied_commit
-        && let Some(commit) = Box::pin(step.states.ledger(&step.state)).await?.intended_commit()
-    {
-        let intended = Revision { name: RevisionName::Hash(commit.to_owned()), ..revision.clone() };
-        match repository::resolve(repository, &intended, step.run.mode).await {
+    if let Some(commit) = own_commit(step).await? {
+        let own = Revision { name: RevisionName::Hash(commit), ..revision.clone() };
+        match repository::resolve(repository, &own, step.run.mode).await {
             Err(RepositoryError::OffBranch { .. }) => {}
             result => return Ok(result?),
         }
     }
     Ok(repository::resolve(repository, revision, step.run.mode).await?)
+}
+
+/// The commit that a run takes from its estate's ledger, if it asks for one.
+async fn own_commit(step: &Step<'_>) -> Result<Option<String>, StepError> {
+    let origin = step.origin()?;
+    if !origin.wants_applied_commit {
+        return Ok(None);
+    }
+    let ledger = Box::pin(step.states.ledger(&step.state)).await?;
+    // A repair of drift must not destroy an object that half a rollback has left.
+    let commit = if origin.options.is_partial() {
+        ledger.applied_commit()
+    } else {
+        ledger.intended_commit()
+    };
+    Ok(commit.map(str::to_owned))
 }
 
 /// `unrelated` is the result of [`proposal::examine`].

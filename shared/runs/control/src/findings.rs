@@ -1,6 +1,7 @@
 //! Adds the result of a drift check to its estate's stored drift findings.
 
 use run_model::deployment::Deployment;
+use run_model::reference::EstateReference;
 use run_model::reference::RunReference;
 use run_model::run::StoredRun;
 use run_step::environment::function::FunctionEnvironment;
@@ -52,14 +53,28 @@ async fn record_check(
         check.expects_pending = states.expects_pending_changes(estate, &check).await?;
     }
     let calls = Calls::for_check(states, &state.reference(), &check).await?;
+    let reverts = may_revert(states, deployment, estate).await?;
     let recorded = states.change_findings(estate, |record| {
         record.add(&state.id, &check, |finding| {
             refresh(finding, deployment, estate, now);
             finding.attribution = finding.attribution.take().or_else(|| calls.attribution(finding));
         });
-        if deployment.reverts_automatically(&estate.0) {
+        if reverts {
             record.choose_revert(&state.id, &check, now);
         }
     });
     Ok(recorded.await?.findings().any(Finding::needs_attention))
+}
+
+/// A revert plans the applied commit. After half a rollback, that would bring back what was undone.
+async fn may_revert(
+    states: &RunStates,
+    deployment: &Deployment,
+    estate: &EstateReference,
+) -> Result<bool, RunStateError> {
+    if !deployment.reverts_automatically(&estate.0) {
+        return Ok(false);
+    }
+    let ledger = states.shown_ledger(estate).await?;
+    Ok(ledger.intended_commit() == ledger.applied_commit())
 }

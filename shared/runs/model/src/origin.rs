@@ -131,7 +131,7 @@ pub struct Origin {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub wants_latest_commit: bool,
     /// Whether `fetch` takes the estate's applied commit instead of the head, if the branch has it.
-    /// After half a rollback, it takes the rollback's commit.
+    /// After half a rollback, a run of the whole estate takes the rollback's commit.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub wants_applied_commit: bool,
     /// For a pull request that is behind its branch, whether the source archive is that of the
@@ -387,6 +387,7 @@ impl Origin {
             id: self.run.clone(),
             commit: self.commit.as_ref().map(|commit| commit.sha.clone()),
             scope,
+            applies_targets: self.options.applies_targets(),
             trigger,
             authors,
             rollback: self.rollback.clone(),

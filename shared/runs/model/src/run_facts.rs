@@ -11,6 +11,9 @@ pub struct RunFacts {
     /// `None` for an upload, and for a revision that is not resolved yet.
     pub commit: Option<String>,
     pub scope: Scope,
+    /// Whether it applies its configuration to the objects that `-target` names. A targeted destroy
+    /// or refresh does not.
+    pub applies_targets: bool,
     pub trigger: Trigger,
     /// The people whom its push, its request or the run that caused it names.
     pub authors: BTreeSet<String>,

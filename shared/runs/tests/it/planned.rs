@@ -17,6 +17,7 @@ pub(crate) async fn record(states: &RunStates, estate: &str, commit: &str, paths
         id: RunId::from_stored("planned"),
         commit: Some(commit.to_owned()),
         scope: Scope::Full,
+        applies_targets: false,
         trigger: Trigger::Request,
         authors: [].into(),
         rollback: None,

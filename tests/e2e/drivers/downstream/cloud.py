@@ -123,6 +123,13 @@ class Cloud:
                     found[attributes["name"]] = attributes
         return found
 
+    def edit(self, name: str, **attributes: object) -> None:
+        """Changes an object, as a person in the console would."""
+        for file in self.folder.glob("test_thing/*.json"):
+            stored = json.loads(file.read_text())
+            if stored["name"] == name:
+                file.write_text(json.dumps(stored | attributes))
+
     def calls(self) -> list[tuple[str, str]]:
         """The kind and the object of each change and invocation, in the order in which they have finished."""
         calls = map(json.loads, (self.folder / "calls.log").read_text().split("\n")[:-1])

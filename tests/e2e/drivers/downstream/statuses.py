@@ -111,6 +111,21 @@ def lost_without_paths(plumb: str) -> None:
         assert results(team, pull.merge_commit) == {"success"}
 
 
+def lost_and_removed(plumb: str) -> None:
+    """The estate whose run was lost leaves the deployment, so it gets no other."""
+    with in_cloud(plumb, TWO_ESTATES) as (team, _):
+        write = team.write
+        team.write = lambda name, text: write(name, text.replace('paths = ["web"]\n', ""))
+        assert team.roll_out(team.host.open({"net/first.tf": thing("net", "first")}, "ada"))
+        next_second(team)
+        pull = team.host.open({"net/new.tf": thing("net", "new")}, "ada")
+        with losing_runs(team, "web"):
+            team.merge(pull)
+        next_second(team)
+        assert team.roll_out(team.host.open(project({"net": []}) | {"net/more.tf": thing("net", "more")}, "ada"))
+        assert results(team, pull.merge_commit) == {"success"}
+
+
 def layers_with_output(name: str) -> Files:
     return {
         "net/main.tf": thing("net", "own") + f'output "{name}" {{ value = "{name}" }}\n',
@@ -267,6 +282,50 @@ def expired_push_to_a_held_estate(plumb: str) -> None:
         assert "app.bad" not in cloud.things()
 
 
+def check_drift(team: Team, cloud: Cloud, undoing: Undoing) -> dict:
+    """Changes a tag of app.own, and returns the newest run once the follow-up of a drift check has ended."""
+    team.estate_settings = {"app": "auto_revert = true\n"}
+    team.enable(team.host.main, is_combined=True)
+    cloud.edit("app.own", tags={"v": "edited"})
+    undoing.confirm("ada", "-estate=app", "submit", "-drift")
+    check = next(run for run in team.runs("app") if run["mode"] == "drift")
+    team.until("its follow-up", lambda: f"{check['run']}: follow up: step finished" in team.log.read_text())
+    return newest(team, "app", WAITING, *ENDED)
+
+
+@contextlib.contextmanager
+def drifting_estate(plumb: str) -> Iterator[tuple[Team, Cloud]]:
+    with in_cloud(plumb, ONE_ESTATE | {"app/main.tf": thing("app", "own", 'tags = { v = "good" }')}) as (team, cloud):
+        write = team.write
+        team.write = lambda name, text: write(name, text.replace("actions = [", 'actions = ["drift", '))
+        yield team, cloud
+
+
+def drift_after_a_hotfix(plumb: str) -> None:
+    """The revert plans the applied commit, which lacks the hotfix, but it is no rollback."""
+    with drifting_estate(plumb) as (team, cloud):
+        undoing = Undoing(team, team.host.main, {})
+        team.by_review = True
+        team.enable(team.host.main, is_combined=True)
+        team.merge(team.host.open({"app/new.tf": thing("app", "fix") + thing("app", "later")}, "ada"))
+        newest(team, "app", WAITING)
+        undoing.confirm("ada", "-estate=app", "submit", "-apply", "-target=test_thing.fix", "main")
+        assert team.approve(newest(team, "app", WAITING), "lin") == "applied"
+        assert check_drift(team, cloud, undoing)["status"] != WAITING
+        assert cloud.things()["app.own"]["tags"] == {"v": "good"} and "app.fix" in cloud.things()
+
+
+def drift_after_half_a_rollback(plumb: str) -> None:
+    """No revert offers the bad commit, and a person's repair destroys nothing."""
+    with drifting_estate(plumb) as (team, cloud):
+        undoing = merged(team, {"app/bad.tf": thing("app", "stuck", 'fail_on = "delete"')})
+        undoing.roll_back()
+        assert team.approve(newest(team, "app", WAITING), "lin") == "failed"
+        assert check_drift(team, cloud, undoing)["mode"] == "drift"
+        undoing.confirm("ada", "-estate=app", "submit", "-apply", "-at-applied-commit", "-target=test_thing.stuck")
+        assert newest(team, "app", WAITING, *ENDED)["status"] == "nothing_to_do"
+
+
 def rollback_before_a_waiting_run(plumb: str) -> None:
     """The approver of app learns that the commit was rolled back, and that a revert ends the hold."""
     layers = ["net", "dns", "lb", "db"]
@@ -362,4 +421,5 @@ if __name__ == "__main__":
     stories += [first_run_of_an_added_estate, late_and_reverted_after_new_paths, output_renamed_for_a_held_reader]
     stories += [outputs_after_half_a_rollback, rollback_before_a_waiting_run]
     stories += [outputs_after_a_harmless_commit, hotfix_after_a_plan, expired_push_to_a_held_estate]
+    stories += [lost_and_removed, drift_after_a_hotfix, drift_after_half_a_rollback]
     run_stories(stories, *sys.argv[1:])

@@ -6,7 +6,7 @@ use super::open_run::{OpenRun, Phase};
 use super::{Ledger, MAX_LIST_LENGTH};
 use crate::branch_log::{CommitPosition, LoggedCommit};
 use crate::changed_paths::ChangedPaths;
-use crate::run_facts::{RunFacts, Trigger};
+use crate::run_facts::{RunFacts, Scope, Trigger};
 use engine_model::environment::identifiers::RunId;
 use std::collections::BTreeSet;
 
@@ -170,11 +170,11 @@ impl Ledger {
             None if open.is_behind => self.position.clone(),
             None => None,
         };
-        undone.or_else(|| self.undone_by(open.reach).map(str::to_owned))
+        undone.or_else(|| self.undone_by(open.reach, open.scope).map(str::to_owned))
     }
 
     /// The commit whose changes would be undone by applying another one now.
-    pub(super) fn undone_by(&self, reach: Reach) -> Option<&str> {
+    pub(super) fn undone_by(&self, reach: Reach, scope: Scope) -> Option<&str> {
         let lacked: Vec<_> =
             self.changes.iter().filter(|change| self.is_lacked(change, reach)).collect();
         let goes_back = lacked.iter().any(|change| change.state == State::Applied)
@@ -188,7 +188,10 @@ impl Ledger {
             // Until the estate has applied a commit, any may have been applied from the CLI.
             let may_be_applied_from_cli =
                 self.applied.is_none() && self.is_forced_out(change, reach);
-            if may_be_applied_from_cli || (change.is_in_place() && !reach.touches(change)) {
+            // Drift must still be repaired after a targeted apply.
+            let is_in_place =
+                if scope.is_full() { change.is_in_place() } else { change.has_full_apply() };
+            if may_be_applied_from_cli || (is_in_place && !reach.touches(change)) {
                 return Some(&change.commit);
             }
         }

@@ -97,10 +97,10 @@ pub(super) struct Change {
     /// Whether it was applied in full before it was undone.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(super) was_applied: bool,
-    /// Whether a run with options has applied a part of it since the last full apply. That leaves
-    /// its `state` as it is, because the change still needs its own run.
+    /// Whether a run with `-target` may have applied a part of it since the last full apply. That
+    /// leaves its `state` as it is, because the change still needs its own run.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
-    pub(super) has_applied_part: bool,
+    pub(super) is_targeted: bool,
     /// Whether it stands for older pushes too, whose names are lost.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(super) is_combined: bool,
@@ -217,7 +217,12 @@ impl Change {
     }
 
     pub(super) fn is_in_place(&self) -> bool {
-        self.has_applied_part || matches!(self.state, State::Applied | State::PartlyApplied)
+        self.is_targeted || self.has_full_apply()
+    }
+
+    /// Whether a run of the whole estate has applied it, at least in part.
+    pub(super) fn has_full_apply(&self) -> bool {
+        matches!(self.state, State::Applied | State::PartlyApplied)
     }
 
     pub(super) fn has(&self, commit: &str) -> bool {
@@ -266,7 +271,7 @@ impl Change {
         self.other_files.add(&older.other_files);
         self.is_shortened |= older.is_shortened;
         self.is_combined = true;
-        self.has_applied_part |= older.has_applied_part;
+        self.is_targeted |= older.is_targeted;
         self.was_applied &= older.was_applied;
         self.inherit(&older);
         self.shorten();

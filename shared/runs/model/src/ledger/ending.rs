@@ -53,7 +53,9 @@ impl Ledger {
                 self.has_part_of_other |= open.commit.is_none()
                     || self.brought(open.reach).next().is_some()
                     || self.goes_back(open.reach);
-                self.mark_applied_part(&open);
+                if run.applies_targets && open.commit.is_some() {
+                    self.mark_targeted(open.reach);
+                }
             }
             (Scope::Partial, _) | (_, Outcome::Skipped) => {}
             (_, Outcome::NotEnabled) if self.is_behind(open.reach) => {}
@@ -266,10 +268,9 @@ impl Ledger {
         self.inputs.retain(|input| is_live(&input.run));
     }
 
-    fn mark_applied_part(&mut self, open: &OpenRun) {
+    fn mark_targeted(&mut self, reach: Reach) {
         for change in &mut self.changes {
-            change.has_applied_part |=
-                open.commit.is_some() && change.is_pending() && open.reach.touches(change);
+            change.is_targeted |= change.is_pending() && reach.touches(change);
         }
     }
 
@@ -286,7 +287,7 @@ impl Ledger {
                 change.set_state(if is_rollback { State::Undone } else { State::Failed });
                 has_undone |= is_rollback && change.impact != Impact::Unaffected;
             }
-            change.has_applied_part = false;
+            change.is_targeted = false;
         }
         let applied =
             self.changes.iter().take_while(|change| change.state == State::Applied).count();

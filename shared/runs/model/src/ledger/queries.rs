@@ -195,7 +195,7 @@ impl Ledger {
         if recorded_rollback.is_some() || run.commit.is_none() || !run.scope.is_full() {
             return recorded_rollback;
         }
-        self.undone_by(self.reach_of(run)).map(str::to_owned)
+        self.undone_by(self.reach_of(run), run.scope).map(str::to_owned)
     }
 
     /// The newest unapplied commit that has changed the estate since a run's.

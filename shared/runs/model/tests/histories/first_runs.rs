@@ -32,6 +32,7 @@ fn first_plan(moves: Vec<Move>) -> (HoldReasons, Option<String>) {
         id: RunId::from_stored("r"),
         commit: Some(log.head().to_owned()),
         scope: Scope::Full,
+        applies_targets: false,
         trigger: Trigger::Push,
         authors: [].into(),
         rollback: None,

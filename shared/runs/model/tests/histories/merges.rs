@@ -35,6 +35,7 @@ pub(crate) fn plan_at(
         id: RunId::from_stored(commit),
         commit: Some(commit.to_owned()),
         scope: Scope::Full,
+        applies_targets: false,
         trigger: Trigger::Request,
         authors: [].into(),
         rollback: None,

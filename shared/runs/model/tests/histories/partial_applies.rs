@@ -65,7 +65,12 @@ fn the_advice_finishes_half_a_rollback() {
 
 #[test]
 fn undoing_a_targeted_apply_is_a_rollback() {
-    for (outcome, undone) in [(Outcome::Applied, Some("harmless")), (Outcome::Failed, None)] {
+    let cases = [
+        (true, Outcome::Applied, Some("harmless")),
+        (true, Outcome::Failed, None),
+        (false, Outcome::Applied, None),
+    ];
+    for (applies_targets, outcome, undone) in cases {
         let log = &mut BranchLog::starting_at("start");
         let ledger = &mut Ledger::default();
         apply(ledger, "app", log, "start");
@@ -76,7 +81,7 @@ fn undoing_a_targeted_apply_is_a_rollback() {
         }
         let full = plan_older(ledger, log, "harmless");
         end(ledger, &full, Outcome::Failed);
-        let targeted = RunFacts { scope: Scope::Partial, ..full };
+        let targeted = RunFacts { scope: Scope::Partial, applies_targets, ..full };
         ledger.handle(&Event::Entered(&targeted));
         end(ledger, &targeted, outcome);
 

@@ -19,6 +19,7 @@ fn a_push_that_no_run_has_judged_passes_only_if_staging_applied_it() {
         id: RunId::from_stored("r"),
         commit: Some("b".into()),
         scope: Scope::Full,
+        applies_targets: false,
         trigger: Trigger::Push,
         authors: [].into(),
         rollback: None,

@@ -297,6 +297,7 @@ impl ReleasedLedger {
                 id: old.run.clone(),
                 commit: old.commit.clone(),
                 scope: old.scope,
+                applies_targets: false,
                 trigger: origin.map_or(Trigger::Check, |origin| origin.facts().trigger),
                 authors: BTreeSet::new(),
                 rollback: old.rollback.clone(),

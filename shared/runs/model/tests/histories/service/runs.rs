@@ -47,6 +47,7 @@ impl Service {
             id: RunId::from_stored(format!("{}-{}", estate.name(), records.triggers.len())),
             commit: Some(commit.to_string()),
             scope: Scope::Full,
+            applies_targets: false,
             trigger,
             authors: [].into(),
             rollback: None,

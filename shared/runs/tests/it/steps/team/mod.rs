@@ -276,6 +276,7 @@ impl Team {
             commit: position(&state.commit().unwrap().sha),
             is_full: state.options.is_empty(),
             is_destroy: state.options.destroy,
+            has_targets: !state.options.targets.is_empty(),
             has_cause: state.order.cause.is_some(),
             is_requested,
             requester,

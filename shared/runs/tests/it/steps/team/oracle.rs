@@ -34,6 +34,7 @@ pub(super) struct Run {
     /// Whether the run plans the whole estate, without options such as targets.
     pub(super) is_full: bool,
     pub(super) is_destroy: bool,
+    pub(super) has_targets: bool,
     /// Whether another run has caused it: one upstream, or one whose plan was stale.
     pub(super) has_cause: bool,
     /// Whether a person has submitted or retried it, or the stale run that it repeats.
@@ -113,7 +114,7 @@ struct EstateHistory {
     is_submitted: bool,
     /// The runs that people have stopped since the last full apply.
     stopped: Vec<Run>,
-    /// The commits that runs with options have applied in part since then, and when.
+    /// The commits that targeted runs have applied in part since then, and when.
     parts: Vec<(usize, Moment)>,
     /// Whether it was ever rolled back, destroyed, stopped, renamed or force-pushed.
     has_left_branch: bool,
@@ -645,15 +646,15 @@ impl Oracle {
         }
     }
 
-    /// Asserts that a full run is labelled as a rollback if it undoes what a run with options had
+    /// Asserts that a full run is labelled as a rollback if it undoes what a targeted run had
     /// applied before it began.
     fn check_parts(&mut self, run: &Run, is_labelled: bool) {
-        if run.is_destroy {
-            return;
+        if run.has_targets {
+            let now = self.tick();
+            self.estates[run.estate].parts.push((run.commit, now));
         }
         if !run.is_full {
-            let now = self.tick();
-            return self.estates[run.estate].parts.push((run.commit, now));
+            return;
         }
         let started = self.runs[&run.id].started;
         let mut parts = self.estates[run.estate].parts.iter();
