@@ -158,15 +158,15 @@ async fn pin(
     origin::pin(step, resolved_commit).await
 }
 
-/// The commit of a revision, or the estate's own if the run asks for that and the branch has it.
+/// The commit of a revision, or [`commit_from_ledger`] if the branch has that.
 async fn resolve(
     step: &Step<'_>,
     repository: &dyn Repository,
     revision: &Revision,
 ) -> Result<Commit, StepError> {
-    if let Some(commit) = own_commit(step).await? {
-        let own = Revision { name: RevisionName::Hash(commit), ..revision.clone() };
-        match repository::resolve(repository, &own, step.run.mode).await {
+    if let Some(commit) = commit_from_ledger(step).await? {
+        let pinned = Revision { name: RevisionName::Hash(commit), ..revision.clone() };
+        match repository::resolve(repository, &pinned, step.run.mode).await {
             Err(RepositoryError::OffBranch { .. }) => {}
             result => return Ok(result?),
         }
@@ -174,14 +174,15 @@ async fn resolve(
     Ok(repository::resolve(repository, revision, step.run.mode).await?)
 }
 
-/// The commit that a run takes from its estate's ledger, if it asks for one.
-async fn own_commit(step: &Step<'_>) -> Result<Option<String>, StepError> {
+/// The applied commit, if the run asks for it. After half a rollback, a run of the whole estate gets
+/// the rollback's commit.
+async fn commit_from_ledger(step: &Step<'_>) -> Result<Option<String>, StepError> {
     let origin = step.origin()?;
     if !origin.wants_applied_commit {
         return Ok(None);
     }
     let ledger = Box::pin(step.states.ledger(&step.state)).await?;
-    // A repair of drift must not destroy an object that half a rollback has left.
+    // At the rollback's commit, a targeted repair could destroy the object that it should repair.
     let commit = if origin.options.is_partial() {
         ledger.applied_commit()
     } else {

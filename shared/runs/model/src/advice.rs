@@ -73,8 +73,7 @@ fn submit_command(state: &Run, api: Option<&str>) -> String {
 pub fn repeats_with_apply(state: &Run) -> bool {
     let request = &state.request;
     let is_held = !request.hold.is_empty() || request.brings_outputs_to_applied_commit();
-    // No request waives the hold of an earlier stage.
-    !is_held || request.hold.is_by_stage() || request.facts().trigger.is_request()
+    !is_held || request.facts().trigger.is_request()
 }
 
 /// The arguments of `submit` that repeat a run.

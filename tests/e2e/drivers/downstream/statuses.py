@@ -111,19 +111,40 @@ def lost_without_paths(plumb: str) -> None:
         assert results(team, pull.merge_commit) == {"success"}
 
 
-def lost_and_removed(plumb: str) -> None:
-    """The estate whose run was lost leaves the deployment, so it gets no other."""
+def lose_and_remove(plumb: str, paths: str, change: Files) -> set[str]:
+    """The run of web is lost, and web then leaves the deployment. Returns the commit's results."""
     with in_cloud(plumb, TWO_ESTATES) as (team, _):
         write = team.write
-        team.write = lambda name, text: write(name, text.replace('paths = ["web"]\n', ""))
-        assert team.roll_out(team.host.open({"net/first.tf": thing("net", "first")}, "ada"))
+        team.write = lambda name, text: write(name, text.replace('paths = ["web"]\n', paths))
+        assert team.roll_out(team.host.open({"web/first.tf": thing("web", "first")}, "ada"))
         next_second(team)
-        pull = team.host.open({"net/new.tf": thing("net", "new")}, "ada")
+        pull = team.host.open({"net/new.tf": thing("net", "new")} | change, "ada")
         with losing_runs(team, "web"):
             team.merge(pull)
         next_second(team)
         assert team.roll_out(team.host.open(project({"net": []}) | {"net/more.tf": thing("net", "more")}, "ada"))
-        assert results(team, pull.merge_commit) == {"success"}
+        return results(team, pull.merge_commit)
+
+
+def lost_and_removed(plumb: str) -> None:
+    assert lose_and_remove(plumb, "", {}) == {"success"}
+    assert lose_and_remove(plumb, 'paths = ["web", "scripts"]\n', {"scripts/run.sh": "true\n"}) == {"failure"}
+
+
+def retry_after_a_hotfix(plumb: str) -> None:
+    """The head, at which the hotfix is applied, has only a later change that does not concern the estate."""
+    with in_cloud(plumb, ONE_ESTATE) as (team, _):
+        undoing = Undoing(team, team.host.main, {})
+        team.host.failing, team.host.failure_status = "tarball", HTTPStatus.UNAUTHORIZED
+        team.merge(team.host.open({"app/new.tf": thing("app", "new") + thing("app", "fix")}, "ada"))
+        failed = newest(team, "app", "failed")
+        team.merge(team.host.open({"README.md": "Hello\n"}, "ada"))
+        newest(team, "app", *ENDED)
+        team.host.failing = None
+        undoing.confirm("ada", "-estate=app", "submit", "-apply", "-target=test_thing.fix", "main")
+        assert team.approve(newest(team, "app", WAITING), "lin") == "applied"
+        undoing.confirm("ada", "-estate=app", "retry", failed["run"])
+        assert newest(team, "app", WAITING, *ENDED)["status"] == "applied"
 
 
 def layers_with_output(name: str) -> Files:
@@ -421,5 +442,5 @@ if __name__ == "__main__":
     stories += [first_run_of_an_added_estate, late_and_reverted_after_new_paths, output_renamed_for_a_held_reader]
     stories += [outputs_after_half_a_rollback, rollback_before_a_waiting_run]
     stories += [outputs_after_a_harmless_commit, hotfix_after_a_plan, expired_push_to_a_held_estate]
-    stories += [lost_and_removed, drift_after_a_hotfix, drift_after_half_a_rollback]
+    stories += [lost_and_removed, retry_after_a_hotfix, drift_after_a_hotfix, drift_after_half_a_rollback]
     run_stories(stories, *sys.argv[1:])

@@ -188,10 +188,10 @@ impl Ledger {
             // Until the estate has applied a commit, any may have been applied from the CLI.
             let may_be_applied_from_cli =
                 self.applied.is_none() && self.is_forced_out(change, reach);
-            // Drift must still be repaired after a targeted apply.
-            let is_in_place =
-                if scope.is_full() { change.is_in_place() } else { change.has_full_apply() };
-            if may_be_applied_from_cli || (is_in_place && !reach.touches(change)) {
+            // A partial run, such as an automatic revert, is no rollback of a targeted apply.
+            let counts =
+                if scope.is_full() { change.is_in_place() } else { change.has_untargeted_apply() };
+            if may_be_applied_from_cli || (counts && !reach.touches(change)) {
                 return Some(&change.commit);
             }
         }

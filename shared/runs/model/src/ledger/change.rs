@@ -100,7 +100,7 @@ pub(super) struct Change {
     /// Whether a run with `-target` may have applied a part of it since the last full apply. That
     /// leaves its `state` as it is, because the change still needs its own run.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
-    pub(super) is_targeted: bool,
+    pub(super) has_targeted_apply: bool,
     /// Whether it stands for older pushes too, whose names are lost.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(super) is_combined: bool,
@@ -217,11 +217,11 @@ impl Change {
     }
 
     pub(super) fn is_in_place(&self) -> bool {
-        self.is_targeted || self.has_full_apply()
+        self.has_targeted_apply || self.has_untargeted_apply()
     }
 
     /// Whether a run of the whole estate has applied it, at least in part.
-    pub(super) fn has_full_apply(&self) -> bool {
+    pub(super) fn has_untargeted_apply(&self) -> bool {
         matches!(self.state, State::Applied | State::PartlyApplied)
     }
 
@@ -271,7 +271,7 @@ impl Change {
         self.other_files.add(&older.other_files);
         self.is_shortened |= older.is_shortened;
         self.is_combined = true;
-        self.is_targeted |= older.is_targeted;
+        self.has_targeted_apply |= older.has_targeted_apply;
         self.was_applied &= older.was_applied;
         self.inherit(&older);
         self.shorten();

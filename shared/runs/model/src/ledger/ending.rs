@@ -270,7 +270,8 @@ impl Ledger {
 
     fn mark_targeted(&mut self, reach: Reach) {
         for change in &mut self.changes {
-            change.is_targeted |= change.is_pending() && reach.touches(change);
+            change.has_targeted_apply |=
+                change.is_pending() && change.impact == Impact::Affected && reach.touches(change);
         }
     }
 
@@ -287,7 +288,7 @@ impl Ledger {
                 change.set_state(if is_rollback { State::Undone } else { State::Failed });
                 has_undone |= is_rollback && change.impact != Impact::Unaffected;
             }
-            change.is_targeted = false;
+            change.has_targeted_apply = false;
         }
         let applied =
             self.changes.iter().take_while(|change| change.state == State::Applied).count();

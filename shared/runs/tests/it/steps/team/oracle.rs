@@ -14,7 +14,7 @@ mod unrelated;
 
 pub(super) use contents::Upstream;
 
-use super::git::{ESTATES, Person, REVIEWED, sha};
+use super::git::{ESTATES, GUARDED, Person, REVIEWED, sha};
 use super::host::{Command, Host, Hosted, Review, Verdict};
 use super::{APPROVER, MERGER, PLANNER, Setup};
 use contents::Contents;
@@ -382,11 +382,15 @@ impl Oracle {
     }
 
     /// The last commit in a run's plan that changes its estate, or the merge commit of that
-    /// commit's pull request if it has one. If no commit changes the estate, the run's own commit.
+    /// commit's pull request if it has one. If no commit changes the estate, a run that another has
+    /// caused takes the last change upstream instead, and any other its own commit.
     fn last_merge(&self, hosted: &Hosted, run: &Run) -> usize {
         let git = &hosted.git;
         let is_edit = |commit: &usize| git.changes(*commit, run.estate);
         let edit = git.added(self.runs[&run.id].base, run.commit).into_iter().rfind(is_edit);
+        let upstream_edit =
+            git.history(run.commit).into_iter().find(|commit| git.changes(*commit, GUARDED));
+        let edit = if run.has_cause { edit.or(upstream_edit) } else { edit };
         let Some(edit) = edit else { return run.commit };
         let request = git.commits[edit].pull_request.map(|number| &hosted.pull_requests[number]);
         request.map_or(edit, |request| request.merge.unwrap().commit)

@@ -593,3 +593,24 @@ fn a_cancelled_duplicate_does_not_hide_the_run_that_will_apply() {
         assert_eq!(team.member(commit, GUARDED)["run"]["run"], pushed.run.as_str());
     });
 }
+
+#[test]
+fn an_older_commit_undoes_a_targeted_apply_as_a_rollback() {
+    scenario(TWO_STAGES, |team| {
+        let older = team.head();
+        let before = team.inputs(GUARDED);
+        team.change("ada", &[GUARDED], 3);
+        let push = team.waiting_of(GUARDED);
+        let targeted = json!({"targets": ["terraform_data.a"]});
+        let rollback = json!({"commit": sha(older)});
+        for (request, inputs) in [(targeted, [3, before[1]]), (rollback, before)] {
+            team.submit(PLANNER, GUARDED, request);
+            team.work();
+            let run = team.waiting().into_iter().find(|run| run.run != push.run).unwrap();
+            assert!(team.approve(&run, APPROVER));
+            team.work();
+            assert_eq!(team.inputs(GUARDED), inputs);
+        }
+        assert!(team.oracle.counts.contains_key("rollbacks of a part"));
+    });
+}

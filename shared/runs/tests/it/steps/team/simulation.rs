@@ -29,9 +29,9 @@ const MISLEADING_REPORTS: [u64; 8] = [1002, 1004, 1039, 1083, 740_015, 740_136, 
 /// Seeds in which a commit's runs start late or never, because the webhook's handler dies or the
 /// host lags.
 const LOST_RUNS: [u64; 5] = [760_058, 760_133, 760_185, 804_044, 810_185];
-/// Seeds in which a force push returns to a merge, and an estate applies a merge queue's push
-/// before another has fetched it.
-const MERGES: [u64; 2] = [790_010, 802_168];
+/// Seeds in which a force push returns to a merge, an estate applies a merge queue's push before
+/// another has fetched it, and a review covers a reader's run of a later commit.
+const MERGES: [u64; 3] = [790_010, 802_168, 810_241];
 const SOAK: Range<u64> = 0..200;
 const ACTIONS: usize = 5;
 /// The most scheduled checks after the last action that may still start a run.

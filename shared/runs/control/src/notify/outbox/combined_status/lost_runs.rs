@@ -2,7 +2,7 @@
 //!
 //! A webhook names its estates before it records their runs, and its handler may die in between.
 //! An estate that lacks the commit then gets a run from the check of the branch. Any other gets
-//! none. No run starts for an estate that has left the deployment, even if it was recorded.
+//! none. If an estate leaves the deployment, not even a run that was recorded starts.
 
 use crate::notify::outbox::{DeliveryError, Sender};
 use run_model::branch_log::Move;
@@ -39,7 +39,11 @@ pub(super) async fn results(
     }
     let mut results = Vec::new();
     for (name, mut ledger) in ledgers {
-        let estate = follower(&sender.outbox.hosts.deployment, &name);
+        let former_paths = ledger.paths().to_vec();
+        let mut estate = follower(&sender.outbox.hosts.deployment, &name);
+        if !is_deployed(sender, &name) {
+            estate.paths = &former_paths;
+        }
         ledger.handle(&Event::BranchMoved { estate, log: &log });
         let may_lack = ledger.position() != Some(log.head()) || ledger.may_lack(&commit.sha);
         if may_lack && is_deployed(sender, &name) {
