@@ -174,8 +174,8 @@ async fn resolve(
     Ok(repository::resolve(repository, revision, step.run.mode).await?)
 }
 
-/// The applied commit, if the run asks for it. After half a rollback, a run of the whole estate gets
-/// the rollback's commit.
+/// The applied commit, if the run asks for it. After half a rollback, a run of the whole estate
+/// gets the rollback's commit.
 async fn commit_from_ledger(step: &Step<'_>) -> Result<Option<String>, StepError> {
     let origin = step.origin()?;
     if !origin.wants_applied_commit {

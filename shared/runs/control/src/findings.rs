@@ -1,8 +1,7 @@
 //! Adds the result of a drift check to its estate's stored drift findings.
 
 use run_model::deployment::Deployment;
-use run_model::reference::EstateReference;
-use run_model::reference::RunReference;
+use run_model::reference::{EstateReference, RunReference};
 use run_model::run::StoredRun;
 use run_step::environment::function::FunctionEnvironment;
 use run_step::error::StepError;

@@ -12,7 +12,7 @@ use run_model::run::StoredRun;
 const AT_ONCE: usize = 10;
 
 impl RunStates {
-    /// The newest runs of an estate, newest first. Costs one listing, and one read per run.
+    /// The newest runs of an estate, newest first. Usually costs one listing, and a read per run.
     ///
     /// # Errors
     /// If the store fails or a state cannot be read.
@@ -26,7 +26,7 @@ impl RunStates {
     }
 
     /// The newest runs of an estate, newest first, up to and including the first for which
-    /// `is_last` is true. Costs one listing, and reads at most one batch too many.
+    /// `is_last` is true. Usually costs one listing, and reads at most one batch too many.
     ///
     /// # Errors
     /// As [`RunStates::newest_runs`].
