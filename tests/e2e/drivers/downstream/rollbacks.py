@@ -257,7 +257,7 @@ def busy_estate(plumb: str) -> None:
 
 
 def targeted_apply_after_a_rollback(plumb: str) -> None:
-    """The reader has a part of the newer commit again, so a second rollback endangers it."""
+    """The reader has a part of the newer commit again, so a second rollback undoes that first."""
     with in_cloud(plumb, reading_layers()) as (team, cloud):
         undoing = merged(team, net_and_user())
         undoing.roll_back()
@@ -267,8 +267,11 @@ def targeted_apply_after_a_rollback(plumb: str) -> None:
         reject(team, newest(team, "app", WAITING))
         undoing.confirm("ada", "-estate=app", "submit", "-apply", "-target=test_thing.user", "main")
         team.settle(lambda: "app.user" in cloud.things())
+        earlier = len(cloud.calls())
         undoing.roll_back()
-        assert WARNING in text(team, newest(team, "net", WAITING))
+        team.settle(lambda: "net.new" not in cloud.things())
+        calls = cloud.calls()[earlier:]
+        assert calls[0] == ("delete", "app.user") and cloud.things().keys() == {"net.own", "app.own"}, calls
 
 
 if __name__ == "__main__":

@@ -3,7 +3,7 @@
 import os
 from collections.abc import Callable
 
-from team import Files, Team, project
+from team import ENDED, Files, Team, project
 from undoing import Undoing
 
 OUTPUTS = "data.terraform_remote_state.net.outputs"
@@ -24,6 +24,7 @@ def merged(team: Team, files: Files) -> Undoing:
 
 def reject(team: Team, run: dict) -> None:
     team.api(f"/runs/{run['run']}/reject", {"estate": run["estate"], "plan_digest": run["plan_digest"]}, "lin")
+    team.until("the end of a rejected run", lambda: team.status(run) in ENDED)
 
 
 def run_stories(stories: list[Callable[[str], None]], plumb: str, *names: str) -> None:
