@@ -132,7 +132,10 @@ impl Oracle {
         let git = &hosted.git;
         for ((sha, context), is_green) in &hosted.statuses {
             let commit = position(sha);
-            if !is_settled || *sha != super::sha(commit) || !git.contains(git.head, commit) {
+            if !is_settled
+                || *sha != super::super::git::sha(commit)
+                || !git.contains(git.head, commit)
+            {
                 continue;
             }
             let mut estates = self.estates_of_status(context);
