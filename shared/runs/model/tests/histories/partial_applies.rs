@@ -24,6 +24,19 @@ fn end(ledger: &mut Ledger, run: &RunFacts, outcome: Outcome) {
     ledger.handle(&Event::Ended { run, ending });
 }
 
+/// Pushes each of the commits, whose runs have these outcomes.
+fn after_pushes(outcomes: [Outcome; 3]) -> (BranchLog, Ledger) {
+    let mut log = BranchLog::starting_at("start");
+    let mut ledger = Ledger::default();
+    apply(&mut ledger, "app", &log, "start");
+    for (commit, outcome) in COMMITS.into_iter().zip(outcomes) {
+        push(&mut log, commit, &["app"]);
+        let run = plan(&mut ledger, "app", &log, commit);
+        end(&mut ledger, &run, outcome);
+    }
+    (log, ledger)
+}
+
 /// An upstream estate changes an output, and the run that would bring it fails.
 fn miss_outputs(ledger: &mut Ledger, earlier: RunFacts) {
     let id = RunId::from_stored("upstream");
@@ -39,14 +52,7 @@ fn miss_outputs(ledger: &mut Ledger, earlier: RunFacts) {
 fn the_advice_finishes_half_a_rollback() {
     for bad_outcome in [Outcome::Applied, Outcome::PartlyApplied] {
         for is_followed_by_apply in [false, true] {
-            let log = &mut BranchLog::starting_at("start");
-            let ledger = &mut Ledger::default();
-            apply(ledger, "app", log, "start");
-            for commit in COMMITS {
-                push(log, commit, &["app"]);
-                let run = plan(ledger, "app", log, commit);
-                end(ledger, &run, if commit == "bad" { bad_outcome } else { Outcome::Failed });
-            }
+            let (log, ledger) = &mut after_pushes([Outcome::Failed, Outcome::Failed, bad_outcome]);
             let rollback = plan_older(ledger, log, "good");
             end(ledger, &rollback, Outcome::PartlyApplied);
             if is_followed_by_apply {
@@ -71,14 +77,7 @@ fn undoing_a_targeted_apply_is_a_rollback() {
         (false, Outcome::Applied, None),
     ];
     for (applies_targets, outcome, undone) in cases {
-        let log = &mut BranchLog::starting_at("start");
-        let ledger = &mut Ledger::default();
-        apply(ledger, "app", log, "start");
-        for commit in COMMITS {
-            push(log, commit, &["app"]);
-            let run = plan(ledger, "app", log, commit);
-            end(ledger, &run, if commit == "good" { Outcome::Applied } else { Outcome::Failed });
-        }
+        let (log, ledger) = &mut after_pushes([Outcome::Applied, Outcome::Failed, Outcome::Failed]);
         let full = plan_older(ledger, log, "harmless");
         end(ledger, &full, Outcome::Failed);
         let targeted = RunFacts { scope: Scope::Partial, applies_targets, ..full };
