@@ -1,6 +1,6 @@
 # Edit this file by hand, except between BEGIN GENERATED and END GENERATED. Those blocks come from the table of keys
-# (shared/runs/store/src/keys/table.rs) and from shared/runs/stack, which has the table of functions and the fragments. To update them:
-#   UPDATE_GENERATED=1 cargo test --workspace --test runs_tests -- generated
+# (shared/run_store/src/keys/table.rs) and from shared/run_stack, which has the table of functions and the fragments. To update them:
+#   UPDATE_GENERATED=1 cargo test --workspace --test service_tests -- generated
 AWSTemplateFormatVersion: "2010-09-09"
 Transform: AWS::Serverless-2016-10-31
 Description: "Plumbline plans, validates and applies Terraform configuration on AWS Lambda, and checks it for drift."

@@ -11,7 +11,6 @@ use std::path::Path;
 
 /// A file is not text in a supported encoding.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
 pub enum EncodingError {
     /// The file contains a byte that is not valid in UTF-8.
     #[error(

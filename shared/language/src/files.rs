@@ -2,9 +2,7 @@
 //! disk, a source archive or memory.
 
 mod confined;
-#[doc(hidden)]
 pub mod left_out;
-#[doc(hidden)]
 pub mod own;
 pub(crate) mod watched;
 
@@ -41,25 +39,21 @@ pub trait FileSystem: Send + Sync {
     fn kind(&self, path: &Path) -> io::Result<FileKind>;
     /// The file system that has `path`, if this one is confined and providers may write there. It
     /// serves to compute the digests of their files. Functions must not use it.
-    #[doc(hidden)]
     fn unconfined(&self, _path: &Path) -> Option<&dyn FileSystem> {
         None
     }
     /// The directories of the command, if this is the disk of a user's command.
-    #[doc(hidden)]
     fn process_directories(&self) -> Option<&ProcessDirectories> {
         None
     }
     /// Receives the names that a call of `fileset` or `fileexists` has found. Only the file system
     /// of an apply has a plan to compare them with.
-    #[doc(hidden)]
     fn compare_with_plan(&self, _query: &FileQuery, _found: &[String]) -> FoundNames<'_> {
         FoundNames::Usable
     }
 }
 
 /// What a call of `fileset` or `fileexists` may do with the names that it has found.
-#[doc(hidden)]
 pub enum FoundNames<'a> {
     Usable,
     /// The plan found others.
@@ -69,7 +63,6 @@ pub enum FoundNames<'a> {
 }
 
 /// The search that `fileexists` or `fileset` makes. A plan records the names that it found.
-#[doc(hidden)]
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum FileQuery {
@@ -79,7 +72,6 @@ pub enum FileQuery {
 
 /// The directories of a command that can differ from the working directory of its expressions.
 /// The file system carries them because the released environments cannot gain fields.
-#[doc(hidden)]
 #[derive(Debug, Clone)]
 pub struct ProcessDirectories {
     /// The directory before `-chdir`.
@@ -89,7 +81,6 @@ pub struct ProcessDirectories {
 }
 
 /// The value of `path.cwd`.
-#[doc(hidden)]
 pub fn starting_directory<'a>(files: &'a dyn FileSystem, working: &'a Path) -> &'a Path {
     files.process_directories().map_or(working, |process| &process.starting)
 }
@@ -128,7 +119,6 @@ impl Disk {
     }
     /// Resolves relative paths against a command's working directory. Listings omit Plumbline's
     /// own files, so that `fileset` finds the same files as in Terraform.
-    #[doc(hidden)]
     pub fn for_process(directories: ProcessDirectories) -> Disk {
         Disk { directory: directories.resolved.clone(), process: Some(directories) }
     }
@@ -223,7 +213,6 @@ impl<P: AsRef<Path>, C: Into<Vec<u8>>> FromIterator<(P, C)> for Memory {
 
 /// Resolves `.` and `..` without following links. A `..` that has no name before it stays, and the
 /// current directory becomes the empty path.
-#[doc(hidden)]
 pub fn normal(path: &Path) -> PathBuf {
     let mut out = PathBuf::new();
     for component in path.components() {
@@ -241,7 +230,6 @@ pub fn normal(path: &Path) -> PathBuf {
 }
 
 /// The shortest path from `folder` to `target`, which must both be [`normal`].
-#[doc(hidden)]
 pub fn relative_path(folder: &Path, target: &Path) -> PathBuf {
     if folder == target {
         return PathBuf::from(".");

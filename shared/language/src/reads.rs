@@ -48,7 +48,6 @@ impl ReadStep {
     pub(crate) const ANY: ReadStep = ReadStep::Index(u64::MAX);
 
     /// If a path starts at every element of a collection, the steps within those elements.
-    #[doc(hidden)]
     pub fn within_any_element(path: &[ReadStep]) -> Option<&[ReadStep]> {
         let markers = path.iter().take_while(|step| **step == ReadStep::ANY).count();
         (markers > 0).then(|| path.get(markers + 1..).unwrap_or_default())

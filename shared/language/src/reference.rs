@@ -230,7 +230,6 @@ impl Reference {
     }
 
     /// The error for `self` or `caller` in a context that has no such object.
-    #[doc(hidden)]
     pub fn unavailable_object(&self) -> Diagnostic {
         let name = &self.traversal.root;
         let places = match &**name {

@@ -15,7 +15,6 @@ pub use console::console_text;
 pub use expression::{arguments_text, expression_text, string_literal};
 pub use text::{Layout, render, render_text};
 pub use wrapping::wrap;
-#[doc(hidden)]
 pub use wrapping::wrap_prose;
 
 /// A diagnostic with its location and source code, ready to be shown. It serializes to the format

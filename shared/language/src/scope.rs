@@ -45,7 +45,6 @@ pub trait Scope {
 
     /// Whether reads are also logged for expressions that an unknown value keeps from being
     /// evaluated.
-    #[doc(hidden)]
     fn logs_postponed_reads(&self) -> bool {
         false
     }
@@ -58,7 +57,6 @@ pub trait Scope {
     fn value(&self, reference: &Reference) -> Result<Value, Diagnostics>;
 
     /// The context for one call of the named function.
-    #[doc(hidden)]
     fn context_of_call(&self, function: &str) -> FunctionContext<'_> {
         let _ = function;
         self.function_context()
@@ -66,20 +64,17 @@ pub trait Scope {
 
     /// The file system for the function call at `site`, or `None` to use that of the function
     /// context.
-    #[doc(hidden)]
     fn files_of_call(&self, site: Span) -> Option<Box<dyn FileSystem + '_>> {
         let _ = site;
         None
     }
 
     /// Receives each secret string that a function has returned.
-    #[doc(hidden)]
     fn observe_secret(&self, secret: &Value) {
         let _ = secret;
     }
 
     /// Receives a warning about a function call, each time that the call is evaluated.
-    #[doc(hidden)]
     fn warn(&self, warning: Diagnostic) {
         let _ = warning;
     }
@@ -97,7 +92,6 @@ pub trait Scope {
 
     /// Whether the scope defines a function of this name itself, which is then called like a
     /// provider's.
-    #[doc(hidden)]
     fn defines_function(&self, name: &str) -> bool {
         let _ = name;
         false
@@ -134,7 +128,6 @@ pub trait Scope {
 
     /// Whether a function has failed because its provider cannot be started here. Terraform would
     /// have called it or stopped, so `try` does not catch that error.
-    #[doc(hidden)]
     fn lacks_provider(&self, name: &ProviderFunctionName<'_>) -> bool {
         let _ = name;
         false

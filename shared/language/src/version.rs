@@ -13,7 +13,6 @@ use std::str::FromStr;
 pub const COMPATIBLE_TERRAFORM_VERSION: &str = "1.15.5";
 
 /// The releases whose configurations are accepted, for people to read.
-#[doc(hidden)]
 pub const IMPLEMENTED_RELEASES: &str = "Terraform 1.0 to 1.17 and OpenTofu 1.6 to 1.13";
 
 /// A version: numbers, a pre-release and build metadata.

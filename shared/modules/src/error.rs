@@ -8,7 +8,6 @@ use std::io;
 
 /// A package could not be fetched. The message contains no credentials.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 #[allow(missing_docs, reason = "some names need no comment")]
 pub enum PackageError {
     /// An archive has no files.
@@ -20,7 +19,6 @@ pub enum PackageError {
     #[error(
         "the registry's package is not a zip, tar.gz, tar.xz or tar.bz2 archive. Publish it again"
     )]
-    #[doc(hidden)]
     NotAnArchive,
     /// The network clients could not be created, or could not get a host's token.
     #[error("{0}")]
@@ -123,7 +121,6 @@ pub enum PackageError {
     #[error("bad response code: {}{}", .0.as_u16(), advice(.0.as_u16()))]
     Status(StatusCode),
     /// The server returned 403 because of a rate limit, as GitHub does.
-    #[doc(hidden)]
     #[error(
         "bad response code: 403; the rate limit is exceeded. Try again later, or give the host a login, which has a higher limit"
     )]

@@ -17,20 +17,17 @@ mod objects;
 mod packages;
 mod paths;
 mod pinned;
-#[doc(hidden)]
 pub mod rate_limit;
 mod reach;
 mod registry;
 mod walk;
 
 pub use address::masked;
-#[doc(hidden)]
 pub use cache::PackageCache;
 pub use error::PackageError;
 pub use git::{GitLogin, GitProgram};
 pub use objects::{ModuleObjects, ObjectLocation, S3ModuleObjects};
 pub use packages::{GITHUB, PackageClients, PackageSources, ReadyClients};
-#[doc(hidden)]
 pub use pinned::PinnedPackages;
 pub use reach::Reach;
 pub use registry::RegistryError;
@@ -116,7 +113,6 @@ impl ModuleInstaller<'_> {
     }
 
     /// Like [`ModuleInstaller::install_with`], but requests nothing that is in `cache`.
-    #[doc(hidden)]
     pub async fn install_cached(
         &self,
         root: Arc<Module>,

@@ -159,7 +159,6 @@ enum Fetched {
 
 impl PackageSources<'_> {
     /// Downloads one package into `to`, without installing the modules that it calls.
-    #[doc(hidden)]
     pub async fn download(&self, package: &str, to: &Path) -> Result<(), PackageError> {
         let package = Package { address: package.into(), kind: PackageKind::Source };
         self.fetch(&package, to).await.map(drop)

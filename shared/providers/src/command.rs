@@ -28,7 +28,6 @@ pub enum CommandEnd {
 
 /// A command was not run.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
 #[allow(missing_docs, reason = "some names need no comment")]
 pub enum CommandError {
     /// The program was not found in `PATH`.

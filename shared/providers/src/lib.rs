@@ -6,7 +6,6 @@
 
 pub mod builtin;
 pub mod cache;
-#[doc(hidden)]
 pub mod children;
 mod command;
 mod diagnostic;
@@ -14,9 +13,7 @@ mod error;
 pub mod https;
 pub mod install;
 mod installed;
-#[doc(hidden)]
 pub mod limits;
-#[doc(hidden)]
 pub mod planned_private;
 pub mod plugin;
 pub mod protocol;
@@ -44,7 +41,6 @@ pub use requests::{
     ShowProgress, TakeListed, UpgradeIdentityRequest, UpgradeResourceStateRequest,
     ValidateListRequest,
 };
-#[doc(hidden)]
 pub use schema::ComputedBlocks;
 pub use schema::{
     Capabilities, FunctionParameter, FunctionSignature, IdentityAttribute, IdentitySchema,
@@ -52,5 +48,4 @@ pub use schema::{
 };
 pub use schema_cache::{SchemaCache, SharedSchema};
 pub use source::Providers;
-#[doc(hidden)]
 pub use source::limited;

@@ -17,7 +17,6 @@ pub struct RemoteStateRequest {
 
 /// Another state's outputs could not be read.
 #[derive(Debug, Clone, thiserror::Error)]
-#[non_exhaustive]
 #[allow(missing_docs, reason = "some names need no comment")]
 pub enum RemoteStateError {
     /// No reader for this kind of backend.
@@ -62,7 +61,6 @@ pub trait RemoteStateReader: Send + Sync {
     ) -> Result<BTreeMap<Arc<str>, Value>, RemoteStateError>;
 
     /// Like [`RemoteStateReader::outputs`], with a warning if they may be out of date.
-    #[doc(hidden)]
     async fn checked_outputs(
         &self,
         request: RemoteStateRequest,

@@ -8,7 +8,6 @@ use values::{Path, Value};
 
 /// Why a provider defers a change to a later plan.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Deferred {
     /// The provider gave no recognized reason.
     Unknown,

@@ -39,7 +39,6 @@ type Decode = Box<dyn FnOnce() -> (Schema, Type, ComputedBlocks) + Send>;
 
 /// The blocks that a provider may fill in if the configuration has none. It accompanies a
 /// [`Schema`], whose released structs cannot gain a field.
-#[doc(hidden)]
 #[derive(Clone, Debug, Default)]
 pub struct ComputedBlocks {
     /// Whether this block is computed.
@@ -127,7 +126,6 @@ impl TypedSchema {
     pub fn ty(&self) -> &Type {
         &self.typed.1
     }
-    #[doc(hidden)]
     pub fn computed_blocks(&self) -> &ComputedBlocks {
         &self.typed.2
     }

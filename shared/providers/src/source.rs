@@ -70,7 +70,6 @@ pub trait Providers: Send + Sync {
     }
 
     /// Set by [`limited`].
-    #[doc(hidden)]
     fn call_limits(&self) -> CallLimits {
         self.beneath().map(Providers::call_limits).unwrap_or_default()
     }

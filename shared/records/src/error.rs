@@ -176,7 +176,6 @@ impl StoreError {
 
     /// Whether a KMS key is disabled or deleted. After a change of key, that is so for an object
     /// that was not written again.
-    #[doc(hidden)]
     #[must_use]
     pub fn is_key_unusable(&self) -> bool {
         let Self::Refused(refusal) = self else { return false };

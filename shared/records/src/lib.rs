@@ -67,7 +67,6 @@ pub use file_range::read_file_range;
 pub use key::{Key, KeyFault, MAX_KEY_LENGTH};
 pub use memory::{MemoryArtifacts, MemoryStore};
 pub use method::Method;
-#[doc(hidden)]
 pub use object_writer::{Encryption, ObjectWriter};
 pub use record_store::{BulkRead, Entry, Hold, HoldGuard, Record, RecordStore};
 pub use service_refusal::{

@@ -1,7 +1,5 @@
 //! The retry policy for HTTP requests, and the wording of their failures. It knows no client, so
 //! that Plumbline's own and the SDKs can share it.
-//!
-//! This crate is internal: its interface may change in any release.
 
 mod aws_failure;
 mod policy;

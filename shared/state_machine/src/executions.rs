@@ -11,7 +11,6 @@ pub use step_functions::StepFunctions;
 
 /// A request to the state machine failed.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 pub enum ExecutionError {
     /// The execution is not waiting for this callback.
     #[error(

@@ -16,15 +16,12 @@ mod number;
 mod operations;
 pub mod quote;
 mod refine;
-#[doc(hidden)]
 pub mod remedy;
 pub mod schema;
 mod stack;
 mod types;
 mod value;
-#[doc(hidden)]
 pub mod wildcard;
-#[doc(hidden)]
 pub mod withheld;
 
 pub use marks::Marks;

@@ -13,10 +13,8 @@ impl Marks {
     pub const EPHEMERAL: Marks = Marks(2);
     /// Must not be shown to a person, but does not restrict how a configuration uses the value.
     /// Values that differ only in this mark are equal.
-    #[doc(hidden)]
     pub const CONCEALED: Marks = Marks(4);
     /// Replaces a [withheld output](crate::withheld). It must not be used, and is not stored.
-    #[doc(hidden)]
     pub const WITHHELD: Marks = Marks(8);
 
     /// Whether no mark is set.
@@ -51,7 +49,6 @@ impl Marks {
         self.contains(Marks::EPHEMERAL)
     }
     /// Whether the value must not be shown: it is sensitive or concealed.
-    #[doc(hidden)]
     pub const fn is_secret(self) -> bool {
         !self.intersection(Marks::SENSITIVE.union(Marks::CONCEALED)).is_empty()
     }

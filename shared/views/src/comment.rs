@@ -41,7 +41,6 @@ const RESERVE: usize = 600;
 const MAX_OPEN_LINES: usize = 100;
 
 /// Whether a comment names every change other than a move.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Coverage {
     AllActions,
@@ -72,7 +71,6 @@ pub fn comment(report: &RunReport, options: CommentOptions<'_>) -> String {
 }
 
 /// Appends everything below a comment's heading, until `out` has about `room` bytes.
-#[doc(hidden)]
 pub fn push_body(report: &RunReport, room: usize, out: &mut String) -> Coverage {
     let room = room.saturating_sub(RESERVE);
     let limits = Limits { room, verdicts: LISTED, sentence: MAX_CHARS, lines: 60, value: 1_000 };
@@ -80,7 +78,6 @@ pub fn push_body(report: &RunReport, room: usize, out: &mut String) -> Coverage 
 }
 
 /// Everything below a comment's heading, with no change, value or warning shortened.
-#[doc(hidden)]
 pub fn whole_body(report: &RunReport) -> String {
     let all = usize::MAX;
     let mut out = String::new();
@@ -523,7 +520,6 @@ fn push_rows(rows: &[DiffRow], limits: Limits, out: &mut String) {
 }
 
 /// A code block whose fence is longer than any run of backticks in the text.
-#[doc(hidden)]
 pub fn fenced(language: &str, text: &str) -> String {
     let fence = "`".repeat(most_backticks(text).max(2) + 1);
     format!("{fence}{language}\n{}\n{fence}\n", text.trim_end())
@@ -535,7 +531,6 @@ fn most_backticks(text: &str) -> usize {
 }
 
 /// A code span that no backtick in the text can end.
-#[doc(hidden)]
 pub fn code(text: &str) -> String {
     code_within(text, MAX_CHARS)
 }
@@ -565,7 +560,6 @@ fn short_line(text: &str, letters: usize) -> String {
 }
 
 /// Escapes the characters that would end a Markdown link's destination.
-#[doc(hidden)]
 pub fn address(link: &str) -> String {
     const ESCAPED: &AsciiSet =
         &CONTROLS.add(b' ').add(b'(').add(b')').add(b'<').add(b'>').add(b'\\');

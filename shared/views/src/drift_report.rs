@@ -138,7 +138,6 @@ impl DriftReport {
     ///
     /// # Errors
     /// If the writer fails.
-    #[doc(hidden)]
     pub fn write_text_with(
         &self,
         colour: Colour,

@@ -26,7 +26,6 @@ mod activity;
 pub mod advice;
 mod checks;
 mod colour;
-#[doc(hidden)]
 pub mod commands;
 pub mod comment;
 pub mod configuration_json;
@@ -41,14 +40,12 @@ mod ephemeral;
 pub mod explanation;
 pub mod findings;
 pub mod function_signatures;
-#[doc(hidden)]
 pub mod headline;
 mod heartbeat;
 mod json;
 pub mod junit;
 mod layout;
 pub mod live;
-#[doc(hidden)]
 pub mod mermaid;
 mod module_outputs;
 pub mod module_tests;
@@ -65,16 +62,13 @@ pub mod progress;
 pub mod provider_schemas;
 pub mod provider_tree;
 pub mod query_text;
-#[doc(hidden)]
 pub mod refusal;
 mod relevant_attributes;
 pub mod run_history;
 pub mod run_report;
-#[doc(hidden)]
 pub mod run_table;
 pub mod sets;
 mod shown_state;
-#[doc(hidden)]
 pub mod state_history;
 pub mod state_json;
 pub mod state_text;
@@ -86,7 +80,6 @@ mod value_json;
 pub mod verdicts;
 mod visible;
 mod waits;
-#[doc(hidden)]
 pub mod workspaces;
 
 pub use activity::Clock;

@@ -19,7 +19,6 @@ pub fn shell_word(word: &str) -> String {
 
 /// An estate's applied commit and its number of unapplied commits: `1a2b3c4, 2 commits behind`.
 /// `None` if neither is known.
-#[doc(hidden)]
 pub fn standing_line(applied: Option<&str>, title: Option<&str>, behind: usize) -> Option<String> {
     let mut commit =
         applied.map_or_else(|| "unknown".to_owned(), |sha| sha.chars().take(7).collect());
@@ -35,7 +34,6 @@ pub fn standing_line(applied: Option<&str>, title: Option<&str>, behind: usize) 
 pub const SHORT_TITLE: usize = 50;
 
 /// Text as one line of at most `longest` characters, with spaces in place of invisible ones.
-#[doc(hidden)]
 pub fn plain_line(text: &str, longest: usize) -> String {
     let plain = |c: char| if crate::visible::is_misleading(c) || c.is_control() { ' ' } else { c };
     let mut line: String = text.chars().take(longest).map(plain).collect();

@@ -24,7 +24,6 @@ pub type SharedWriter = Arc<Mutex<Box<dyn Write + Send>>>;
 const MAX_ID_LENGTH: usize = 80;
 
 /// A message for the log of a run.
-#[doc(hidden)]
 #[derive(Clone, Debug)]
 pub enum LogLine {
     /// A step has started, continues or has succeeded.
@@ -60,7 +59,6 @@ impl Progress {
     }
 
     /// Writes the log of a run, which also reports each failure at once.
-    #[doc(hidden)]
     pub fn for_run_log(log: Box<dyn Fn(LogLine) + Send + Sync>, clock: Clock) -> Progress {
         Progress {
             out: Destination::Log(log),

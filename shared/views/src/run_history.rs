@@ -16,7 +16,6 @@ pub fn write_list(runs: &[RunHistory], out: &mut dyn Write) -> io::Result<()> {
 }
 
 /// Converts a run from the estate's history to a row of `runs list`.
-#[doc(hidden)]
 pub fn listed(run: &RunHistory) -> ListedRun {
     let changes = match &run.decision {
         Some(decision) => decided(&decision.decision, &decision.address),

@@ -41,7 +41,6 @@ pub fn write_no_state(out: &mut dyn Write) -> io::Result<()> {
 ///
 /// # Errors
 /// If the writer fails.
-#[doc(hidden)]
 pub fn write_instance(
     state: &ShownState,
     instance: Option<&ShownInstance>,

@@ -17,7 +17,6 @@ mod operators;
 mod postponed;
 mod reference_check;
 mod refusals;
-#[doc(hidden)]
 pub mod residual;
 mod sensitivity;
 mod snapshot;
@@ -46,7 +45,6 @@ pub use memo::Memo;
 pub(crate) use reference_check::ReferenceCheck;
 pub use traversal::follow;
 pub use type_function::{ConsoleResult, type_text};
-#[doc(hidden)]
 pub use withheld::withheld_error;
 
 /// Evaluates expressions and bodies in one scope, and collects their reads and diagnostics.

@@ -29,13 +29,11 @@ mod sets;
 mod special;
 mod strings;
 
-#[doc(hidden)]
 pub use assumptions::has_assumption;
 pub(crate) use call::check_arity;
 pub use call::{ArityError, Function, Parameter, ParameterType};
 pub use context::{FunctionContext, Random};
 pub use failure::CallError;
-#[doc(hidden)]
 pub use glob::pattern_covers;
 
 use crate::Dialect;

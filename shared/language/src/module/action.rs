@@ -132,7 +132,6 @@ pub struct ActionTrigger {
 
 impl ActionTrigger {
     /// All its events, and its `on_failure`. `sources` are those of its configuration.
-    #[doc(hidden)]
     pub fn settings(&self, sources: &Sources) -> TriggerSettings {
         sources.annotation(self.span).unwrap_or_else(|| TriggerSettings {
             events: self.events.iter().map(|event| TriggerEvent::from(*event)).collect(),

@@ -43,7 +43,6 @@ impl ModuleCache {
 
 impl Sources {
     /// An empty registry for many configurations, which decodes a shared module only once.
-    #[doc(hidden)]
     pub fn with_module_cache() -> Self {
         Sources::with_cache(ModuleCache::default())
     }

@@ -15,7 +15,6 @@ use crate::syntax::ast::{Expression, ExpressionKind};
 /// The arguments of a `lifecycle` block that [`Lifecycle`](super::Lifecycle) has no field for. That
 /// struct is released and cannot grow, so the configuration's sources keep these by the block's
 /// span.
-#[doc(hidden)]
 #[derive(Clone, Debug, Default)]
 pub struct DestroyRules {
     /// `destroy`. If it is false, objects are forgotten instead of deleted.

@@ -16,7 +16,6 @@ use crate::variables::VariableInputs;
 
 /// The inputs of [early evaluation](super::EarlyScope), and the settings that affect loading.
 #[derive(Clone)]
-#[non_exhaustive]
 pub struct LoadInputs<'a> {
     /// The root module's files, for variable files and functions such as `file`.
     pub files: &'a dyn FileSystem,

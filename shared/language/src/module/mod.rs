@@ -56,10 +56,8 @@ pub use action::{ActionBlock, ActionEvent, ActionTrigger, TriggeredAction, Trigg
 pub use address::{is_reserved, reserved};
 pub use check_rule::CheckRule;
 pub use declaration_order::in_declaration_order;
-#[doc(hidden)]
 pub use destroy_rules::DestroyRules;
 pub use early::EarlyScope;
-#[doc(hidden)]
 pub use load::load_for_saving;
 pub use load::{
     InstalledModules, LoadOptions, Queries, installed_directory, load, load_with, read_module,
@@ -84,7 +82,6 @@ pub use source_address::{
     DEFAULT_REGISTRY, ModuleSource, RegistryModule, RemoteModule, SourceError,
 };
 pub use tree::{Configuration, ModuleNode, ProviderRequirements};
-#[doc(hidden)]
 pub use trigger_settings::{ActionOnFailure, TriggerEvent, TriggerSettings};
 pub use variable::{TextForm, Variable};
 pub use version_requirement::VersionRequirement;

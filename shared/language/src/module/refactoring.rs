@@ -466,7 +466,6 @@ impl Decoder<'_> {
 
 impl Import {
     /// The resource that the address belongs to, if the block is in this module.
-    #[doc(hidden)]
     pub fn absolute_target(&self, module: &ModulePath) -> ConfigResource {
         let names = module.0.iter().chain(self.target.module.0.iter());
         self.target.resource.in_module(&ModulePath(names.cloned().collect()))

@@ -48,7 +48,6 @@ pub type ProviderRequirements = BTreeMap<ProviderAddress, Vec<VersionRequirement
 
 impl Configuration {
     /// The rules of one of this configuration's blocks.
-    #[doc(hidden)]
     pub fn destroy_rules(&self, block: &ResourceBlock) -> DestroyRules {
         DestroyRules::load(&self.sources, block.span)
     }

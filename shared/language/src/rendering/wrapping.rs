@@ -17,7 +17,6 @@ pub fn wrap(text: &str, width: usize) -> String {
 
 /// Like [`wrap`], but lines that begin with a space are preformatted and stay as they are, and a
 /// quoted command may be split.
-#[doc(hidden)]
 pub fn wrap_prose(text: &str, width: usize) -> String {
     wrap_lines(text, width, TextKind::Prose)
 }

@@ -16,31 +16,26 @@ type Texts = BTreeMap<String, String>;
 impl BundleFiles {
     /// The text of each symbolic link that a copy or placeholder has replaced, by the link's path.
     /// [`BundleFiles::to_archive`] does not store them.
-    #[doc(hidden)]
     pub fn link_texts(&self) -> &BTreeMap<String, String> {
         &self.link_texts
     }
 
     /// Notes that the files at these paths are copies that have replaced links.
-    #[doc(hidden)]
     pub fn add_link_texts(&mut self, texts: impl IntoIterator<Item = (String, String)>) {
         self.link_texts.extend(texts);
     }
 
     /// The text of each symbolic link that is stored and unpacked as a link, by the link's path.
-    #[doc(hidden)]
     pub fn links(&self) -> &BTreeMap<String, String> {
         &self.links
     }
 
     /// Resolves the commit's links in a path from the archive's root.
-    #[doc(hidden)]
     pub fn real_path(&self, path: &Path) -> PathBuf {
         follow(&self.link_texts, path).map_or_else(|| clean_join(path, ""), PathBuf::from)
     }
 
     /// The file of which `path` is a copy. A partial checkout needs it to restore the link.
-    #[doc(hidden)]
     pub fn original(&self, path: &str) -> Option<(&str, &BundleFile)> {
         with_folders(path).find(|prefix| self.link_texts.contains_key(*prefix))?;
         let (path, file) = self.files.get_key_value(&follow(&self.link_texts, Path::new(path))?)?;
@@ -49,7 +44,6 @@ impl BundleFiles {
 
     /// Like [`BundleFiles::take_gaps`], but also restores the links, except those in `copied`.
     /// A link to content that is left out remains a marker or a gap.
-    #[doc(hidden)]
     pub fn finish_checkout(&mut self, copied: &BTreeSet<String>) -> Vec<Gap> {
         let mut gaps = self.take_gaps();
         let missing: BTreeSet<&str> = gaps

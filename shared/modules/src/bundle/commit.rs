@@ -142,7 +142,6 @@ impl CommitFiles {
     }
 
     /// Each link that stays within the commit, with its direct target. That need not exist.
-    #[doc(hidden)]
     pub fn links(&self) -> impl Iterator<Item = (&str, String)> {
         self.entries
             .links
@@ -178,7 +177,6 @@ impl BundleFiles {
 
     /// Marks the paths whose content is missing, such as submodules and Git LFS files. Reading one
     /// then fails, even after [`BundleFiles::take_gaps`] has removed its placeholder file.
-    #[doc(hidden)]
     pub fn mark_gaps(&mut self) {
         for (path, file) in &self.files {
             let kind = match GapKind::from_file(file) {

@@ -26,7 +26,6 @@ impl BundleFiles {
     }
 
     /// Like [`BundleFiles::changed_in`], without the skipped paths and everything below them.
-    #[doc(hidden)]
     pub fn changed_except(
         &self,
         folder: &Path,
@@ -101,7 +100,6 @@ impl BundleFiles {
     }
 
     /// Whether `path` is one of these links, and `folder` still has it.
-    #[doc(hidden)]
     pub fn has_intact_link(&self, folder: &Path, path: &Path) -> bool {
         let text = path.to_str().and_then(|path| self.links.get(path));
         text.is_some_and(|text| {

@@ -19,14 +19,12 @@ mod pruning;
 
 pub use archive::ArchiveLayout;
 pub use bounds::Bounds;
-#[doc(hidden)]
 pub use bounds::OUTLINE_BOUNDS;
 pub(crate) use commit::uses_export_ignore;
 pub use commit::{CommitFiles, Gap, TreeEntry, TreeMode, is_configuration};
 pub use folder::folder_files;
 pub use gaps::GapKind;
 pub use github::{GitHubBlob, GitHubTree};
-#[doc(hidden)]
 pub use mounts::Mount;
 
 use bytes::Bytes;
@@ -58,7 +56,6 @@ pub struct BundleFile {
 
 /// An archive could not be unpacked or written.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 #[allow(missing_docs, reason = "some names need no comment")]
 pub enum BundleError {
     /// The tar archive is invalid or damaged.

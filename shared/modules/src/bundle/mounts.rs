@@ -87,7 +87,6 @@ impl Entries {
 
 impl BundleFiles {
     /// The placeholders of submodules, and of links into them.
-    #[doc(hidden)]
     pub fn mounts(&self) -> Vec<Mount> {
         self.iter().filter_map(|(path, file)| Mount::from_file(path, file)).collect()
     }
@@ -96,7 +95,6 @@ impl BundleFiles {
     ///
     /// # Errors
     /// If that makes too many files.
-    #[doc(hidden)]
     pub fn mount(&mut self, mount: &Mount, submodule: &BundleFiles) -> Result<(), BundleError> {
         self.files.remove(&mount.path);
         let mut entries = submodule.below(&mount.part).peekable();

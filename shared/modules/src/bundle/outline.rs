@@ -48,7 +48,6 @@ fn read_within(room: &mut u64, content: &mut dyn Read, size: u64) -> io::Result<
 impl BundleFile {
     /// The size in bytes. If the content was not loaded and the file is only a placeholder, this is
     /// the size of the real content.
-    #[doc(hidden)]
     pub fn size(&self) -> u64 {
         Stub::from_file(self).map_or(self.content.len() as u64, |stub| stub.size)
     }
@@ -61,7 +60,6 @@ impl CommitFiles {
     ///
     /// # Errors
     /// If the archive is damaged, unsafe, or exceeds [`OUTLINE_BOUNDS`].
-    #[doc(hidden)]
     pub fn outline(
         archive: &[u8],
         commit: &str,
@@ -85,7 +83,6 @@ impl CommitFiles {
 impl BundleFiles {
     /// The commits whose archives hold the content that these files have only placeholders (stubs)
     /// for.
-    #[doc(hidden)]
     pub fn outlined_commits(&self) -> BTreeSet<String> {
         let commits: BTreeSet<&str> =
             self.files.values().filter_map(Stub::from_file).map(|stub| stub.commit).collect();
@@ -97,7 +94,6 @@ impl BundleFiles {
     ///
     /// # Errors
     /// If the archive is damaged, or lacks one of the files.
-    #[doc(hidden)]
     pub fn fill(&mut self, commit: &str, archive: &[u8]) -> Result<(), BundleError> {
         let origin = |(path, file): (&String, &BundleFile)| {
             let stub = Stub::from_file(file).filter(|stub| stub.commit == commit)?;

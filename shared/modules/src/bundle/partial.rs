@@ -12,7 +12,6 @@ const TAR_OVERHEAD: u64 = 1024;
 
 impl BundleFiles {
     /// The file at `path`, or all files below that directory. The empty path is the root.
-    #[doc(hidden)]
     pub fn below<'a>(
         &'a self,
         path: &str,
@@ -31,7 +30,6 @@ impl BundleFiles {
 
     /// Keeps the files with these paths, and replaces the rest with markers that make reading them
     /// fail. A directory in which nothing is kept gets a single marker.
-    #[doc(hidden)]
     pub fn only(&self, paths: &BTreeSet<&str>) -> BundleFiles {
         let kept: BTreeSet<&str> = paths.iter().copied().flat_map(folders).collect();
         let mut part =
@@ -53,7 +51,6 @@ impl BundleFiles {
     }
 
     /// The paths that are marked as left out.
-    #[doc(hidden)]
     pub fn markers(&self) -> impl Iterator<Item = (&str, FileKind)> {
         self.markers.iter().map(|(path, kind)| (path.as_str(), *kind))
     }
@@ -63,7 +60,6 @@ impl BundleFiles {
     ///
     /// # Errors
     /// If they exceed the limits.
-    #[doc(hidden)]
     pub fn check_size(&self, bounds: Bounds) -> Result<(), BundleError> {
         let paths = || self.files.keys().chain(self.markers.keys());
         let above: BTreeSet<&str> = paths().flat_map(|path| folders(path)).collect();

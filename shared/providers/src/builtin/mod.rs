@@ -5,7 +5,6 @@ mod functions;
 mod remote_state;
 mod store;
 
-#[doc(hidden)]
 pub use data::schema as data_schema;
 
 use crate::{

@@ -33,7 +33,6 @@ pub struct HttpsClient {
 }
 
 /// An extension of a request, which overrides how the client connects for it.
-#[doc(hidden)]
 #[derive(Clone, Debug)]
 pub struct ConnectionSettings {
     /// The servers to trust, instead of those that the client trusts.
@@ -99,7 +98,6 @@ impl HttpsClient {
     }
 
     /// Sets the pause before the first retry of a request.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_first_pause(self, first_pause: Duration) -> HttpsClient {
         HttpsClient { first_pause, ..self }

@@ -4,7 +4,6 @@ use std::io;
 
 /// No acceptable response arrived.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 pub enum HttpsError {
     /// The URL does not use HTTPS.
     #[error(
@@ -50,7 +49,6 @@ impl HttpsError {
     }
 
     /// The failure, if the request is worth repeating at once.
-    #[doc(hidden)]
     pub fn transient(&self) -> Option<Transient> {
         let is_lasting =
             matches!(self, HttpsError::Unreachable(_, cause) if is_untrusted(&**cause));

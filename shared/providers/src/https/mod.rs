@@ -4,10 +4,8 @@ mod client;
 mod error;
 mod netrc;
 mod proxies;
-#[doc(hidden)]
 pub mod retrying;
 
-#[doc(hidden)]
 pub use client::ConnectionSettings;
 pub use client::HttpsClient;
 pub use error::HttpsError;
@@ -59,7 +57,6 @@ pub trait Https: Send + Sync {
     }
 
     /// The pause before the first retry of a request.
-    #[doc(hidden)]
     fn first_pause(&self) -> Duration {
         retries::FIRST_PAUSE
     }

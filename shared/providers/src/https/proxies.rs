@@ -56,7 +56,6 @@ impl fmt::Debug for Proxy {
 
 impl Proxies {
     /// The variables that [`Proxies::of_environment`] reads.
-    #[doc(hidden)]
     pub const VARIABLES: [&'static str; 6] =
         ["HTTPS_PROXY", "https_proxy", "HTTP_PROXY", "http_proxy", "NO_PROXY", "no_proxy"];
 

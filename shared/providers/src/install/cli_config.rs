@@ -260,7 +260,6 @@ impl CliConfig {
 
 /// The CLI configuration repeats a block that may appear only once.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
 pub enum MergeError {
     /// There are two `provider_installation` blocks.
     #[error("only one provider_installation block is allowed")]

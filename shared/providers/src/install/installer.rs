@@ -84,7 +84,6 @@ impl Installer {
     ///
     /// # Errors
     /// As [`Installer::install`].
-    #[doc(hidden)]
     pub async fn install_trusting(
         &self,
         request: InstallRequest<'_>,

@@ -40,10 +40,8 @@ pub use lock::{Locks, ProviderLock};
 pub use mirroring::write_mirror_indexes;
 pub use openpgp::{SignatureError, Signer, verify_detached};
 pub use package::{Package, PackageError, ProviderPackages};
-#[doc(hidden)]
 pub use parts::PartList;
 pub use platform::{InvalidPlatform, Platform};
-#[doc(hidden)]
 pub use reported_hashes::TrustedHashSources;
 pub use settings::InvalidSettings;
 pub use source::{Network, SourceError};

@@ -76,7 +76,6 @@ impl StreamingInstaller {
 
     /// Verifies an archive against the lock, and writes its content to `to` in parts. Nothing is
     /// installed.
-    #[doc(hidden)]
     pub async fn split(
         &self,
         provider: &ProviderAddress,
@@ -91,7 +90,6 @@ impl StreamingInstaller {
 
     /// Like [`Self::install`], from what [`Self::split`] has written. `source` may be untrusted,
     /// but **`list` must be authentic**, because only it ties the parts to the lock's checksums.
-    #[doc(hidden)]
     pub async fn install_parts(
         &self,
         provider: &ProviderAddress,

@@ -78,7 +78,6 @@ impl PluginHost {
     }
 
     /// Lets plugins and commands use the terminal, and leaves their background processes running.
-    #[doc(hidden)]
     #[must_use]
     pub fn in_cli(mut self) -> PluginHost {
         self.parent = Parent::Cli;

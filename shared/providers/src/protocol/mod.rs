@@ -17,7 +17,6 @@ pub mod tfplugin6;
 #[allow(missing_docs, unreachable_pub, dead_code, clippy::all)]
 #[rustfmt::skip]
 mod tfplugin6_11;
-#[doc(hidden)]
 pub mod wire;
 
 pub use codec::{from_dynamic_value, to_dynamic_value};

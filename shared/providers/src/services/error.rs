@@ -7,7 +7,6 @@ use retries::advice;
 
 /// A request was not sent or got no response.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 pub enum RequestError {
     /// No acceptable response arrived.
     #[error(transparent)]
@@ -62,7 +61,6 @@ fn unauthorized(host: &HostName, token_sent: bool, helper: Option<&str>) -> Stri
 
 /// The URL of a host's service could not be discovered.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 pub enum DiscoveryError {
     /// The host did not respond.
     #[error("could not connect to {host}: failed to request discovery document: {source}")]

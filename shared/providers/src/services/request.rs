@@ -70,7 +70,6 @@ impl Services {
     ///
     /// # Errors
     /// If the token cannot be obtained, or is not a valid header value.
-    #[doc(hidden)]
     pub async fn bearer(&self, host: &HostName) -> Result<Option<HeaderValue>, RequestError> {
         let token = self
             .token(host)

@@ -36,7 +36,6 @@ pub use contract::{
     UnknownManagedCluster, VerbAccess,
 };
 pub use labels::{DIGEST, ESTATE, KEY, MANAGED_BY, PART_TYPE, PARTS, PLUMBLINE, RECORD_TYPE};
-#[doc(hidden)]
 pub use objects::{ClusterObject, ObjectError, ObjectKind};
 pub use place::Place;
 pub use refusal::{ListingProblem, Refusal};

@@ -54,7 +54,6 @@ pub struct ClusterObject {
 
 impl Cluster {
     /// Returns a handle to an object. No request is sent.
-    #[doc(hidden)]
     pub fn object(&self, kind: ObjectKind, namespace: &str, name: &str) -> ClusterObject {
         let resource = match kind {
             ObjectKind::Secret => ApiResource::erase::<Secret>(&()),
@@ -68,7 +67,6 @@ impl Cluster {
     ///
     /// # Errors
     /// If access is denied or the server does not respond.
-    #[doc(hidden)]
     pub async fn has_namespace(&self, name: &str) -> Result<bool, ObjectError> {
         let namespaces: Api<Namespace> = Api::all(self.client.clone());
         match answer(REQUEST_TIMEOUT, namespaces.get(name)).await {
@@ -82,7 +80,6 @@ impl Cluster {
     ///
     /// # Errors
     /// If access is denied or the server does not respond.
-    #[doc(hidden)]
     pub async fn secret_labels(
         &self,
         namespace: &str,
@@ -112,7 +109,6 @@ impl ClusterObject {
     ///
     /// # Errors
     /// As [`ClusterObject::read`].
-    #[doc(hidden)]
     pub async fn delete(&self) -> Result<(), ObjectError> {
         match answer(REQUEST_TIMEOUT, self.api.delete(&self.name, &DeleteParams::default())).await {
             Ok(_) => Ok(()),

@@ -171,7 +171,6 @@ impl S3Connection {
     }
 
     /// Sets the encryption and the ACL of every write.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_write_options(self, write_options: Arc<dyn WriteOptionsSource>) -> Self {
         Self { write_options, ..self }
@@ -179,7 +178,6 @@ impl S3Connection {
 
     /// Tags every new object with its kind, unless the server or the identity's permissions refuse
     /// that.
-    #[doc(hidden)]
     #[must_use]
     pub fn tagging_as(self, kind: ObjectKind) -> Self {
         Self { kind: Some(kind), ..self }

@@ -44,9 +44,7 @@ mod write_options;
 pub use artifacts::S3Artifacts;
 pub use commands::Commands;
 pub use connection::S3Connection;
-#[doc(hidden)]
 pub use object_kind::ObjectKind;
 pub use records::S3Store;
 pub use settings::{S3Settings, S3Timeouts};
-#[doc(hidden)]
 pub use write_options::{WriteOptions, WriteOptionsSource};

@@ -16,5 +16,4 @@ pub use resource::{
     WrittenInstance,
 };
 pub use source::ProviderSourceError;
-#[doc(hidden)]
 pub use source::normalize_namespace;

@@ -31,7 +31,6 @@ impl ConversionError {
     }
     /// Whether a number was too long for a string, which is no error in Terraform. The message
     /// carries this fact, because the released struct cannot gain a field.
-    #[doc(hidden)]
     pub fn is_limit(&self) -> bool {
         self.message.ends_with(&ConversionError::limit_message())
     }

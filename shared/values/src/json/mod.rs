@@ -5,7 +5,6 @@
 
 mod plain;
 mod plan;
-#[doc(hidden)]
 pub mod reader;
 mod typed;
 mod types;

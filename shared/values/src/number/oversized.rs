@@ -8,7 +8,6 @@ use std::f64::consts::LOG10_2;
 impl Number {
     /// Whether the number has too many digits to compute with or to convert to a string. It can
     /// still be compared and passed on.
-    #[doc(hidden)]
     pub fn is_oversized(&self) -> bool {
         let top = match &self.repr {
             Repr::Zero { .. } | Repr::Infinite { .. } => 0,

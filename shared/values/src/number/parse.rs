@@ -22,7 +22,6 @@ impl Number {
 
     /// Like [`Number::parse`], with Terraform's range. The result may be
     /// [oversized](Number::is_oversized). Beyond that range it is infinite or zero.
-    #[doc(hidden)]
     pub fn parse_wide(text: &str) -> Option<Number> {
         Number::read(text)?.map_or_else(|TooLong(wide)| wide, Some)
     }
@@ -33,7 +32,6 @@ impl Number {
     }
 
     /// Whether [`Number::parse`] rejects a number that Terraform accepts, for its many digits.
-    #[doc(hidden)]
     pub fn is_too_long(text: &str) -> bool {
         matches!(Number::read(text), Some(Err(_)))
     }

@@ -16,10 +16,8 @@ pub use difference::{changed_paths, overlaps};
 pub(crate) use repair::Repair;
 pub(crate) use text::quiet_counts;
 pub use text::write_text;
-#[doc(hidden)]
 pub use text::{QuietFindings, REVERT_FLAGS, write_text_with};
 pub(crate) use unconfigured::LABEL as UNCONFIGURED_LABEL;
-#[doc(hidden)]
 pub use unconfigured::{UnconfiguredChange, add_unconfigured, unconfigured};
 
 use crate::diff::DiffRow;

@@ -30,7 +30,6 @@ impl Finding {
 
     /// The likely action in one sentence. `None` if there is no outside change to act on, or if
     /// the estate reverts it automatically.
-    #[doc(hidden)]
     pub fn advice(&self) -> Option<&'static str> {
         if !self.needs_attention() || self.automatic_revert.is_some() {
             return None;

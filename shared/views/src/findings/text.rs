@@ -10,11 +10,9 @@ use std::io::{self, Write};
 use values::remedy::PLUMB;
 
 /// The flags of `plumb submit` that revert its targets, and apply no later commit.
-#[doc(hidden)]
 pub const REVERT_FLAGS: &str = "-apply -at-applied-commit";
 
 /// How text shows the findings that need no attention.
-#[doc(hidden)]
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum QuietFindings {
     /// One line counts them.
@@ -35,7 +33,6 @@ pub fn write_text(findings: &[Finding], out: &mut dyn Write) -> io::Result<()> {
 ///
 /// # Errors
 /// If the writer fails.
-#[doc(hidden)]
 pub fn write_text_with(
     findings: &[Finding],
     revert: &str,

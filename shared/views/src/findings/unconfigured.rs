@@ -19,7 +19,6 @@ use values::{Path, PathStep};
 pub(crate) const LABEL: &str = "changed outside, not in the configuration";
 
 /// An outside change of an attribute that the configuration does not set.
-#[doc(hidden)]
 #[derive(Clone, Debug)]
 pub struct UnconfiguredChange {
     /// The object without and with the change.
@@ -40,7 +39,6 @@ pub struct UnconfiguredChange {
 impl Finding {
     /// Whether this is an outside change that no apply would revert, because the configuration does
     /// not set the attribute.
-    #[doc(hidden)]
     pub fn is_unconfigured(&self) -> bool {
         self.kind == FindingKind::Changed
             && self.action == Action::NoOp
@@ -48,14 +46,12 @@ impl Finding {
     }
 
     /// The name of its kind, for people.
-    #[doc(hidden)]
     pub fn label(&self) -> &'static str {
         if self.is_unconfigured() { LABEL } else { self.kind.label() }
     }
 }
 
 /// A finding for each change, in the same order.
-#[doc(hidden)]
 pub fn unconfigured<'a>(
     saved: &SavedPlan,
     changes: impl IntoIterator<Item = &'a UnconfiguredChange>,
@@ -113,7 +109,6 @@ fn unset_argument(change: &UnconfiguredChange) -> String {
 
 /// Adds the findings from [`unconfigured`] to those from [`classify`](super::classify), replacing
 /// the `unmanaged` findings of the same attributes.
-#[doc(hidden)]
 pub fn add_unconfigured(findings: &mut Vec<Finding>, unconfigured: Vec<Finding>) {
     let place = |finding: &Finding| {
         let attribute = finding.attribute.as_deref().and_then(|path| path.split('.').next());

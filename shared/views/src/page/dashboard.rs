@@ -76,7 +76,6 @@ impl Site {
     }
 
     /// Like [`Site::dashboard`], with the runs of each commit together.
-    #[doc(hidden)]
     pub fn home_page(&self, page: &HomePage) -> ServedPage {
         let HomePage { rollouts, estates, holds, .. } = page;
         let [waiting_for_user, waiting_for_others, recent] =

@@ -25,7 +25,6 @@ pub struct Decision<'a> {
 
 /// The buttons that a user gets for a decision.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[doc(hidden)]
 pub enum Choices {
     /// For an approver.
     ApproveOrReject,

@@ -79,7 +79,6 @@ impl Site {
     }
 
     /// Like [`Site::estate_page`], for an estate that may be on hold.
-    #[doc(hidden)]
     pub fn estate_page_with(&self, estate: &EstatePage, hold: Option<&ShownHold>) -> ServedPage {
         let mut budget = Budget(self.options.room);
         let waiting: Vec<_> =

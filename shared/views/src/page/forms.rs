@@ -32,7 +32,6 @@ pub struct FormField {
 
 /// The kind of control of a field.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum FieldKind {
     /// A fixed value.
     Hidden(String),
@@ -52,7 +51,6 @@ pub enum FieldKind {
     /// A checkbox, which posts `true` if it is checked.
     Checkbox,
     /// One of several values, each with its label.
-    #[doc(hidden)]
     Choice(Vec<(String, String)>),
 }
 

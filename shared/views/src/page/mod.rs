@@ -30,9 +30,7 @@ mod search;
 mod shared_changes;
 mod site;
 
-#[doc(hidden)]
 pub use activity::{RunActivity, RunPhase};
-#[doc(hidden)]
 pub use dashboard::HomePage;
 pub use dashboard::{Dashboard, EstateRow};
 pub use decision::{Choices, Decision, RunPage};
@@ -41,23 +39,15 @@ pub use drift::write_drift_page;
 pub use estate::{EstatePage, Inventory, Listing, ResourceRow};
 pub use findings::{FindingActions, FindingForms};
 pub use forms::{FieldKind, FormField, OperationForm};
-#[doc(hidden)]
 pub use hold::ShownHold;
 pub use refusal::write_refusal_page;
-#[doc(hidden)]
 pub use resource::{HistoryRow, ResourcePage};
-#[doc(hidden)]
 pub use rollback::RollbackPage;
-#[doc(hidden)]
 pub use rollout::RolloutPage;
-#[doc(hidden)]
 pub use rollout_list::{RolloutRow, Turn};
-#[doc(hidden)]
 pub use rollout_plans::{RolloutEstate, RolloutOffer};
 pub use run_list::RunRow;
-#[doc(hidden)]
 pub use search::{SearchPage, SearchRow};
-#[doc(hidden)]
 pub use site::{ESTATE_IN_QUERY, estate_path};
 pub use site::{Link, ServedPage, Site};
 
@@ -118,7 +108,6 @@ pub fn write_decision_page(
 }
 
 /// Like [`write_run_page`], under the run's headline.
-#[doc(hidden)]
 pub fn run_file_page(report: &RunReport, headline: Headline, options: PageOptions) -> String {
     file_page(report, Some(headline), None, options)
 }
@@ -162,7 +151,6 @@ impl Site {
 
     /// Like [`Site::run_page`], with the run's progress and controls, and only some of the
     /// decision's buttons.
-    #[doc(hidden)]
     pub fn run_page_with(
         &self,
         report: &RunReport,

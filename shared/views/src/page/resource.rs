@@ -55,7 +55,6 @@ pub struct HistoryRow {
 
 impl Site {
     /// The page of a resource.
-    #[doc(hidden)]
     pub fn resource_page(&self, resource: &ResourcePage, forms: FindingForms<'_>) -> ServedPage {
         let mut budget = Budget(self.options.room);
         let ResourcePage { estate, address, findings, .. } = resource;

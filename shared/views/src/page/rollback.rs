@@ -20,7 +20,6 @@ pub struct RollbackPage {
 
 impl Site {
     /// Renders the page of a rollback that is not submitted yet.
-    #[doc(hidden)]
     pub fn rollback_page(&self, page: &RollbackPage) -> ServedPage {
         let title = format!("Roll back to {:.7}", page.commit);
         let undone = html! {

@@ -43,7 +43,6 @@ pub struct RolloutPage {
 
 impl Site {
     /// Renders the page of a rollout. Its form approves only the plans that the page shows in full.
-    #[doc(hidden)]
     pub fn rollout_page(&self, page: &RolloutPage) -> ServedPage {
         let hash: String = page.commit.chars().take(SHORT_HASH).collect();
         let name = match &page.headline {
@@ -90,7 +89,6 @@ impl Site {
 
     /// The page that is shown if only some of the submitted plans could be decided on. `verb` is
     /// "approved" or "rejected".
-    #[doc(hidden)]
     pub fn partly_decided_page(
         &self,
         commit: &str,

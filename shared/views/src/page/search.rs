@@ -30,7 +30,6 @@ pub struct SearchRow {
 
 impl Site {
     /// The search form, and the results of a search.
-    #[doc(hidden)]
     pub fn search_page(&self, search: &SearchPage) -> ServedPage {
         let mut budget = Budget(self.options.room);
         let content = html! {

@@ -71,14 +71,12 @@ impl Link {
     }
 
     /// A link to the page with all runs of a commit.
-    #[doc(hidden)]
     pub fn rollout(text: &str, commit: &str) -> Link {
         let path = format!("rollouts/{}", percent_encoded(commit));
         Link { text: text.to_owned(), target: Target::Page(path) }
     }
 
     /// A link to the page that rolls the estates of the commit `rollout` back to the commit `to`.
-    #[doc(hidden)]
     pub fn rollback(text: &str, to: &str, rollout: &str) -> Link {
         let path =
             format!("rollbacks/{}?rollout={}", percent_encoded(to), percent_encoded(rollout));
@@ -106,14 +104,12 @@ impl Link {
 }
 
 /// The path segment that stands for the estate which the query names.
-#[doc(hidden)]
 pub const ESTATE_IN_QUERY: &str = "-";
 
 /// The relative address of an estate's route. `rest` follows the estate, and may have a query.
 ///
 /// A gateway decodes a path before it selects the route, so a name that has a slash or a percent
 /// sign goes into the query.
-#[doc(hidden)]
 pub fn estate_path(estate: &str, rest: &str) -> String {
     let name = percent_encoded(estate);
     if !estate.contains(['/', '%']) {

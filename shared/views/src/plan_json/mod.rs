@@ -49,7 +49,6 @@ pub fn write_plan(
 
 /// Like [`write_plan`], but in the dialect of the plan's configuration. Without one, the dialect is
 /// Terraform's.
-#[doc(hidden)]
 pub fn write_plan_in_dialect(
     view: &PlanView<'_>,
     document: &PlanDocument,

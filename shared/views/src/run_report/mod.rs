@@ -11,7 +11,6 @@ mod summary;
 
 pub use crate::diff::{DiffRow, Mark, Part, RowValue};
 pub use danger::{Danger, stateful};
-#[doc(hidden)]
 pub use fingerprints::Fingerprints;
 pub use standing::{ChangeStanding, StandingChange, standing_line};
 pub use summary::{summary_line, write_summary};

@@ -137,7 +137,6 @@ fn invocation_report(view: &PlanView<'_>, invocation: &ActionInvocation) -> Chan
 
 impl Counts {
     /// Counts the changes of a plan.
-    #[doc(hidden)]
     pub fn from_plan(view: &PlanView<'_>) -> Counts {
         let mut counts = Counts::default();
         for change in view.shown_changes() {

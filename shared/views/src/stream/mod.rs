@@ -178,7 +178,6 @@ impl Stream {
 
     /// Announces the changes of a saved plan before it is applied. As in Terraform, plain moves and
     /// imports are left out, because no progress message follows them.
-    #[doc(hidden)]
     pub fn changes_to_apply(&self, view: &PlanView<'_>) {
         for change in view.changes() {
             if change.action != Action::NoOp {

@@ -14,7 +14,7 @@ from pathlib import Path
 
 from names import RESOURCE, Json, matching, mentions, unknown_names
 
-FILES = Path(__file__).resolve().parents[4] / "shared/engine/model/providers"
+FILES = Path(__file__).resolve().parents[4] / "shared/engine_model/providers"
 
 # Names that only some major versions have.
 VERSION_SPECIFIC = {

@@ -136,7 +136,6 @@ const EPHEMERAL_PREFIX: &str = "ephemeral.";
 
 impl Mock {
     /// The default values of every mocked type, with its mode and name.
-    #[doc(hidden)]
     pub fn defaults(&self) -> impl Iterator<Item = (ResourceMode, &str, &Values)> {
         let managed =
             self.resources.iter().map(|(ty, values)| (ResourceMode::Managed, &**ty, values));

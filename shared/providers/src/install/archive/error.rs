@@ -5,7 +5,6 @@ use std::io;
 
 /// An archive was not unpacked.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 pub enum UnpackError {
     /// It is not a zip archive, is truncated, or does not match its own checksums.
     #[error("the archive cannot be read: {0}")]
@@ -26,7 +25,6 @@ pub enum UnpackError {
     #[error("the archive exceeds the limit of {} files or {} bytes when unpacked; the package was discarded", .0.entries, .0.unpacked)]
     TooLarge(PackageLimits),
     /// A stored part of the package is not the one that its list names.
-    #[doc(hidden)]
     #[error("a part of the package does not match its checksum; the package was discarded")]
     ChangedPart,
     /// Files cannot be written.

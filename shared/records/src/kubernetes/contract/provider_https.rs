@@ -64,7 +64,6 @@ impl ProviderHttps {
     }
 
     /// Reaches the API through the proxy that `proxy_for` chooses for its address.
-    #[doc(hidden)]
     #[must_use]
     pub fn through(
         self,

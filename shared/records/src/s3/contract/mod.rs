@@ -46,7 +46,6 @@ impl BucketContract {
 
     /// Sets whether another process has written objects without their tag, which only rules by
     /// prefix remove.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_untagged_objects(self, has_untagged_objects: bool) -> Self {
         Self { has_untagged_objects, ..self }

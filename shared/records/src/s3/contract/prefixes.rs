@@ -24,7 +24,6 @@ impl Prefixes {
 
     /// Marks the store as one of many in the bucket, which tag their objects and whose records'
     /// prefixes match `pattern`. A remedy then prepares the bucket for all of them.
-    #[doc(hidden)]
     #[must_use]
     pub fn in_family(self, pattern: String) -> Self {
         Self { family: Some(pattern), ..self }

@@ -20,20 +20,6 @@ fn linked_by(package: &str) -> BTreeSet<String> {
 }
 
 #[test]
-fn only_facades_and_the_list_of_released_items_depend_on_a_facade() {
-    let allowed = ["engine", "operations", "runs", "released"];
-    // An indirect dependency passes through a direct one, by a crate that is either allowed or
-    // reported.
-    let mut wrong = Vec::new();
-    for facade in allowed {
-        let users = tree(&["--workspace", "--depth=1", "--invert", facade]);
-        let others = users.iter().filter(|user| !allowed.contains(&user.as_str()));
-        wrong.extend(others.map(|user| format!("{user} depends on {facade}")));
-    }
-    assert!(wrong.is_empty(), "depend on the internal crates instead: {wrong:#?}");
-}
-
-#[test]
 fn the_model_of_runs_links_no_sdk() {
     let is_sdk = |name: &String| {
         (name.starts_with("aws-") && !name.starts_with("aws-lc-")) || name.starts_with("kube")
@@ -47,7 +33,7 @@ fn the_functions_that_run_providers_contain_no_trusted_step() {
     for function in ["preview", "plan", "validate", "apply"] {
         let linked = linked_by(function);
         assert!(linked.contains("run_worker"), "{function} links only {linked:?}");
-        for trusted in ["run_control", "run_api", "runs", "vcs"] {
+        for trusted in ["run_control", "run_api", "vcs"] {
             assert!(!linked.contains(trusted), "{function} depends on {trusted}");
         }
     }

@@ -6,14 +6,14 @@ use crate::workspace::{root, sources};
 /// The crates that handle the failures of a deployment's services.
 const CRATES: [&str; 10] = [
     "functions/bootstrap",
-    "shared/engine/transaction",
-    "shared/operations/handlers",
-    "shared/runs/api",
-    "shared/runs/control",
-    "shared/runs/step",
-    "shared/runs/store",
-    "shared/runs/vcs",
-    "shared/runs/worker",
+    "shared/engine_transaction",
+    "shared/handlers",
+    "shared/run_api",
+    "shared/run_control",
+    "shared/run_step",
+    "shared/run_store",
+    "shared/vcs",
+    "shared/run_worker",
     "shared/state_machine",
 ];
 /// These refuse `let _ = result;` and `result.ok();`.

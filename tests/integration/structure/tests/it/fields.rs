@@ -11,8 +11,11 @@ fn no_code_looks_into_the_map_of_additional_fields() {
         _ => false,
     };
     let mut users = Vec::new();
-    let folders = ["shared/engine", "shared/operations", "shared/runs", "functions"];
-    for folder in folders.into_iter().flat_map(crates_in) {
+    for folder in ["shared", "functions"].into_iter().flat_map(crates_in) {
+        let manifest = std::fs::read_to_string(folder.join("Cargo.toml")).unwrap();
+        if !manifest.contains("engine_model") {
+            continue;
+        }
         let files = sources(&folder)
             .into_iter()
             .filter(|(_, text)| tokens(text).windows(4).any(looks_into));

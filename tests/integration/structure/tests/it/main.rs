@@ -10,5 +10,4 @@ mod fields;
 mod idiom;
 mod modules;
 mod tokens;
-mod visibility;
 mod workspace;

@@ -1,0 +1,95 @@
+//! Writes an estate's records again after its store's encryption has changed. An object in a bucket
+//! needs its KMS key for as long as it exists, and most records never change.
+//!
+//! A rewrite keeps a record's body, but changes its version. A transaction would take that for
+//! another's write to a record that it has claimed, so only records that were read while no
+//! transaction was under way are rewritten.
+
+use super::{Estate, EstateError, EstateHeader, Swapped, swap};
+use engine_model::record_format::body::{Phase, TransactionBody, decode};
+use futures::future::try_join_all;
+use records::{Encryption, Key, Record};
+use std::collections::BTreeSet;
+
+/// How many records are rewritten between two reads of the header.
+const BATCH_SIZE: usize = 64;
+
+/// The result of [`Estate::rewrite_records`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Rewritten {
+    /// Every record has the store's present encryption.
+    All,
+    /// Another run is using the estate, so some records may be left.
+    Interrupted,
+}
+
+impl Estate {
+    /// The encryptions that records may have, other than the one that the store requests now.
+    ///
+    /// # Errors
+    /// If the store has to be read, and that fails.
+    pub async fn former_encryptions(
+        &self,
+        header: &EstateHeader,
+    ) -> Result<BTreeSet<Encryption>, EstateError> {
+        let Some(writer) = &self.object_writer else { return Ok(BTreeSet::new()) };
+        let mut encryptions = header.encryptions();
+        encryptions.remove(&writer.encryption().await?);
+        Ok(encryptions)
+    }
+
+    /// Whether this process has written an object without the tag that lifecycle rules select.
+    pub fn has_omitted_tags(&self) -> bool {
+        self.object_writer.as_ref().is_some_and(|writer| writer.has_omitted_tags())
+    }
+
+    /// Gives every record the store's present encryption. The header lists the former ones until
+    /// all are done.
+    ///
+    /// # Errors
+    /// If the store fails, or the estate is sealed.
+    pub async fn rewrite_records(&self) -> Result<Rewritten, EstateError> {
+        let Some(writer) = &self.object_writer else { return Ok(Rewritten::All) };
+        let Some(mut header) = self.read_header().await? else { return Ok(Rewritten::All) };
+        if !header.under_way.is_empty() {
+            return Ok(Rewritten::Interrupted);
+        }
+        let header_key = self.keys.estate()?;
+        let snapshots = self.keys.snapshot()?;
+        let mut keys = Vec::new();
+        for entry in self.store.list(&self.keys.all()).await? {
+            if entry.key != header_key && !entry.key.as_str().starts_with(snapshots.as_str()) {
+                keys.push(entry.key);
+            }
+        }
+
+        for batch in keys.chunks(BATCH_SIZE) {
+            let records = self.get_each(batch.to_vec()).await?;
+            let is_unchanged = self.read_header().await?.as_ref() == Some(&header);
+            if !is_unchanged || records.iter().any(|(key, record)| self.is_starting(key, record)) {
+                return Ok(Rewritten::Interrupted);
+            }
+            try_join_all(records.iter().map(|(key, record)| writer.rewrite(key, record))).await?;
+        }
+        self.delete_snapshot().await?;
+        self.write_snapshots(header.newest_history_entry()).await;
+
+        header.set_encryptions(&[writer.encryption().await?].into());
+        let body = self.encode_header(&mut header).await?;
+        Ok(match swap(&*self.store, &header_key, body, &header.version).await? {
+            Swapped::Written(_) => Rewritten::All,
+            Swapped::Lost(_) => Rewritten::Interrupted,
+        })
+    }
+
+    /// Whether this record is a transaction that has its lease, but is not in the header yet.
+    fn is_starting(&self, key: &Key, record: &Record) -> bool {
+        if !key.as_str().starts_with(&self.keys.transactions()) {
+            return false;
+        }
+        decode::<TransactionBody>(key, &record.body).is_ok_and(|body| {
+            matches!(body.phase, Phase::Claiming | Phase::Executing)
+                && body.lease_until >= self.now()
+        })
+    }
+}

@@ -1,0 +1,75 @@
+//! The store fails during an apply.
+
+use crate::OperationContext;
+use crate::apply::{ApplyRequest, PlanToApply};
+use crate::tests::requests::{files, plan};
+use crate::tests::saved_plans::builtin_only;
+use crate::tests::usual_requests::to_apply;
+use engine_model::environment::Environment;
+use engine_model::environment::stop::Stop;
+use engine_model::record_format::key::EstateName;
+use engine_transaction::estate::{Estate, TransactionConfig};
+use engine_transaction::transaction::Spill;
+use records::{Key, MemoryStore};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use test_environment::{Counter, SetClock};
+use test_kit::HookedStore;
+
+struct SpareDisk;
+
+impl Spill for SpareDisk {
+    fn keep(&self, _: &Key, _: &[u8]) -> std::io::Result<String> {
+        Ok("/spare/result".into())
+    }
+}
+
+/// A store that fails from the first write of a created object on.
+fn failing_store() -> HookedStore<MemoryStore> {
+    let is_down = AtomicBool::new(false);
+    HookedStore::new(MemoryStore::new()).before(move |call| {
+        let body = call.body.as_ref().and_then(|body| serde_json::from_slice(body).ok());
+        if body.is_some_and(|body: serde_json::Value| body["object"].is_object()) {
+            is_down.store(true, Ordering::Relaxed);
+        }
+        let error = records::StoreError::Unanswered { key: Key::new("any").unwrap(), source: None };
+        std::future::ready(if is_down.load(Ordering::Relaxed) { Err(error) } else { Ok(()) })
+    })
+}
+
+#[tokio::test]
+async fn the_caller_learns_where_a_result_is_saved() {
+    let store = Arc::new(failing_store());
+    let clock = Arc::new(SetClock::at(1_000_000));
+    let random = Arc::new(Counter::default());
+    let name = EstateName::new("default").unwrap();
+    let context = OperationContext {
+        estate: Estate::open(store, "", name, clock.clone(), random.clone()).unwrap(),
+        contract: None,
+        environment: Environment {
+            files: files("resource \"terraform_data\" \"a\" {}"),
+            working_directory: "/".into(),
+            home_directory: None,
+            clock,
+            random: random.clone(),
+            providers: Arc::new(builtin_only(random)),
+            hooks: Vec::new(),
+            parallelism: 10,
+            workspace: "default".into(),
+        },
+        stop: Stop::new(),
+        terms: TransactionConfig::default(),
+        locked: Default::default(),
+    };
+    let plan = PlanToApply::InMemory { plan: Box::new(plan(&context).await.saved), paused: false };
+    let request = ApplyRequest { spill: Some(Arc::new(SpareDisk)), ..to_apply(plan, "run") };
+
+    let outcome = crate::apply::apply(&context, request).await.unwrap();
+
+    assert!(outcome.unended.is_some());
+    let diagnostics = outcome.diagnostics;
+    assert!(
+        diagnostics.iter().any(|error| error.detail.contains("/spare/result")),
+        "{diagnostics:?}"
+    );
+}

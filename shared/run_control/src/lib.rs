@@ -1,0 +1,32 @@
+//! The trusted steps, which run no providers: fetch, render, ordering, review, drift findings and
+//! notifications.
+
+#![allow(missing_docs, reason = "internal: items have a comment if it adds something")]
+#![warn(clippy::let_underscore_must_use, clippy::unused_result_ok)]
+
+pub mod build_quota;
+pub mod dispatch;
+pub mod drift_overview;
+pub mod effects;
+mod examining;
+pub mod fetch;
+mod findings;
+mod lease;
+mod merges;
+pub mod network;
+pub mod notify;
+pub mod order;
+mod origin;
+pub mod render;
+pub mod report;
+mod review;
+mod run_changes;
+pub mod run_log;
+pub mod run_output;
+pub mod selection;
+mod shared_lookup;
+mod signature;
+pub mod sweep;
+pub mod trial;
+mod usage;
+pub mod window;

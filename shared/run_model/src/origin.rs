@@ -1,0 +1,438 @@
+//! The origin of a run: what was requested, by whom, and which source archive was fetched for it.
+//!
+//! Functions that run providers can write run states, so no permission may depend on a state. They
+//! cannot write origins. A run that started before origins existed has none.
+
+use crate::artifact::ArtifactReference;
+use crate::author::{Author, Retried};
+use crate::changed_paths::ChangedPaths;
+use crate::earlier_commits::EarlierCommits;
+use crate::hold::HoldReasons;
+use crate::kind::RunKind;
+use crate::options::RunOptions;
+use crate::order::{Cause, Reason, Rollout};
+use crate::preview_basis::PreviewBasis;
+use crate::promotion::Promotion;
+use crate::reference::{EstateReference, Mode, PlanReference, RunReference};
+use crate::run_changes::RunChanges;
+use crate::run_facts::{RunFacts, Scope, Trigger};
+use crate::source::{Commit, RunSource};
+use crate::state::{NewRun, previous_commit};
+use crate::title::Title;
+use crate::trigger::DriftTrigger;
+use engine_model::environment::identifiers::{Principal, RunId};
+use engine_model::saved_plan::SavedPlan;
+use project_settings::Approvals;
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
+use values::remedy::Remedy;
+
+/// The trusted facts about a run. Unknown fields are refused, because they may restrict the run.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Origin {
+    pub run: RunId,
+    pub estate: EstateReference,
+    /// Its purpose.
+    pub mode: Mode,
+    /// The source, as requested.
+    pub source: RunSource,
+    /// The commit that its push followed.
+    pub before: Option<String>,
+    /// Who pushed or requested it.
+    pub author: Author,
+    /// The authors of the pushed commits.
+    pub authors: BTreeSet<String>,
+    /// Set if the run is a retry, or follows from one. `author` is then the person who retried.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub retried: Option<Retried>,
+    /// For a retry, the runs whose interrupted commands it may repeat: the retried run, and those
+    /// that its hold has named.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub known_interruptions: BTreeSet<RunId>,
+    /// For a retry, the ID of the API request that started it, if that had an idempotency key.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub request_id: Option<RunId>,
+    /// The address of the commit's author, if no webhook has described the commit. It is only for
+    /// display.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub commit_author: Option<String>,
+    /// The other unapplied commits that its plan includes.
+    #[serde(default, skip_serializing_if = "EarlierCommits::is_empty")]
+    pub earlier_commits: EarlierCommits,
+    /// The changes that it applies or undoes. `None` if its commit says all that is known.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub changes: Option<RunChanges>,
+    /// When it was requested, in seconds since the epoch.
+    pub requested: i64,
+    /// The plan to apply, if an earlier run made it.
+    pub plan: Option<PlanReference>,
+    /// The run that made that plan. Earlier releases did not record it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub planned_by: Option<RunId>,
+    /// The commit, once it is known. It never changes, even if a ref moves.
+    pub commit: Option<Commit>,
+    /// Whether `fetch` has established that the commit is on the estate's branch.
+    pub on_branch: bool,
+    /// The source archive that `fetch` stored.
+    pub archive: Option<ArtifactReference>,
+    /// Whether the estate was protected when `fetch` stored the archive and selected the workers.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_protected: bool,
+    /// Whether the commit's `plumb.toml` lacks the estate. The source archive is then empty, and
+    /// the run only looks for records.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_undeclared: bool,
+    /// The estates that its pull request declares and the deployment lacks, with their directories.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub new_estates: BTreeMap<String, String>,
+    /// The files that its pull request changes, as long as the estate is not known to use any.
+    /// While this is set, a failure of the preview does not fail the pull request.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unrelated_files: Option<ChangedPaths>,
+    /// The options that were requested.
+    #[serde(default, skip_serializing_if = "RunOptions::is_empty")]
+    pub options: RunOptions,
+    /// Why the deployment started the run by itself, if it did.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cause: Option<Cause>,
+    /// Set if the deployment started the run for drift.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub trigger: Option<DriftTrigger>,
+    /// For a destroy or a rollback, the estates that `fetch` found downstream.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub downstream: BTreeSet<EstateReference>,
+    /// For a rollback, the newer commit whose changes it undoes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rollback: Option<String>,
+    /// The title of that commit. Only earlier releases wrote it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rollback_title: Option<Title>,
+    /// The hold under which its plan was rendered, or that of the run that it repeats.
+    #[serde(default, alias = "unconfirmed", skip_serializing_if = "HoldReasons::is_empty")]
+    pub hold: HoldReasons,
+    /// The hold in spite of which a person has requested it, or under which a preview was made. It
+    /// is only for display.
+    #[serde(default, skip_serializing_if = "HoldReasons::is_empty")]
+    pub overruled_hold: HoldReasons,
+    /// Whether an earlier estate has raised an objection since its plan was shown. The next
+    /// approval is refused, so that the approver sees it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_new_objection: bool,
+    /// Whether it repeats the stale plan of a run that a person has submitted.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub repeats_request: bool,
+    /// Whether `fetch` still has to replace the commit with the latest one of its pull request.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub wants_latest_commit: bool,
+    /// Whether `fetch` takes the estate's applied commit instead of the head, if the branch has it.
+    /// After half a rollback, a run of the whole estate takes the rollback's commit.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub wants_applied_commit: bool,
+    /// For a pull request that is behind its branch, whether the source archive is that of the
+    /// merge. `commit` stays its head.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub preview_basis: Option<PreviewBasis>,
+    /// The title of its pull request, or else the subject of its commit.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub title: Option<Title>,
+    /// Who asked the run to stop. If the apply has begun, the apply step is still invoked so that
+    /// it can end its transaction.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub stopped_by: Option<Principal>,
+    /// Which commits the earlier stages lack. Set once the run stops waiting for those stages.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub promotion: Option<Promotion>,
+}
+
+/// A step was asked to do something that the run's recorded request (its [`Origin`]) does not
+/// allow.
+#[derive(Debug, thiserror::Error)]
+pub enum OriginError {
+    /// The run has no recorded request ([`Origin`]).
+    #[error(
+        "the run has no recorded origin, so it started before the deployment was updated, or not \
+         through the API; start a new run with `{resubmit}`",
+ resubmit = Remedy::Resubmit
+    )]
+    Missing,
+    /// The invocation or the plan contradicts the run's recorded request ([`Origin`]).
+    #[error(
+        "the {what} does not match the run's origin, so the step was refused. Find out who invoked \
+         the function or modified the run's state, then start a new run"
+    )]
+    Mismatch {
+        /// The part that differs.
+        what: &'static str,
+    },
+    /// The run may only plan.
+    #[error(
+        "a run in mode {mode} cannot apply a plan; merge the change, or run `{submit} -apply`", submit = Remedy::Submit
+    )]
+    PlanOnly {
+        /// The run's mode.
+        mode: Mode,
+    },
+    /// The source may be unreviewed.
+    #[error(
+        "the run's source is not on the estate's branch, so only the preview function may plan it, \
+         and it cannot be applied; merge the change first"
+    )]
+    OffBranch,
+}
+
+impl Origin {
+    /// The origin of a run that was requested at this time, without options.
+    pub fn from_new_run(new: &NewRun, requested: i64) -> Origin {
+        Origin {
+            run: new.run.clone(),
+            estate: new.estate.clone(),
+            mode: new.mode,
+            source: new.source.clone(),
+            before: new.before.clone(),
+            author: new.author.clone(),
+            authors: new.authors.clone(),
+            retried: None,
+            known_interruptions: BTreeSet::new(),
+            request_id: None,
+            commit_author: None,
+            earlier_commits: EarlierCommits::default(),
+            changes: None,
+            requested,
+            plan: new.plan.clone(),
+            commit: match &new.source {
+                RunSource::Commit(commit) => Some(commit.clone()),
+                RunSource::Revision(_) | RunSource::Bundle(_) => None,
+            },
+            on_branch: false,
+            archive: new.bundle.clone(),
+            is_protected: false,
+            is_undeclared: false,
+            new_estates: BTreeMap::new(),
+            unrelated_files: None,
+            options: RunOptions::default(),
+            downstream: BTreeSet::new(),
+            rollback: None,
+            rollback_title: None,
+            hold: HoldReasons::default(),
+            overruled_hold: HoldReasons::default(),
+            has_new_objection: false,
+            repeats_request: false,
+            planned_by: None,
+            wants_latest_commit: false,
+            wants_applied_commit: false,
+            preview_basis: None,
+            title: None,
+            promotion: None,
+            stopped_by: None,
+            cause: None,
+            trigger: None,
+        }
+    }
+
+    /// What the run is for, and what has started it.
+    pub fn kind(&self) -> RunKind {
+        match (self.trigger, self.mode) {
+            (Some(DriftTrigger::Events), _) => RunKind::EventCheck,
+            (Some(DriftTrigger::Repair), _) => RunKind::RepairCheck,
+            (Some(DriftTrigger::AutoRevert), _) => RunKind::AutomaticRevert,
+            (None, Mode::Plan) => RunKind::Preview,
+            (None, Mode::Apply) => RunKind::SavedPlan,
+            (None, Mode::Drift) if self.author == Author::Schedule => RunKind::ScheduledCheck,
+            (None, Mode::Drift) => RunKind::RequestedCheck,
+            (None, Mode::Deploy) if self.cause.is_some() => RunKind::FollowUp,
+            (None, Mode::Deploy) if matches!(self.source, RunSource::Commit(_)) => RunKind::Push,
+            (None, Mode::Deploy) => RunKind::Submitted,
+        }
+    }
+
+    /// The rollout of a run that plans its whole estate.
+    pub fn rollout(&self) -> Rollout {
+        match (&self.cause, &self.commit) {
+            (Some(cause), _) => cause.after.rollout.clone(),
+            (None, Some(commit)) => Rollout::for_commit(commit),
+            (None, None) => Rollout::for_single_run(&self.run),
+        }
+    }
+
+    /// The commit, if the run previews a pull request or a merge group.
+    pub fn proposed_commit(&self) -> Option<&Commit> {
+        match (self.kind(), &self.source) {
+            (RunKind::Preview, RunSource::Commit(commit)) if self.options.is_empty() => {
+                Some(commit)
+            }
+            _ => None,
+        }
+    }
+
+    /// The logins or addresses of those who pushed or wrote its commits.
+    pub fn logins(&self) -> impl Iterator<Item = &str> {
+        self.author.login().into_iter().chain(self.authors.iter().map(String::as_str))
+    }
+
+    /// The run that this one merely repeats. A retry that rolls back more than that run is a
+    /// request of its own.
+    pub fn repeats(&self) -> Option<&Retried> {
+        self.retried
+            .as_ref()
+            .filter(|retried| self.rollback.is_none() || self.rollback == retried.rollback)
+    }
+
+    /// The principal who chose what the run does, and so counts as an author of its plan.
+    pub fn requester(&self) -> Option<&Principal> {
+        match (self.repeats(), &self.author) {
+            (Some(retried), _) => retried.requester.as_ref(),
+            (None, Author::Principal(principal)) => Some(principal),
+            (None, Author::Login(_) | Author::Schedule) => None,
+        }
+    }
+
+    /// The pusher and the authors of the push that the run is for, or that it retries.
+    pub fn pushed_by(&self) -> BTreeSet<String> {
+        match (self.kind(), &self.retried) {
+            (RunKind::Push, _) => self.logins().map(str::to_owned).collect(),
+            (RunKind::Submitted, Some(retried)) => retried.pushed_by.clone(),
+            _ => BTreeSet::new(),
+        }
+    }
+
+    /// The origin of a new run that applies a plan which this origin's run made.
+    #[must_use]
+    pub fn applying(&self, run: RunId, plan: PlanReference, requested: i64) -> Origin {
+        Origin {
+            run,
+            mode: Mode::Apply,
+            source: self.commit.clone().map_or_else(|| self.source.clone(), RunSource::Commit),
+            before: None,
+            requested,
+            plan: Some(plan),
+            planned_by: Some(self.facts().planner().clone()),
+            cause: None,
+            trigger: None,
+            stopped_by: None,
+            ..self.clone()
+        }
+    }
+
+    /// Whether the run needs an approval. Even if the estate's policy requires none, a run needs
+    /// one if it has plan options, is a rollback, is held, or has a commit that an earlier stage
+    /// lacks.
+    pub fn needs_approval(&self, policy: &Approvals) -> bool {
+        policy.required
+            || !self.options.is_empty()
+            || self.rollback.is_some()
+            || !self.hold.is_empty()
+            || self.needs_override()
+    }
+
+    /// Whether a person has asked for this very run.
+    pub fn is_requested(&self) -> bool {
+        matches!(self.kind(), RunKind::Submitted | RunKind::SavedPlan)
+    }
+
+    /// Whether the run may remove what estates downstream still use, because no pull request has
+    /// previewed them.
+    pub fn may_break_downstream(&self) -> bool {
+        self.options.destroy || self.rollback.is_some()
+    }
+
+    /// Whether a person has requested the run, and it undoes a newer commit.
+    pub fn is_submitted_rollback(&self) -> bool {
+        self.rollback.is_some() && self.facts().trigger.is_submitted()
+    }
+
+    /// Whether it is the automatic run that gives changed outputs to a rolled-back estate.
+    pub fn brings_outputs_to_applied_commit(&self) -> bool {
+        self.kind() == RunKind::FollowUp && self.wants_applied_commit && !self.repeats_request
+    }
+
+    /// The run as its estate's ledger sees it.
+    pub fn facts(&self) -> RunFacts {
+        let scope = match &self.options {
+            options if options.is_empty() => Scope::Full,
+            options if options.destroys_estate() => Scope::Destroy,
+            options if options.is_partial() => Scope::Partial,
+            _ => Scope::FullWithOptions,
+        };
+        let trigger = match (self.kind(), self.cause.as_ref().map(|cause| cause.reason)) {
+            (RunKind::Submitted, _) => Trigger::Request,
+            (RunKind::SavedPlan, _) => Trigger::SavedPlan,
+            (RunKind::FollowUp, _) if self.repeats_request => Trigger::RepeatedRequest,
+            _ if self.brings_outputs_to_applied_commit() => Trigger::Upstream,
+            (RunKind::FollowUp, Some(Reason::Stale)) => Trigger::Repetition,
+            (RunKind::FollowUp, _) => Trigger::Upstream,
+            (RunKind::Push, _) if previous_commit(self.before.as_deref()).is_none() => {
+                Trigger::NewBranch
+            }
+            (RunKind::Push, _) if self.author == Author::Schedule => Trigger::Check,
+            (RunKind::Push, _) => Trigger::Push,
+            _ => Trigger::Drift,
+        };
+        // A run that another has caused keeps that one's pusher, who may only have merged.
+        let authors = match self.cause {
+            Some(_) => self.authors.clone(),
+            None => self.logins().map(str::to_owned).collect(),
+        };
+        RunFacts {
+            id: self.run.clone(),
+            commit: self.commit.as_ref().map(|commit| commit.sha.clone()),
+            scope,
+            applies_targets: self.options.applies_targets(),
+            trigger,
+            authors,
+            rollback: self.rollback.clone(),
+            planned_by: self.planned_by.clone(),
+            requested: self.requested,
+        }
+    }
+
+    /// Whether an earlier stage lacks the run's commit. Only a person's explicit override then
+    /// approves it.
+    pub fn needs_override(&self) -> bool {
+        self.promotion.as_ref().is_some_and(Promotion::needs_override)
+    }
+
+    /// Checks that an invocation names this origin's source archive.
+    pub fn check_archive(&self, run: &RunReference) -> Result<(), OriginError> {
+        require(self.archive.is_some() && self.archive == run.bundle, "source archive")
+    }
+
+    /// Checks that the source may run with the roles of `plan`, `validate` and `apply`. A commit
+    /// must be on the estate's branch. An upload, which needs the `upload` permission, must not
+    /// belong to a plan-only run.
+    pub fn check_trusted_source(&self) -> Result<(), OriginError> {
+        let upload = matches!(self.source, RunSource::Bundle(_)) && self.mode != Mode::Plan;
+        if self.on_branch || upload { Ok(()) } else { Err(OriginError::OffBranch) }
+    }
+
+    /// Checks that the run may apply this plan. It does not verify the plan's MAC.
+    pub fn check_plan(
+        &self,
+        reference: &PlanReference,
+        plan: &SavedPlan,
+    ) -> Result<(), OriginError> {
+        match self.mode {
+            Mode::Deploy => {}
+            Mode::Apply => require(self.plan.as_ref() == Some(reference), "plan")?,
+            mode @ (Mode::Plan | Mode::Drift) => return Err(OriginError::PlanOnly { mode }),
+        }
+        self.check_trusted_source()?;
+        self.check_planned_as_requested(plan)
+    }
+
+    /// Checks that a plan was made from this origin's archive, with the options that were
+    /// requested.
+    pub fn check_planned_as_requested(&self, plan: &SavedPlan) -> Result<(), OriginError> {
+        let options = &plan.options;
+        let archive = self.archive.as_ref().map(|archive| &archive.digest);
+        require(
+            archive.is_some() && archive == options.archive_digest.as_ref(),
+            "plan's source archive",
+        )?;
+        require(self.options.matches_plan(plan), "plan's mode or one of its options")
+    }
+}
+
+fn require(holds: bool, what: &'static str) -> Result<(), OriginError> {
+    if holds { Ok(()) } else { Err(OriginError::Mismatch { what }) }
+}

@@ -1,0 +1,26 @@
+//! The parts that all steps of a run share: the function's [`environment`], the context of a
+//! running [`step`], and its output.
+
+#![allow(missing_docs, reason = "internal: items have a comment if it adds something")]
+#![warn(clippy::let_underscore_must_use, clippy::unused_result_ok)]
+
+pub mod dry_run;
+pub mod environment;
+pub mod error;
+pub mod identity;
+pub mod logging;
+pub mod masks;
+pub mod output;
+pub mod parse_cache;
+pub mod preview_result;
+pub mod programs;
+pub mod remote_modules;
+pub mod removals;
+pub mod retiring;
+pub mod run_settings;
+pub mod step;
+pub mod terragrunt;
+pub mod upstream_reads;
+pub mod used_paths;
+pub mod variables;
+pub mod workload;

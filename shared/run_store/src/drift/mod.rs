@@ -1,0 +1,142 @@
+//! The findings of each estate's drift checks, kept from one check to the next so that only changes
+//! are announced.
+
+mod plan_basis;
+mod record;
+mod revert_plan;
+mod reverts;
+mod targeted;
+
+pub use plan_basis::{DriftSincePlan, PlanBasis, is_outside_change_since};
+pub use record::{Check, FindingsRecord, Transitions};
+pub use revert_plan::objections;
+pub use reverts::{LIMIT, revert_id};
+
+use crate::states::{RunStateError, RunStates};
+use crate::{document, keys};
+use engine_model::environment::identifiers::RunId;
+use records::Version;
+use run_model::deployment::Deployment;
+use run_model::reference::EstateReference;
+use views::findings::{Acknowledgement, Finding};
+
+/// Applies the current mute rules, and removes an acknowledgement that has expired.
+pub fn refresh(finding: &mut Finding, deployment: &Deployment, estate: &EstateReference, now: i64) {
+    finding.muted = deployment.drift.mutes(&estate.0, finding);
+    finding.acknowledgement.take_if(|acknowledgement| acknowledgement.until <= now);
+}
+
+impl RunStates {
+    /// The findings of an estate as its last check left them, most urgent first.
+    ///
+    /// # Errors
+    /// If the store fails.
+    pub async fn findings(&self, estate: &EstateReference) -> Result<Vec<Finding>, RunStateError> {
+        Ok(self.findings_record(estate).await?.findings().cloned().collect())
+    }
+
+    /// The findings that a recent drift check found new or resolved.
+    ///
+    /// # Errors
+    /// If the store fails.
+    pub async fn drift_transitions(
+        &self,
+        estate: &EstateReference,
+        run: &RunId,
+    ) -> Result<Transitions, RunStateError> {
+        Ok(self.findings_record(estate).await?.transitions(run))
+    }
+
+    /// Whether people already know why the estate lacks changes of its branch: it is rolled back,
+    /// or a run that applies the branch is in flight or has ended during the check.
+    pub async fn expects_pending_changes(
+        &self,
+        estate: &EstateReference,
+        check: &Check,
+    ) -> Result<bool, RunStateError> {
+        let Some(ledger) = self.stored_ledger(estate).await? else { return Ok(false) };
+        if ledger.is_rolled_back_now() {
+            return Ok(true);
+        }
+        let runs: Vec<&RunId> = ledger
+            .runs()
+            .iter()
+            .filter(|open| open.applies_branch() || open.is_live_rollback())
+            .map(|open| &open.run)
+            .chain(ledger.applied().map(|applied| &applied.run))
+            .collect();
+        for run in runs {
+            match self.stored_run(estate, run).await {
+                Ok(run) if !run.status().is_final() || run.progress.updated > check.began() => {
+                    return Ok(true);
+                }
+                Ok(_) | Err(RunStateError::Absent { .. } | RunStateError::Unreadable { .. }) => {}
+                Err(error) => return Err(error),
+            }
+        }
+        Ok(false)
+    }
+
+    /// Acknowledges a finding, and returns it. `None` if it is gone or has another value by now.
+    pub async fn acknowledge(
+        &self,
+        estate: &EstateReference,
+        (id, fingerprint): (&str, &str),
+        acknowledgement: &Acknowledgement,
+    ) -> Result<Option<Finding>, RunStateError> {
+        let is_named = |finding: &Finding| finding.id == id && finding.fingerprint == fingerprint;
+        let record =
+            self.change_findings(estate, |record| record.acknowledge(is_named, acknowledgement));
+        Ok(record.await?.findings().find(|finding| is_named(finding)).cloned())
+    }
+
+    /// Records which findings an applied plan reverted, so that they count as new if they are found
+    /// again.
+    pub async fn record_applied(
+        &self,
+        estate: &EstateReference,
+        plan: &PlanBasis,
+        at: i64,
+    ) -> Result<(), RunStateError> {
+        self.change_findings(estate, |record| record.record_applied(plan, at)).await.map(drop)
+    }
+
+    /// Counts an automatic revert against the limit of each of these findings.
+    pub async fn count_revert(
+        &self,
+        estate: &EstateReference,
+        revert: &RunId,
+        reverted: &[Finding],
+    ) -> Result<(), RunStateError> {
+        self.change_findings(estate, |record| record.reverts.count(revert, reverted))
+            .await
+            .map(drop)
+    }
+
+    pub async fn findings_record(
+        &self,
+        estate: &EstateReference,
+    ) -> Result<FindingsRecord, RunStateError> {
+        Ok(self.read_findings(estate).await?.0)
+    }
+
+    pub(crate) async fn read_findings(
+        &self,
+        estate: &EstateReference,
+    ) -> Result<(FindingsRecord, Version), RunStateError> {
+        let (record, version) = document::read(self.store(), &keys::findings(estate)?).await?;
+        Ok((record.unwrap_or_default(), version))
+    }
+
+    pub async fn change_findings(
+        &self,
+        estate: &EstateReference,
+        change: impl Fn(&mut FindingsRecord) + Send + Sync,
+    ) -> Result<FindingsRecord, RunStateError> {
+        let change = |record: &mut Option<FindingsRecord>| {
+            change(record.get_or_insert_default());
+            record.take_if(|record| *record == FindingsRecord::default());
+        };
+        Ok(self.change_document(&keys::findings(estate)?, change).await?.unwrap_or_default())
+    }
+}

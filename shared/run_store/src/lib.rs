@@ -1,0 +1,35 @@
+//! The records of a deployment: run states, origins, approvals, ledgers, findings, events and
+//! summaries. [`keys`] lists their keys, and each module changes its records by compare-and-swap.
+
+#![allow(missing_docs, reason = "internal: items have a comment if it adds something")]
+#![warn(clippy::let_underscore_must_use, clippy::unused_result_ok)]
+
+pub mod announced;
+pub mod approval;
+pub mod artifact;
+pub mod cache;
+pub mod catalog;
+pub mod document;
+pub mod drift;
+pub mod early_plan;
+pub mod events;
+pub mod inventory;
+pub mod joint_approval;
+pub mod journal;
+pub mod json_record;
+pub mod keys;
+pub mod ledger;
+pub mod marked_artifacts;
+mod origin;
+mod push;
+mod recent;
+mod recent_keys;
+mod released;
+pub mod rendering;
+pub mod standard_artifacts;
+pub mod states;
+pub mod stores;
+pub mod summary;
+pub mod sweep;
+pub mod tally;
+pub mod trial;
