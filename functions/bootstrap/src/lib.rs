@@ -1,7 +1,6 @@
 //! The entry point of every Lambda function: sets up logging and the runtime, and serves
 //! invocations. No other function code reads the process's environment.
 
-#![allow(missing_docs, reason = "internal: items have a comment if it adds something")]
 #![warn(clippy::let_underscore_must_use, clippy::unused_result_ok)]
 
 mod answering;
@@ -142,7 +141,7 @@ where
 fn run(main: impl AsyncFnOnce(Arc<Function>) -> Result<(), String>) -> ExitCode {
     log();
     let runtime = tokio::runtime::Builder::new_multi_thread()
-        .worker_threads(engine_evaluate::evaluation::worker_threads())
+        .worker_threads(engine_model::environment::threads::worker_threads())
         .enable_all()
         .build();
     let runtime = match runtime {

@@ -2,7 +2,7 @@
 //! `cargo bench -p plumb --bench beside_terraform [-- INSTANCES]`.
 //!
 //! Prints a ratio if `terraform` is on the PATH, and only plumb's times otherwise. Asserts nothing.
-#![allow(clippy::unwrap_used, clippy::print_stdout, missing_docs)]
+#![allow(clippy::unwrap_used, clippy::print_stdout)]
 
 mod processes;
 

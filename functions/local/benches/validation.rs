@@ -4,7 +4,7 @@
 //! By default, both programs validate 10 000 blocks (1 MB). Only plumb then validates 100 000
 //! blocks (10 MB), because Terraform's time grows faster than linearly. Prints a ratio if
 //! `terraform` is on the PATH. Asserts nothing.
-#![allow(clippy::unwrap_used, clippy::print_stdout, missing_docs)]
+#![allow(clippy::unwrap_used, clippy::print_stdout)]
 
 mod processes;
 

@@ -4,7 +4,7 @@
 use crate::failure::Failure;
 use crate::project;
 use crate::session::Session;
-use handlers::source::{self, Modules, Source};
+use engine_model::source::{self, Modules, Source};
 use language::Dialect;
 use language::diagnostics::Diagnostics;
 use language::module::{LoadInputs, Module, Queries, read_module_as};

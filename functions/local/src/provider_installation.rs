@@ -5,8 +5,8 @@ use crate::failure::Failure;
 use crate::reporter::OutputFormat;
 use crate::session::Session;
 use backends::RunError;
+use engine_model::provider_requirements::version_constraints;
 use engine_transaction::estate::Estate;
-use handlers::provider_requirements::version_constraints;
 use language::diagnostics::{Diagnostic, Diagnostics};
 use language::module::Configuration;
 use providers::install::{
@@ -269,7 +269,6 @@ impl InstallObserver for InstallProgress<'_> {
                 self.incomplete.insert(provider.for_display());
                 return;
             }
-            _ => return,
         };
         say(self.session, &text);
     }

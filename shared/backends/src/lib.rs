@@ -2,8 +2,6 @@
 //! [`state_mirror`]. The [`resolver`] decides which of them a command uses. [`aws`] and [`signing`]
 //! have the other clients of AWS.
 
-#![allow(missing_docs, reason = "internal: items have a comment if it adds something")]
-
 pub mod aws;
 pub mod checkout;
 mod cluster;
@@ -20,6 +18,7 @@ pub mod pointer;
 pub mod remote_state;
 pub mod repository;
 pub mod resolver;
+pub mod root_folder;
 pub mod signing;
 mod state_check;
 pub mod state_comparison;

@@ -1,8 +1,6 @@
 //! Applies plans: provider calls, pauses and adoption. [`context::Context`] is the entry point for
 //! planning and applying, and [`module_tests`] does both.
 
-#![allow(missing_docs, reason = "internal: items have a comment if it adds something")]
-
 pub mod applying;
 pub mod context;
 pub mod module_tests;

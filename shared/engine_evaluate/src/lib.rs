@@ -1,8 +1,6 @@
 //! Builds the dependency graph of a configuration, evaluates its expressions, and runs its
 //! providers.
 
-#![allow(missing_docs, reason = "internal: items have a comment if it adds something")]
-
 pub mod account;
 pub mod change_rules;
 pub mod destroy_rules;

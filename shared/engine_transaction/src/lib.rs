@@ -8,7 +8,6 @@
 //! whose outcome stays unknown is *in doubt*. A *stray* is a result that had to be stored next to
 //! its record, because another run had changed that.
 
-#![allow(missing_docs, reason = "internal: items have a comment if it adds something")]
 #![warn(clippy::let_underscore_must_use, clippy::unused_result_ok)]
 
 pub mod editing;

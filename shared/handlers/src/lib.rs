@@ -3,7 +3,6 @@
 //! [`plan`], [`validate`] and [`apply`] are the main ones. Each takes an [`OperationContext`] and a
 //! request.
 
-#![allow(missing_docs, reason = "internal: items have a comment if it adds something")]
 #![warn(clippy::let_underscore_must_use, clippy::unused_result_ok)]
 
 pub mod apply;
@@ -15,11 +14,7 @@ mod early_starts;
 mod other_runs;
 pub mod plan;
 pub mod policy;
-pub mod provider_requirements;
-pub mod redaction;
 pub mod refresh;
-pub mod shown_plan;
-pub mod source;
 pub mod state;
 pub mod state_edits;
 #[cfg(test)]

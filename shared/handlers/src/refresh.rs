@@ -2,38 +2,18 @@
 //! which an earlier plan found no change.
 
 use crate::context::OperationContext;
+use engine_apply::context::Context;
 use engine_apply::context::observing::Skipped;
-use engine_apply::context::{Context, Variables};
 use engine_model::environment::clock::moment;
-use engine_model::plan::clean::{CleanIndex, RefreshScope};
+use engine_model::plan::clean::{CleanIndex, RefreshScope, SuspectedDrift};
+use engine_model::plan::options::{PlanOptions, Variables};
 use engine_model::plan::{Plan, PlanMode};
 use engine_model::record_format::body::ClaimState;
 use engine_model::verdict::{Outcome, Stage, Verdict};
-use engine_plan::planner::PlanOptions;
 use engine_transaction::estate::EstateReading;
 use language::diagnostics::{Diagnostic, Diagnostics};
 use language::module::Configuration;
-use std::collections::BTreeMap;
 use std::sync::Arc;
-
-/// For this many seconds after a change, a read may still return the old object.
-const CONSISTENCY_DELAY: i64 = 60;
-
-/// When something outside Plumbline may last have changed objects, in seconds since the epoch.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct SuspectedDrift {
-    /// A time that applies to every instance.
-    pub all: Option<i64>,
-    /// The times of single instances, by address.
-    pub instances: BTreeMap<String, i64>,
-}
-
-impl SuspectedDrift {
-    fn outdates(&self, address: &str, read: i64) -> bool {
-        let changed = self.all.max(self.instances.get(address).copied());
-        changed.is_some_and(|changed| read < changed.saturating_add(CONSISTENCY_DELAY))
-    }
-}
 
 /// How a plan uses the estate's index of instances in which an earlier plan found no change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

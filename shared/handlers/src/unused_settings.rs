@@ -1,7 +1,7 @@
 //! Warns of settings in `plumb.toml` that have no effect.
 
-use crate::source;
 use engine_model::plan::Plan;
+use engine_model::source;
 use language::diagnostics::Diagnostic;
 use language::files::{ConfinedDisk, Disk};
 use language::module::{Configuration, LoadInputs};

@@ -2,13 +2,14 @@
 
 use crate::context::OperationContext;
 use crate::early_starts::EarlyStarts;
-use crate::source;
 use backends::RunError;
-use engine_apply::context::{Context, Variables};
+use engine_apply::context::Context;
 use engine_model::environment::identifiers::PlanId;
 use engine_model::plan::Plan;
+use engine_model::plan::options::Variables;
 use engine_model::saved_plan::authenticity::AuthenticityFacts;
 use engine_model::saved_plan::{ENGINE_VERSION, PlanVerifier, SavedPlan, UnverifiedPlan};
+use engine_model::source;
 use engine_model::state::State;
 use engine_model::verdict::Verdict;
 use engine_model::waiver::Waiver;

@@ -1,7 +1,5 @@
 //! Errors and warnings about configuration, as data.
 
-#![allow(missing_docs, reason = "some names need no comment")]
-
 use std::sync::Arc;
 
 use serde::Serialize;

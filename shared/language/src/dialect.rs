@@ -12,7 +12,6 @@ use crate::files::{FileKind, FileSystem};
 /// dialect.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "lowercase")]
-#[allow(missing_docs, reason = "some names need no comment")]
 pub enum Dialect {
     #[default]
     Terraform,

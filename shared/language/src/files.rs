@@ -97,7 +97,6 @@ pub struct DirectoryEntry {
 
 /// The kind of a file system entry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-#[allow(missing_docs, reason = "some names need no comment")]
 pub enum FileKind {
     File,
     Directory,

@@ -10,7 +10,6 @@ use crate::syntax::is_identifier;
 
 /// An object, or a part of it, that an evaluation read.
 #[derive(Clone, Debug)]
-#[allow(missing_docs, reason = "some names need no comment")]
 pub struct Read {
     /// The referenced object.
     pub subject: Subject,

@@ -20,7 +20,6 @@ pub use wrapping::wrap_prose;
 /// A diagnostic with its location and source code, ready to be shown. It serializes to the format
 /// of `validate -json`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-#[allow(missing_docs, reason = "some names need no comment")]
 pub struct DiagnosticView {
     /// `error` or `warning`.
     pub severity: &'static str,
@@ -40,7 +39,6 @@ pub struct DiagnosticView {
 
 /// A range of a file.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-#[allow(missing_docs, reason = "some names need no comment")]
 pub struct RangeView {
     pub filename: String,
     /// The position of the first byte.

@@ -171,7 +171,6 @@ impl ProviderFunctionName<'_> {
 
 /// The signature of a provider's function.
 #[derive(Clone, Debug, PartialEq)]
-#[allow(missing_docs, reason = "some names need no comment")]
 pub struct ProviderFunction {
     /// The required parameters.
     pub parameters: Vec<ProviderParameter>,

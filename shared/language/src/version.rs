@@ -29,7 +29,6 @@ pub struct Version {
 /// A text is not a version, or not a version constraint.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{text:?} is not a {expected}")]
-#[allow(missing_docs, reason = "some names need no comment")]
 pub struct VersionError {
     pub text: String,
     /// `version` or `version constraint`.

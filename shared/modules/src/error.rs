@@ -8,7 +8,6 @@ use std::io;
 
 /// A package could not be fetched. The message contains no credentials.
 #[derive(Debug, thiserror::Error)]
-#[allow(missing_docs, reason = "some names need no comment")]
 pub enum PackageError {
     /// An archive has no files.
     #[error(

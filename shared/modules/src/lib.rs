@@ -42,7 +42,6 @@ use std::path::Path;
 use std::sync::Arc;
 
 /// Installs the modules of one root module.
-#[allow(missing_docs, reason = "some names need no comment")]
 pub struct ModuleInstaller<'a> {
     /// The root module's files: relative paths start in its folder.
     pub files: &'a dyn FileSystem,

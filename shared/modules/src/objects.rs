@@ -17,7 +17,6 @@ const DEFAULT_REGION: &str = "us-east-1";
 
 /// Where a package is: in which bucket, and under which key or prefix.
 #[derive(Clone, PartialEq, Eq)]
-#[allow(missing_docs, reason = "some names need no comment")]
 pub struct ObjectLocation {
     /// The URL of an S3-compatible server, or `None` for AWS.
     pub endpoint: Option<String>,

@@ -65,7 +65,6 @@ impl PackageClients for ReadyClients {
 }
 
 /// Where packages come from.
-#[allow(missing_docs, reason = "some names need no comment")]
 pub struct PackageSources<'a> {
     pub clients: Box<dyn PackageClients + 'a>,
     /// Users and passwords for archives and pages whose addresses have none.

@@ -18,7 +18,6 @@ const LIMIT: u64 = 32 << 20;
 
 /// A request to a module registry failed.
 #[derive(Debug, thiserror::Error)]
-#[allow(missing_docs, reason = "some names need no comment")]
 pub enum RegistryError {
     /// The network clients could not be created.
     #[error(transparent)]

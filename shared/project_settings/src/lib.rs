@@ -6,8 +6,6 @@
 //! The comments in types that derive `JsonSchema` are for users: they become
 //! `docs/reference/plumb-toml.md` and the file's schema.
 
-#![allow(missing_docs, reason = "internal: items have a comment if it adds something")]
-
 pub mod duration;
 mod environments;
 mod estate;

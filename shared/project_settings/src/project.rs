@@ -10,7 +10,7 @@ use crate::tables::{
 };
 use engine_model::durations::DurationSettings;
 use engine_model::record_format::key::EstateName;
-use engine_transaction::estate::TransactionConfig;
+use engine_model::transaction_config::TransactionConfig;
 use language::files::FileSystem;
 use providers::limits::CallLimit;
 use schemars::JsonSchema;

@@ -3,7 +3,7 @@
 use crate::duration::{with_unit, zero_or_more};
 use crate::{ProjectError, Seconds};
 use engine_model::plan::clean::RefreshScope;
-use engine_transaction::estate::TransactionConfig;
+use engine_model::transaction_config::TransactionConfig;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;

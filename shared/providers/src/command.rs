@@ -7,7 +7,6 @@ use std::pin::Pin;
 
 /// A program to run, with its arguments, directory and environment.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[allow(missing_docs, reason = "some names need no comment")]
 pub struct CommandRequest {
     /// A path, or a name to search for in `PATH`.
     pub program: String,
@@ -28,7 +27,6 @@ pub enum CommandEnd {
 
 /// A command was not run.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[allow(missing_docs, reason = "some names need no comment")]
 pub enum CommandError {
     /// The program was not found in `PATH`.
     #[error("exec: {}: executable file not found in $PATH", values::quote::quoted(.program))]

@@ -11,7 +11,6 @@ pub enum Severity {
 
 /// An error or warning that a provider reports about a call.
 #[derive(Clone, Debug, PartialEq)]
-#[allow(missing_docs, reason = "some names need no comment")]
 pub struct ProviderDiagnostic {
     /// Whether it is an error or a warning.
     pub severity: Severity,

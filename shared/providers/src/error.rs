@@ -4,7 +4,6 @@ use values::remedy::PLUMB;
 /// A provider could not be called, or violated its protocol. Errors that the provider itself
 /// reports are diagnostics in a [`Response`](crate::Response).
 #[derive(Debug, Clone, thiserror::Error)]
-#[allow(missing_docs, reason = "some names need no comment")]
 pub enum ProviderError {
     /// The provider is not installed.
     #[error(
@@ -90,7 +89,6 @@ impl ProviderError {
 
 /// Why a plugin process failed to start.
 #[derive(Debug, Clone, thiserror::Error)]
-#[allow(missing_docs, reason = "some names need no comment")]
 pub enum StartFailure {
     /// The operating system could not run the program.
     #[error("{path} could not be run: {detail}")]

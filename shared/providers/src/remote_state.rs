@@ -6,7 +6,6 @@ use values::Value;
 
 /// The arguments of `data "terraform_remote_state"`, which identify another state.
 #[derive(Clone, Debug)]
-#[allow(missing_docs, reason = "some names need no comment")]
 pub struct RemoteStateRequest {
     /// Kind of backend: `local`, `s3`, ...
     pub backend: Arc<str>,
@@ -17,7 +16,6 @@ pub struct RemoteStateRequest {
 
 /// Another state's outputs could not be read.
 #[derive(Debug, Clone, thiserror::Error)]
-#[allow(missing_docs, reason = "some names need no comment")]
 pub enum RemoteStateError {
     /// No reader for this kind of backend.
     #[error("backend {backend:?} cannot be read")]

@@ -1,5 +1,3 @@
-#![allow(missing_docs, reason = "some names need no comment")]
-
 use crate::ProviderDiagnostic;
 use std::ops::ControlFlow;
 use std::sync::Arc;

@@ -1,5 +1,3 @@
-#![allow(missing_docs, reason = "some names need no comment")]
-
 use std::collections::BTreeMap;
 use std::ops::Deref;
 use std::sync::{Arc, LazyLock};

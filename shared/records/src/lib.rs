@@ -36,6 +36,8 @@
 //! have succeeded. The writer must then read the key back and compare it with the bytes that it
 //! sent, which is why every body should be unique.
 
+#![warn(missing_docs)]
+
 mod account;
 mod artifact_store;
 pub mod conformance;

@@ -1,7 +1,6 @@
 //! The HTTP API for webhooks, runs and approvals, with its pages and its [`client`]. It turns
 //! requests into executions, and never waits for a run.
 
-#![allow(missing_docs, reason = "internal: items have a comment if it adds something")]
 #![warn(clippy::let_underscore_must_use, clippy::unused_result_ok)]
 
 mod acknowledging;

@@ -104,16 +104,16 @@ impl RunRequest {
     }
 
     pub(super) fn options(&self) -> Result<RunOptions, ApiError> {
-        let mut options = RunOptions::default();
-        options.destroy = self.destroy;
-        options.refresh_only = self.refresh_only;
-        options.new_estate = self.new_estate;
-        options.targets.clone_from(&self.targets);
-        options.replace.clone_from(&self.replace);
-        options.variables.clone_from(&self.variables);
-        options.adopt.clone_from(&self.adopt);
-        options.dismiss.clone_from(&self.dismiss);
-
+        let options = RunOptions {
+            destroy: self.destroy,
+            refresh_only: self.refresh_only,
+            new_estate: self.new_estate,
+            targets: self.targets.clone(),
+            replace: self.replace.clone(),
+            variables: self.variables.clone(),
+            adopt: self.adopt.clone(),
+            dismiss: self.dismiss.clone(),
+        };
         options.normalized().map_err(|error| ApiError::Body(error.to_string()))
     }
 }

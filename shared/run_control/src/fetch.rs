@@ -31,8 +31,8 @@ pub mod tool_installation;
 
 use crate::{origin, usage};
 use checkout::{Checkout, Oversized};
-use engine_apply::context::Variables;
-use handlers::source::{self, Source};
+use engine_model::plan::options::Variables;
+use engine_model::source::{self, Source};
 use language::diagnostics::{Diagnostic, Diagnostics};
 use module_installation::ModuleNetwork;
 use modules::bundle::{ArchiveLayout, Bounds, BundleFiles, Gap};

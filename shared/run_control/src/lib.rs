@@ -1,7 +1,6 @@
 //! The trusted steps, which run no providers: fetch, render, ordering, review, drift findings and
 //! notifications.
 
-#![allow(missing_docs, reason = "internal: items have a comment if it adds something")]
 #![warn(clippy::let_underscore_must_use, clippy::unused_result_ok)]
 
 pub mod build_quota;

@@ -318,7 +318,7 @@ async fn rendering(
     masks: &Masks,
 ) -> Result<Rendering, StepError> {
     let masked = masks.applied_to(&plan.plan);
-    let view = handlers::shown_plan::view(&masked, &plan.bundle);
+    let view = views::shown_plan::view(&masked, &plan.bundle);
     let commands = PlannedCommands::from_plan(plan);
     let mut output = StepOutput::default().with_plan(&view)?.with_commands(&commands);
     if step.state.kind() != RunKind::Preview {

@@ -2,8 +2,6 @@
 //! [lifecycle](run::lifecycle), a [`branch_log`], an estate's [`ledger`], and the [`deployment`]'s
 //! settings.
 
-#![allow(missing_docs, reason = "internal: items have a comment if it adds something")]
-
 pub mod advice;
 pub mod artifact;
 pub mod author;

@@ -5,8 +5,6 @@
 //! Only tests use this crate: one fails if a file is out of date, and rewrites it if
 //! `UPDATE_GENERATED` is set.
 
-#![allow(missing_docs, reason = "internal: items have a comment if it adds something")]
-
 pub mod functions;
 mod protected_entries;
 pub mod protected_states;

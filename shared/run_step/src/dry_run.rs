@@ -6,15 +6,15 @@ use crate::run_settings::RunSettings;
 use async_trait::async_trait;
 use backends::stores::Stores;
 use bytes::Bytes;
+use engine_model::source::Source;
 use engine_transaction::estate::Journals;
-use handlers::redaction::Redactor;
-use handlers::source::Source;
 use language::diagnostics::{Diagnostic, Diagnostics};
 use language::files::Memory;
 use language::source::Sources;
 use records::{
     ArtifactStore, BulkRead, Entry, Key, MemoryStore, Record, RecordStore, StoreError, Version,
 };
+use redaction::Redactor;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use tokio::sync::Mutex;

@@ -1,7 +1,6 @@
 //! The parts that all steps of a run share: the function's [`environment`], the context of a
 //! running [`step`], and its output.
 
-#![allow(missing_docs, reason = "internal: items have a comment if it adds something")]
 #![warn(clippy::let_underscore_must_use, clippy::unused_result_ok)]
 
 pub mod dry_run;

@@ -7,7 +7,7 @@ use crate::environment::function::FunctionEnvironmentError;
 use crate::error::StepError;
 use backends::RunError;
 use futures::FutureExt;
-use handlers::redaction::Redactor;
+use redaction::Redactor;
 use run_model::reference::{Answer, Mode, RunReference};
 use run_model::runner::StepAnswer;
 use run_store::states::RunStateError;

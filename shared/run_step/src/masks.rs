@@ -6,8 +6,8 @@
 
 use engine_model::plan::changes::Action;
 use engine_model::plan::{ImportKey, Plan};
-use handlers::redaction::Redactor;
 use records::{ArtifactStore, Key};
+use redaction::Redactor;
 use run_store::artifact::{self, ArtifactError};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeSet, HashSet};

@@ -12,8 +12,8 @@ use engine_model::environment::identifiers::RunId;
 use engine_model::saved_plan::{
     PlanDigest, PlanSignature, PlanSigner, SavedPlan, SigningError, UnverifiedPlan,
 };
-use handlers::redaction::Redactor;
 use records::ArtifactStore;
+use redaction::Redactor;
 use run_model::artifact::ArtifactReference;
 use run_model::reference::{EstateReference, Mode, RunReference};
 use run_model::run::Run;

@@ -1,13 +1,13 @@
 //! Installs a root module's remote modules into its checkout.
 
 use crate::error::StepError;
-use handlers::redaction::Redactor;
 use language::module::{LoadInputs, Module, ModuleManifest};
 use language::source::Sources;
 use language::version::Version;
 use modules::{
     ModuleInstallObserver, ModuleInstallation, ModuleInstaller, PackageCache, PackageSources,
 };
+use redaction::Redactor;
 use std::path::Path;
 use std::sync::Arc;
 

@@ -3,7 +3,7 @@
 use crate::environment::estate_inputs::{EstateInputs, InputText};
 use crate::environment::function::OpenBundle;
 use crate::parse_cache::ParseCache;
-use handlers::source::Source;
+use engine_model::source::Source;
 use language::diagnostics::{Diagnostic, Diagnostics};
 use language::files::FileSystem;
 use language::module::{LoadInputs, Module, Variable};

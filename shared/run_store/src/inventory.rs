@@ -7,7 +7,7 @@ use crate::states::{RunStateError, RunStates};
 use engine_model::environment::identifiers::RunId;
 use engine_model::object::ObjectStatus;
 use engine_transaction::estate::EstateReading;
-use handlers::redaction::Redactor;
+use redaction::Redactor;
 use run_model::reference::EstateReference;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

@@ -1,7 +1,6 @@
 //! The records of a deployment: run states, origins, approvals, ledgers, findings, events and
 //! summaries. [`keys`] lists their keys, and each module changes its records by compare-and-swap.
 
-#![allow(missing_docs, reason = "internal: items have a comment if it adds something")]
 #![warn(clippy::let_underscore_must_use, clippy::unused_result_ok)]
 
 pub mod announced;

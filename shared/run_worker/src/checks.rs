@@ -4,12 +4,12 @@ use crate::checkout::Checkout;
 use crate::command::{self, End};
 use engine_model::saved_plan::SavedPlan;
 use engine_model::verdict::{Outcome, RejectCode, Stage, Verdict};
-use handlers::shown_plan;
 use project_settings::Enforcement;
 use run_model::deployment::Deployment;
 use run_step::error::StepError;
 use run_step::output::StepOutput;
 use run_step::step::Step;
+use views::shown_plan;
 
 const PLAN_VARIABLE: &str = "PLUMB_PLAN_JSON";
 

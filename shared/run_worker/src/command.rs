@@ -1,8 +1,8 @@
 //! Runs a program within a time limit, and collects its output.
 
-use handlers::redaction::Redactor;
 use providers::plugin::{PluginHost, PluginTimeouts};
 use providers::{CommandEnd, CommandRequest, Commands, ShowLine, StopSignal};
+use redaction::Redactor;
 use run_model::deployment::{CommandTable, Input};
 use run_step::environment::estate_inputs::{EstateInputs, InputReader, InputText};
 use run_step::environment::function::{FunctionEnvironment, FunctionEnvironmentError, OpenBundle};

@@ -8,12 +8,12 @@ use language::diagnostics::Diagnostics;
 use language::module::{LoadInputs, ModuleManifest, RemoteModule, read_module_as};
 use language::source::Sources;
 
-use handlers::redaction::Redactor;
 use modules::bundle::Bounds;
 use modules::{GITHUB, GitLogin, GitProgram, PackageSources, Reach, ReadyClients, S3ModuleObjects};
 use project_settings::secrets::Secret;
 use providers::https::Netrc;
 use providers::services::{Credentials, Services};
+use redaction::Redactor;
 use run_step::environment::estate_inputs::EstateInputs;
 use run_step::environment::function::{FunctionEnvironment, OpenBundle};
 use run_step::error::StepError;

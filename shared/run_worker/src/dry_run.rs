@@ -6,12 +6,13 @@
 pub use crate::state_source::CommitEstates;
 
 use crate::checkout::Checkout;
+use crate::operation_context::context_without_providers;
 use crate::state_source::DeployedState;
 use crate::{early_checks, terragrunt};
 use backends::terraform::{BackendError, BackendSettings};
+use engine_model::source::Source;
 use engine_model::state::State;
 use engine_model::state::existing_state::NewEstate;
-use handlers::source::Source;
 use language::diagnostics::Diagnostics;
 use run_model::deployment::{DeployedEstate, Input};
 use run_step::dry_run::{Fetched, Loaded, Problem};
@@ -103,7 +104,7 @@ async fn check_state(
     let estate = &step.run.estate.0;
     let bundle = &checkout.bundle;
     let mut context =
-        step.environment.context_without_providers(estate, &step.stores, bundle, inputs)?;
+        context_without_providers(step.environment, estate, &step.stores, bundle, inputs)?;
     let state =
         DeployedState::resolve_among(estates, step, &mut context, checkout, source, inputs).await?;
     let backend = state.backend().clone();

@@ -1,6 +1,6 @@
 //! The checks of a plan that need no provider, for a dry run.
 
-use engine_apply::context::Variables;
+use engine_model::plan::options::Variables;
 use language::Dialect;
 use language::diagnostics::{Diagnostic, Diagnostics};
 use language::functions::{CallError, FunctionContext};

@@ -3,12 +3,12 @@
 //! That code can use the step's role, so nothing that these steps write is trusted. They cannot
 //! call `run_control` or `vcs`.
 
-#![allow(missing_docs, reason = "internal: items have a comment if it adds something")]
 #![warn(clippy::let_underscore_must_use, clippy::unused_result_ok)]
 
 pub mod apply;
 mod apply_overlap;
 mod checkout;
+mod checkout_files;
 mod checks;
 mod command;
 mod dependencies;
@@ -23,6 +23,7 @@ mod inventory;
 mod live_log;
 mod log_lines;
 mod long_runner;
+mod operation_context;
 mod outside_files;
 pub mod plan;
 mod planned;

@@ -9,7 +9,7 @@ use crate::log_lines::{LogLines, RedactedLog};
 use engine_model::environment::identifiers::Principal;
 use engine_model::environment::stop::{Stop, StopCause};
 use handlers::OperationContext;
-use handlers::redaction::Redactor;
+use redaction::Redactor;
 use run_model::progress::ProgressLog;
 use run_model::run::StoredRun;
 use run_model::runner::StepName;

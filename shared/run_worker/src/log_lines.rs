@@ -1,6 +1,6 @@
 //! Collects the lines of a step's log, and turns them into redacted text.
 
-use handlers::redaction::{Redactor, Unfinished};
+use redaction::{Redactor, Unfinished};
 use run_model::progress::{MAX_FAILURE_LENGTH, MAX_FAILURES};
 use run_step::output::PROGRESS_OMITTED;
 use std::collections::BTreeMap;

@@ -4,7 +4,7 @@ use crate::checkout::Checkout;
 use crate::command::{self, End, Finished};
 use crate::downloads::Downloads;
 use crate::{terragrunt, written_files};
-use handlers::provider_requirements::check_locks;
+use engine_model::provider_requirements::check_locks;
 use language::diagnostics::Diagnostics;
 use language::module::Configuration;
 use language::source::Sources;

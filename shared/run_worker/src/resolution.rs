@@ -6,14 +6,14 @@
 
 use crate::inventory;
 use backends::RunError;
-use engine_apply::context::Variables;
 use engine_model::environment::identifiers::Principal;
+use engine_model::plan::options::Variables;
 use engine_model::plan::reads::LookedAt;
 use engine_model::saved_plan::{SavedPlan, SetMember, UnverifiedPlan};
+use engine_model::source::Source;
 use engine_model::verdict::RejectCode;
 use engine_transaction::estate::{AdoptionError, EstateReading};
 use handlers::OperationContext;
-use handlers::source::Source;
 use handlers::state_edits::adopt::{self, ObjectRequest};
 use handlers::state_edits::dismiss;
 use language::diagnostics::Diagnostics;

@@ -12,10 +12,10 @@ use backends::resolver::{
 };
 use backends::state_source::{StateSource, TerraformState};
 use backends::terraform::{BackendSettings, estate_backend};
+use engine_model::source::Source;
 use engine_model::state::existing_state::{DEFAULT_WORKSPACE, NewEstate};
 use engine_transaction::estate::{Estate, EstateError};
 use handlers::OperationContext;
-use handlers::source::Source;
 use language::diagnostics::Diagnostic;
 use project_settings::Project;
 use run_model::deployment::DeployedEstate;

@@ -14,7 +14,7 @@ use run_model::reference::EstateReference;
 use run_step::error::StepError;
 use run_step::masks::Masks;
 use run_step::step::Step;
-use run_store::events;
+use run_store::events::{self, DriftedObject};
 use std::sync::Arc;
 use views::findings::{self, Finding};
 
@@ -30,12 +30,16 @@ pub(crate) async fn find(
         return Ok(Default::default());
     }
     let mut warnings = Vec::new();
-    let questions: Vec<_> = open
+    let objects: Vec<DriftedObject<'_>> = open
         .iter()
         .map(|suspect| &suspect.question)
         .filter(|question| question.concerns_other_estates())
+        .map(|question| DriftedObject {
+            identifiers: question.identifiers(),
+            values: question.values().collect(),
+        })
         .collect();
-    let mut related = events::estates_related_to(&step.states, &questions).await?;
+    let mut related = events::estates_related_to(&step.states, &objects).await?;
     let protected = step.environment.protected_estates();
     if protected.contains(&step.run.estate.0) {
         // A standard estate could write records that explain a change, and so hide it.

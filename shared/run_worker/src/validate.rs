@@ -1,14 +1,15 @@
 //! The validate step: checks a saved plan and records the verdicts.
 
 use crate::long_runner::{refuse_interrupted, restartable_step};
+use crate::operation_context::context_for;
 use crate::planned::planned;
 use crate::state_source::DeployedState;
 use crate::terragrunt::dependencies::add_verdicts;
 use backends::RunError;
 use engine_model::saved_plan::UnverifiedPlan;
+use engine_model::source;
 use engine_model::verdict::{RejectCode, Verdict};
 use engine_transaction::transaction::is_only_busy;
-use handlers::source;
 use language::source::Sources;
 use run_model::reference::{Answer, Invocation, Mode};
 use run_model::run::lifecycle::Event;
@@ -64,9 +65,16 @@ async fn work(step: &mut Step<'_>) -> Result<Answer, StepError> {
     let mut inputs = step.inputs(settings, &settings.plan).await?;
     checkout.complete_environment(step, &mut inputs)?;
     let used_for = ProviderUse::Planning(Mode::Deploy);
-    let mut context = environment
-        .context_for(used_for, &estate, &step.stores, &checkout.bundle, &inputs, Vec::new())
-        .await?;
+    let mut context = context_for(
+        environment,
+        used_for,
+        &estate,
+        &step.stores,
+        &checkout.bundle,
+        &inputs,
+        Vec::new(),
+    )
+    .await?;
     checkout.configure(&mut context);
     let key = environment.key().await?;
     let (source, _) = checkout.load(step);

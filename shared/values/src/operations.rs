@@ -8,7 +8,6 @@ use std::sync::Arc;
 
 /// An operator cannot be applied to these operands.
 #[derive(Debug, Clone, PartialEq, thiserror::Error)]
-#[allow(missing_docs, reason = "some names need no comment")]
 pub enum OperationError {
     /// An operand has the wrong type. Operators do not convert, so the caller must do that first.
     #[error("{} required", .want.friendly_constraint_name())]

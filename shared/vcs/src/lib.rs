@@ -1,6 +1,5 @@
 //! GitHub, GitLab, Gitea and local clones: their commits, reviews, statuses, comments and webhooks.
 
-#![allow(missing_docs, reason = "internal: items have a comment if it adds something")]
 #![warn(clippy::let_underscore_must_use, clippy::unused_result_ok)]
 
 pub mod clones;

@@ -2,7 +2,6 @@
 
 /// Whether text carries ANSI colours.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
-#[allow(missing_docs, reason = "some names need no comment")]
 pub enum Colour {
     #[default]
     Plain,

@@ -8,7 +8,6 @@ use std::fmt::Write;
 use std::sync::Arc;
 
 /// A call of a module.
-#[allow(missing_docs, reason = "some names need no comment")]
 pub struct DeclaredModule {
     name: Arc<str>,
     /// Where the module was installed from.

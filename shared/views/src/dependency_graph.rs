@@ -1,7 +1,7 @@
 //! Writes dependency graphs in the DOT language: of a configuration's resources, or of the steps of
 //! an operation.
 
-use engine_apply::operation_graph::{OperationGraph, Step, StepSubject};
+use engine_model::operation_graph::{OperationGraph, Step, StepSubject};
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Write};
 use values::address::{ConfigResource, ResourceMode};

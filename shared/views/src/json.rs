@@ -6,7 +6,6 @@ use std::sync::Arc;
 
 /// A JSON value. Numbers keep their digits; objects are in the order of their keys.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-#[allow(missing_docs, reason = "some names need no comment")]
 pub enum Json {
     /// `null`
     Null,

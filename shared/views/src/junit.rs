@@ -2,7 +2,7 @@
 
 use crate::colour::Colour;
 use crate::diagnostics::{DiagnosticOptions, write_text};
-use engine_apply::module_tests::{RunReport, TestStatus};
+use engine_model::module_tests::{RunReport, TestStatus};
 use language::diagnostics::{Diagnostic, Diagnostics};
 use language::source::Sources;
 use std::fmt::Write as _;
@@ -13,7 +13,6 @@ const WIDTH: usize = 80;
 
 /// A test file with the reports of its runs.
 #[derive(Clone, Debug, Default)]
-#[allow(missing_docs, reason = "some names need no comment")]
 pub struct TestedFile {
     pub name: String,
     /// The runs by name.

@@ -68,6 +68,7 @@ pub mod run_history;
 pub mod run_report;
 pub mod run_table;
 pub mod sets;
+pub mod shown_plan;
 mod shown_state;
 pub mod state_history;
 pub mod state_json;

@@ -1,7 +1,7 @@
 //! Writes the graphs of [`crate::dependency_graph`] as Mermaid flowcharts.
 
 use crate::dependency_graph::{Cycles, arrows, by_module};
-use engine_apply::operation_graph::{OperationGraph, StepSubject};
+use engine_model::operation_graph::{OperationGraph, StepSubject};
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Write};
 use values::address::ConfigResource;

@@ -7,7 +7,7 @@ use crate::plan_view::PlanView;
 use crate::product::NAME;
 use crate::shown_state::ShownState;
 use crate::state_text::write_state;
-use engine_apply::module_tests::{
+use engine_model::module_tests::{
     FileProgress, Leftovers, RunReport, ShownResult, TestStatus, TestSummary,
 };
 use std::fmt::Write as _;

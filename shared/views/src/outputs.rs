@@ -10,7 +10,6 @@ use values::{Kind, Type, Value};
 
 /// An output cannot be printed with `-raw`.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[allow(missing_docs, reason = "some names need no comment")]
 pub enum RawOutputError {
     /// It is a collection.
     #[error(

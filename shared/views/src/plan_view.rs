@@ -15,7 +15,6 @@ use values::{Path, Value};
 
 /// A plan as it is shown. Text and JSON are made from the same view.
 #[derive(Clone, Debug)]
-#[allow(missing_docs, reason = "some names need no comment")]
 pub struct PlanView<'a> {
     pub plan: &'a Plan,
     /// The attributes that the plan's expressions refer to. Drift in others is not shown. If
@@ -31,7 +30,6 @@ pub struct PlanView<'a> {
 
 /// An attribute of an instance that the plan's expressions refer to.
 #[derive(Clone, Debug, PartialEq)]
-#[allow(missing_docs, reason = "some names need no comment")]
 pub struct RelevantAttribute {
     /// The instance's address.
     pub resource: ResourceInstance,

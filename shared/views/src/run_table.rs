@@ -11,7 +11,6 @@ const HEADINGS: [&str; 7] = ["RUN", "PURPOSE", "BY", "STATUS", "STARTED", "COMMI
 
 /// One row of the table.
 #[derive(Clone, Debug, Default)]
-#[allow(missing_docs, reason = "some names need no comment")]
 pub struct ListedRun {
     pub run: String,
     /// The start time, in seconds since the epoch.

@@ -26,7 +26,6 @@ pub struct ShownState {
 
 /// One instance and its objects.
 #[derive(Clone, Debug)]
-#[allow(missing_docs, reason = "some names need no comment")]
 pub struct ShownInstance {
     pub address: ResourceInstance,
     /// The provider configuration that manages it.

@@ -23,7 +23,6 @@ const STAGES: [Stage; 8] = [
 
 /// The verdicts on one plan.
 #[derive(Clone, Copy, Debug)]
-#[allow(missing_docs, reason = "some names need no comment")]
 pub struct PlanVerdicts<'a> {
     pub plan: &'a str,
     /// The verdicts, in any order.

@@ -10,7 +10,7 @@ use crate::resolver::Purpose;
 use crate::session::Session;
 use crate::signals;
 use engine_model::saved_plan::SavedPlan;
-use handlers::source;
+use engine_model::source;
 use language::diagnostics::Diagnostic;
 use language::module::Configuration;
 use values::address::{AddressError, ResourceInstance};

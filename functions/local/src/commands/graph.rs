@@ -7,9 +7,10 @@ use crate::invocation::Invocation;
 use crate::parallelism::Parallelism;
 use crate::session::Session;
 use engine_apply::context::Context;
-use engine_apply::operation_graph::OperationGraph;
+use engine_apply::operation_graph::apply_graph;
 use engine_evaluate::inspection::resource_dependencies;
 use engine_model::environment::stop::Stop;
+use engine_model::operation_graph::OperationGraph;
 use engine_model::plan::PlanMode;
 use language::module::Configuration;
 use std::sync::Arc;
@@ -82,6 +83,6 @@ async fn planning(session: &Session, mode: PlanMode) -> Result<OperationGraph, F
 fn applying(path: &str) -> Result<OperationGraph, Failure> {
     let plan = super::show::saved_plan(path)?;
     let saved = plan.contents_for_showing();
-    let (source, _) = handlers::source::from_bundle(&saved.bundle);
-    Ok(OperationGraph::of_apply(&source.configuration, &saved.plan))
+    let (source, _) = engine_model::source::from_bundle(&saved.bundle);
+    Ok(apply_graph(&source.configuration, &saved.plan))
 }

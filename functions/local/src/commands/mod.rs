@@ -91,7 +91,7 @@ pub(crate) fn run(invocation: &Invocation, environment: ProcessEnvironment) -> u
     }
     // Blocking work is mostly file writes, which more threads would not speed up.
     let runtime = tokio::runtime::Builder::new_multi_thread()
-        .worker_threads(engine_evaluate::evaluation::worker_threads())
+        .worker_threads(engine_model::environment::threads::worker_threads())
         .max_blocking_threads(BLOCKING_THREADS)
         .enable_all()
         .build();

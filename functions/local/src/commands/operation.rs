@@ -11,17 +11,18 @@ use crate::resolver::{PreparedEstate, Purpose};
 use crate::session::Session;
 use crate::{local_records, local_server, variables};
 use backends::checkout;
-use engine_model::plan::clean::RefreshScope;
+use engine_model::plan::clean::{RefreshScope, SuspectedDrift};
 use engine_model::plan::deferral::Deferral;
+use engine_model::plan::options::PlanOptions;
 use engine_model::plan::{Plan, PlanMode};
 use engine_model::saved_plan::PlannedCommit;
 use engine_model::state::existing_state::NewEstate;
 use engine_model::target::Target;
 use engine_model::verdict::{Outcome, RejectCode, Stage, Verdict};
-use engine_plan::planner::{GeneratedResource, PlanOptions};
+use engine_plan::planner::GeneratedResource;
 use handlers::OperationContext;
 use handlers::plan::{PlanOutcome, PlanRequest};
-use handlers::refresh::{IndexAccess, RefreshSettings, SuspectedDrift};
+use handlers::refresh::{IndexAccess, RefreshSettings};
 use handlers::unused_settings::PlanSettings;
 use language::diagnostics::Diagnostic;
 use language::module::Configuration;
@@ -218,7 +219,7 @@ pub(super) struct Planned {
     /// The source of each root variable's value.
     pub(super) given: GivenVariables,
     /// The values of ephemeral variables, which the plan does not contain.
-    pub(super) ephemeral: engine_apply::context::Variables,
+    pub(super) ephemeral: engine_model::plan::options::Variables,
     /// Whether configuration was written for imported objects.
     pub(super) generated: bool,
     /// The verdicts of the estate's policy. Empty if there is no policy, or nothing to check.

@@ -22,7 +22,7 @@ use views::product::TERRAFORM_VERSION;
 pub(super) struct Editable {
     pub(super) estate: Estate,
     contract: Option<ContractTerms>,
-    terms: engine_transaction::estate::TransactionConfig,
+    terms: engine_model::transaction_config::TransactionConfig,
 }
 
 impl Editable {

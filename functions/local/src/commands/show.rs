@@ -8,14 +8,13 @@ use crate::session::Session;
 use crate::{pager, plan_file};
 use backends::RunError;
 use engine_model::saved_plan::{SavedPlanError, UnverifiedPlan};
-use handlers::shown_plan;
 use language::diagnostics::{Diagnostic, Diagnostics};
 use language::source::Sources;
 use values::remedy::PLUMB;
 use views::page::{PageOptions, write_run_page};
 use views::product::shell_word;
 use views::run_report::{Fact, NextStep, PlanReport, RunReport, write_summary};
-use views::{ShownState, plan_text, sets, state_json, state_text};
+use views::{ShownState, plan_text, sets, shown_plan, state_json, state_text};
 
 pub(super) async fn run(invocation: &Invocation, environment: ProcessEnvironment) -> u8 {
     super::run_in_session(invocation, environment, show).await

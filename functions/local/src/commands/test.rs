@@ -11,8 +11,9 @@ use crate::reporter::OutputFormat;
 use crate::session::Session;
 use crate::signals;
 use crate::whole_file::{self, Readers};
-use engine_apply::module_tests::{TestStatus, TestSuite, Tester};
+use engine_apply::module_tests::{Tester, superfluous_overrides};
 use engine_model::environment::stop::StopLevel;
+use engine_model::module_tests::{TestStatus, TestSuite};
 use language::diagnostics::Diagnostic;
 use observer::Observer;
 use std::collections::BTreeSet;
@@ -41,7 +42,7 @@ async fn test(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     if session.stop.level() == StopLevel::Hard {
         return Ok(1);
     }
-    let superfluous = suite.superfluous_overrides();
+    let superfluous = superfluous_overrides(&suite);
     match &session.reporter.output_format {
         OutputFormat::Json(stream) => {
             for warning in &superfluous {

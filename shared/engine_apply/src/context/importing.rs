@@ -1,6 +1,6 @@
 //! Imports one existing object, for the caller to record.
 
-use super::{Context, Variables};
+use super::Context;
 use crate::applying::{Settling, complete_adopted};
 use engine_evaluate::destroy_rules::is_marked_after_apply;
 use engine_evaluate::evaluation::Operation;
@@ -8,11 +8,12 @@ use engine_evaluate::evaluation::provider_meta::running_for;
 use engine_evaluate::objects::codec::encode;
 use engine_evaluate::provider::schemas::resource_schema;
 use engine_model::object::StoredObject;
+use engine_model::plan::options::{AbsentInstances, PlanOptions, Variables};
 use engine_model::plan::{Plan, PlanMode};
 use engine_model::state::{State, null_store};
 use engine_model::target::Target;
 use engine_plan::planner::moves::Moves;
-use engine_plan::planner::{self, PlanOptions, Rehearsed};
+use engine_plan::planner::{self, Rehearsed};
 use language::diagnostics::{Diagnostic, Diagnostics};
 use language::module::Configuration;
 use std::sync::Arc;
@@ -70,7 +71,7 @@ impl Context {
         let options = PlanOptions {
             mode: PlanMode::RefreshOnly,
             refresh: false,
-            absent: planner::AbsentInstances::Unknown,
+            absent: AbsentInstances::Unknown,
             imports: [(address.clone(), Arc::from(id))].into(),
             targets: vec![Target::Instance(address.clone())],
             ..PlanOptions::default()

@@ -20,6 +20,7 @@ use engine_evaluate::provider::pool::ProviderPool;
 use engine_model::environment::Environment;
 use engine_model::environment::stop::Stop;
 use engine_model::plan::Plan;
+use engine_model::plan::options::Variables;
 use engine_model::planned_upstream::PlannedUpstream;
 use engine_model::saved_plan::SavedPlan;
 use engine_model::state::null_store;
@@ -29,12 +30,8 @@ use jiff::Timestamp;
 use language::diagnostics::{Diagnostic, Diagnostics};
 use language::module::Configuration;
 use language::variables::{InputValue, ValueSource};
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use tokio::sync::Mutex;
-
-/// Values for root variables, by name.
-pub type Variables = BTreeMap<Arc<str>, InputValue>;
 
 /// Validates, plans and applies. It runs one operation at a time, and others wait.
 pub struct Context {

@@ -1,12 +1,13 @@
 //! Makes plans that note which instances have no drift and no change (are *clean*), and may skip
 //! those that an earlier plan found clean.
 
-use super::{Context, Variables, without_repetitions};
+use super::{Context, without_repetitions};
 use engine_model::plan::changes::Action;
 use engine_model::plan::clean::{CleanIndex, RefreshScope};
+use engine_model::plan::options::{PlanOptions, Variables};
 use engine_model::plan::{Plan, PlanMode};
 use engine_model::state::State;
-use engine_plan::planner::{CleanTracker, PlanOptions};
+use engine_plan::planner::CleanTracker;
 use engine_transaction::estate::EstateReading;
 use jiff::Timestamp;
 use language::diagnostics::Diagnostics;

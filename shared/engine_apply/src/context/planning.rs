@@ -1,17 +1,18 @@
 //! Validates a configuration, and runs the planner for a plan, a query or generated configuration.
 
 use super::rehearsal_hook::RehearsalHook;
-use super::{Context, Variables, interrupted, without_repetitions};
+use super::{Context, interrupted, without_repetitions};
 use crate::applying;
-use crate::operation_graph::OperationGraph;
 use engine_evaluate::evaluation::Operation;
 use engine_evaluate::provider::pool::ProviderPool;
 use engine_evaluate::provisioning;
 use engine_model::object::terraform_data::{self, NullStore};
+use engine_model::operation_graph::OperationGraph;
+use engine_model::plan::options::{PlanOptions, Variables};
 use engine_model::plan::query::{Listing, QueryOptions};
 use engine_model::plan::{Plan, PlanMode};
 use engine_model::state::State;
-use engine_plan::planner::{self, CleanTracker, GeneratedResource, PlanOptions, Rehearsed};
+use engine_plan::planner::{self, CleanTracker, GeneratedResource, Rehearsed};
 use jiff::Timestamp;
 use language::diagnostics::Diagnostics;
 use language::module::{
@@ -114,7 +115,7 @@ impl Context {
         let context =
             self.evaluation(configuration, Operation::Plan, Variables::new(), None, &self.pool());
         let options = PlanOptions { mode, ..PlanOptions::default() };
-        OperationGraph::from_plan_graph(
+        crate::operation_graph::plan_graph(
             &planner::build_graph(&context, &options, previous, &Rehearsed::default()).1,
         )
     }

@@ -1,7 +1,8 @@
 //! Validates a saved plan by reading its objects and planning its changes again.
 
-use super::{Context, Variables, interrupted, without_repetitions};
+use super::{Context, interrupted, without_repetitions};
 use engine_evaluate::evaluation::Operation;
+use engine_model::plan::options::Variables;
 use engine_model::plan::{Plan, RefreshedInstance};
 use engine_model::saved_plan::SavedPlan;
 use engine_model::waiver::Waiver;

@@ -1,13 +1,13 @@
 //! Destroys the objects that a test file's runs created.
 
+use super::Tester;
 use super::execution::Execution;
-use super::observer::{Leftovers, TestObserver};
 use super::states::{ModuleState, States};
-use super::{SuiteFile, TestSuite, Tester};
 use crate::applying::ApplyOptions;
 use engine_model::environment::stop::Stop;
+use engine_model::module_tests::{Leftovers, SuiteFile, TestObserver, TestSuite};
 use engine_model::plan::PlanMode;
-use engine_plan::planner::PlanOptions;
+use engine_model::plan::options::PlanOptions;
 use language::diagnostics::Diagnostics;
 use std::sync::Arc;
 

@@ -1,8 +1,8 @@
 //! Builds a run's mocks and overrides from its test file.
 
-use super::SuiteFile;
 use engine_evaluate::provider::doubles::{DoubleValues, Doubles, MockedProvider};
 use engine_model::environment::Environment;
+use engine_model::module_tests::SuiteFile;
 use language::diagnostics::Diagnostic;
 use language::module::Configuration;
 use language::module::test_file::{

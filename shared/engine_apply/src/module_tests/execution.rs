@@ -1,19 +1,19 @@
 //! Executes one run: its plan, its apply and its assertions.
 
+use super::Tester;
 use super::doubles::{doubles, overrides};
 use super::expectations::{Expectations, Judgement};
-use super::observer::{RunReport, ShownResult};
 use super::states::{RunOutputs, StateKey, States};
 use super::variables::{RunVariables, Valuation};
-use super::{SuiteFile, TestStatus, TestSuite, Tester};
 use crate::applying::ApplyOptions;
 use crate::context::Context;
 use engine_evaluate::inspection::{Basis, TestNames};
 use engine_evaluate::provider::doubles::Doubles;
 use engine_model::environment::stop::Stop;
+use engine_model::module_tests::{RunReport, ShownResult, SuiteFile, TestStatus, TestSuite};
+use engine_model::plan::options::PlanOptions;
 use engine_model::plan::{Plan, PlanMode};
 use engine_model::target::Target;
-use engine_plan::planner::PlanOptions;
 use language::diagnostics::{Diagnostic, Diagnostics, Severity};
 use language::module::Configuration;
 use language::module::test_file::{

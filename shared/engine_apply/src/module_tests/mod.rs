@@ -5,91 +5,24 @@ mod doubles;
 mod execution;
 mod expectations;
 mod file_scope;
-mod observer;
 mod states;
 mod variables;
 
 use engine_model::environment::Environment;
 use engine_model::environment::stop::{Stop, StopLevel};
+use engine_model::module_tests::{
+    FileProgress, RunReport, SuiteFile, TestObserver, TestStatus, TestSuite, TestSummary,
+};
 use language::diagnostics::{Diagnostic, Diagnostics};
-use language::module::Configuration;
-use language::module::test_file::TestFile;
-use language::variables::RootValues;
 use states::States;
-use std::collections::BTreeMap;
-use std::sync::Arc;
 
-pub use observer::{FileProgress, Leftovers, RunReport, ShownResult, TestObserver};
-
-/// The status of a run, a file or a suite. Later variants are worse, and the worst of several wins.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub enum TestStatus {
-    /// Not started.
-    #[default]
-    Pending,
-    /// Skipped after an error or an interrupt.
-    Skip,
-    /// All assertions hold.
-    Pass,
-    /// An assertion does not hold.
-    Fail,
-    /// It could not be executed, or its failures were not as expected.
-    Error,
-}
-
-/// A module and its test files.
-#[derive(Debug)]
-pub struct TestSuite {
-    /// The module under test.
-    pub configuration: Arc<Configuration>,
-    /// Test files in the order in which they are run.
-    pub files: Vec<SuiteFile>,
-}
-
-/// One test file, with the modules and values that its runs need.
-#[derive(Clone, Debug)]
-pub struct SuiteFile {
-    pub file: TestFile,
-    /// The modules that runs test instead of the main one, by run name.
-    pub modules: BTreeMap<Arc<str>, Arc<Configuration>>,
-    /// Variable values from outside the file, for all its runs.
-    pub values: RootValues,
-}
-
-/// The number of runs with each status.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct TestSummary {
-    /// The overall status.
-    pub status: TestStatus,
-    /// Runs that passed.
-    pub passed: usize,
-    /// Runs with a failed assertion.
-    pub failed: usize,
-    /// Runs that ended with an error.
-    pub errored: usize,
-    /// Runs that were skipped.
-    pub skipped: usize,
-}
-
-impl TestSuite {
-    /// Warnings for overrides whose targets do not exist.
-    pub fn superfluous_overrides(&self) -> Diagnostics {
-        let check_file = |file: &SuiteFile| doubles::without_target(&self.configuration, file);
-        self.files.iter().flat_map(check_file).collect()
-    }
-}
-
-impl TestSummary {
-    fn add(&mut self, status: TestStatus) {
-        self.status = self.status.max(status);
-        match status {
-            TestStatus::Pass => self.passed += 1,
-            TestStatus::Fail => self.failed += 1,
-            TestStatus::Error => self.errored += 1,
-            TestStatus::Skip => self.skipped += 1,
-            TestStatus::Pending => {}
-        }
-    }
+/// Warnings for overrides whose targets do not exist.
+pub fn superfluous_overrides(suite: &TestSuite) -> Diagnostics {
+    suite
+        .files
+        .iter()
+        .flat_map(|file| doubles::without_target(&suite.configuration, file))
+        .collect()
 }
 
 /// Runs test suites.

@@ -1,6 +1,6 @@
 //! The states of a test file's runs, one for each module, and the runs' outputs.
 
-use crate::context::Variables;
+use engine_model::plan::options::Variables;
 use engine_transaction::recorder::in_memory::InMemoryRecorder;
 use language::module::test_file::{Command, Run};
 use std::collections::BTreeMap;

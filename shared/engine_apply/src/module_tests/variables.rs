@@ -1,10 +1,10 @@
 //! Resolves a run's variables from external values, the test file and the run itself.
 
-use super::SuiteFile;
 use super::file_scope::TestFileScope;
 use super::states::States;
-use crate::context::Variables;
 use engine_model::environment::Environment;
+use engine_model::module_tests::SuiteFile;
+use engine_model::plan::options::Variables;
 use language::diagnostics::{Diagnostic, Diagnostics};
 use language::module::test_file::Run;
 use language::module::{Configuration, Variable};

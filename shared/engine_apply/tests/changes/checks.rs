@@ -3,7 +3,7 @@
 use crate::harness::{TestEstate, actions};
 use engine_model::checks::{CheckResult, CheckResults, CheckStatus};
 use engine_model::plan::PlanMode;
-use engine_plan::planner::{PlanOptions, UnmetConditions};
+use engine_model::plan::options::{PlanOptions, UnmetConditions};
 use language::diagnostics::Diagnostics;
 
 /// Every object with its result.

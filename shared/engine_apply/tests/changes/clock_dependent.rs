@@ -1,10 +1,9 @@
 //! `-refresh=changed` never skips a type whose plan depends on the current time.
 
 use crate::harness::{Fixed, TestEstate, memory};
-use engine_apply::context::Variables;
 use engine_model::plan::PlanMode;
 use engine_model::plan::clean::{CleanIndex, RefreshScope};
-use engine_plan::planner::PlanOptions;
+use engine_model::plan::options::{PlanOptions, Variables};
 use providers::{
     ApplyResourceRequest, PlanResourceRequest, ProviderSchema, ReadResourceRequest, Response,
 };

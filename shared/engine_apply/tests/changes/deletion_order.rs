@@ -1,9 +1,10 @@
 //! The waits between deletions and other changes.
 
 use crate::harness::{TestEstate, block};
-use engine_apply::operation_graph::OperationGraph;
+use engine_apply::operation_graph::apply_graph;
+use engine_model::operation_graph::OperationGraph;
 use engine_model::plan::PlanMode;
-use engine_plan::planner::PlanOptions;
+use engine_model::plan::options::PlanOptions;
 use std::collections::BTreeSet;
 
 const OTHER_PROVIDER: &str = "provider \"terraform\" { alias = \"other\" }\n";
@@ -19,7 +20,7 @@ async fn graph_in(mode: PlanMode, before: &[String], after: &[String]) -> Operat
     let (configuration, plan, diagnostics) =
         estate.plan_in(&[("main.tf", &after.concat())], &[], mode).await;
     assert!(!diagnostics.has_errors(), "{diagnostics:#?}");
-    OperationGraph::of_apply(&configuration, &plan)
+    apply_graph(&configuration, &plan)
 }
 
 fn waits(graph: &OperationGraph, later: &str, earlier: &str) -> bool {
@@ -85,7 +86,7 @@ async fn an_object_keeps_an_indirect_dependency_until_it_is_brought_up_to_date()
         estate.apply_with(&[("main.tf", &after)], &[], options).await;
         let (configuration, plan, _) =
             estate.plan_in(&[("main.tf", "")], &[], PlanMode::Normal).await;
-        let graph = OperationGraph::of_apply(&configuration, &plan);
+        let graph = apply_graph(&configuration, &plan);
         assert_eq!(waits(&graph, "base (destroy)", "top (destroy)"), is_kept, "{name}");
     }
 }

@@ -3,7 +3,7 @@
 use crate::harness::{Counter, Fixed, TestEstate, actions};
 use engine_evaluate::provider::doubles::{DoubleValues, Doubles, MockedProvider};
 use engine_model::plan::PlanMode;
-use engine_plan::planner::PlanOptions;
+use engine_model::plan::options::PlanOptions;
 use providers::{ProviderError, ProviderSchema};
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -2,10 +2,9 @@
 
 use crate::cloud::{Call, Cloud, Kind, LATENCY, most_at_once};
 use crate::harness::{TestEstate, memory};
-use engine_apply::context::Variables;
 use engine_model::plan::PlanMode;
 use engine_model::plan::clean::{CleanIndex, RefreshScope};
-use engine_plan::planner::PlanOptions;
+use engine_model::plan::options::{PlanOptions, Variables};
 use proptest::prelude::*;
 use providers::limits::{CallLimit, CallLimits, RefreshConcurrency};
 use std::num::{NonZeroU32, NonZeroUsize};

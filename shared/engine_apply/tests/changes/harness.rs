@@ -1,7 +1,7 @@
 //! Plans and applies in memory with the builtin provider, without starting a process.
 
 use engine_apply::applying::ApplyOptions;
-use engine_apply::context::{Context, Variables};
+use engine_apply::context::Context;
 use engine_evaluate::provider::doubles::Doubles;
 use engine_model::applied::Applied;
 use engine_model::environment::Environment;
@@ -9,9 +9,9 @@ use engine_model::environment::clock::Clock;
 use engine_model::environment::random::Random;
 use engine_model::environment::stop::Stop;
 use engine_model::plan::changes::Action;
+use engine_model::plan::options::{PlanOptions, Variables};
 use engine_model::plan::{Plan, PlanMode};
 use engine_model::state::State;
-use engine_plan::planner::PlanOptions;
 use engine_transaction::recorder::in_memory::InMemoryRecorder;
 use language::diagnostics::Diagnostics;
 use language::files::{FileSystem, Memory};

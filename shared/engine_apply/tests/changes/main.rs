@@ -1,5 +1,5 @@
 //! Tests of planning and applying, through the engine's own interface.
-#![allow(clippy::unwrap_used, missing_docs)]
+#![allow(clippy::unwrap_used)]
 
 mod call_limits;
 mod checks;

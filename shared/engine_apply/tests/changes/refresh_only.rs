@@ -4,7 +4,7 @@ use crate::cloud::Cloud;
 use crate::harness::{TestEstate, block};
 use engine_model::plan::PlanMode;
 use engine_model::plan::changes::Action;
-use engine_plan::planner::{AbsentInstances, PlanOptions};
+use engine_model::plan::options::{AbsentInstances, PlanOptions};
 use providers::limits::CallLimits;
 use values::Value;
 

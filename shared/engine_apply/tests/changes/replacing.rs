@@ -2,7 +2,7 @@
 
 use crate::harness::{TestEstate, actions};
 use engine_model::plan::PlanMode;
-use engine_plan::planner::PlanOptions;
+use engine_model::plan::options::PlanOptions;
 use language::diagnostics::Diagnostics;
 
 const TEXT: &str = r#"

@@ -1,9 +1,9 @@
 //! Plans that are limited to some resources.
 
 use crate::harness::{TestEstate, actions};
+use engine_model::plan::options::PlanOptions;
 use engine_model::plan::{Plan, PlanMode};
 use engine_model::target::Target;
-use engine_plan::planner::PlanOptions;
 use language::diagnostics::Diagnostics;
 use values::Value;
 

@@ -4,8 +4,8 @@ use crate::cloud::Cloud;
 use crate::harness::{TestEstate, actions, block};
 use engine_apply::applying::{TimeBudget, skipped_changes_warning};
 use engine_model::durations::Estimator;
+use engine_model::plan::options::PlanOptions;
 use engine_model::plan::{Plan, PlanMode};
-use engine_plan::planner::PlanOptions;
 use providers::limits::CallLimits;
 use std::time::Duration;
 

@@ -5,8 +5,9 @@ use crate::support::{
     undecided,
 };
 use engine_model::record_format::body::{ClaimedAction, RecordKind};
+use engine_model::transaction_config::TransactionConfig;
 use engine_model::verdict::RejectCode;
-use engine_transaction::estate::{Estate, TransactionConfig};
+use engine_transaction::estate::Estate;
 use engine_transaction::recorder::{Recorder, Step};
 use engine_transaction::transaction::{Executing, is_only_busy};
 use records::{CountingStore, MemoryStore, RecordStore};

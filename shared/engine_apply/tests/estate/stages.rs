@@ -10,12 +10,13 @@ use engine_model::saved_plan::{
     ENGINE_VERSION, HmacKey, LockedProvider, SavedPlan, SetMember, UnverifiedPlan,
 };
 use engine_model::state::{InstanceState, Lineage, Revision};
+use engine_model::transaction_config::TransactionConfig;
 use engine_model::verdict::{Outcome, RejectCode, Stage, Verdict};
 use engine_plan::validation::{
     Facts, RemoteObjects, check_lineage, check_serial, check_snapshot, check_upstream,
     compare_snapshot, validate_saved_plan,
 };
-use engine_transaction::estate::{Estate, EstateReading, TransactionConfig};
+use engine_transaction::estate::{Estate, EstateReading};
 use engine_transaction::recorder::{Recorder, Step};
 use engine_transaction::transaction::conflicts::check_records;
 use engine_transaction::transaction::{Member, Others, Transaction, members};

@@ -8,8 +8,9 @@ use async_trait::async_trait;
 use engine_model::environment::identifiers::PlanId;
 use engine_model::record_format::body::{ClaimState, ClaimedAction, Phase, RecordKind};
 use engine_model::state::InstanceState;
+use engine_model::transaction_config::TransactionConfig;
 use engine_model::verdict::RejectCode;
-use engine_transaction::estate::{Estate, TransactionConfig};
+use engine_transaction::estate::Estate;
 use engine_transaction::recorder::{CallRefused, NothingMore, Recorder, Step};
 use engine_transaction::transaction::{
     Executing, InFlight, Settled, Settler, Transaction, TransactionError,

@@ -6,7 +6,8 @@ use engine_model::environment::clock::Clock;
 use engine_model::environment::identifiers::PlanId;
 use engine_model::record_format::body::{ClaimState, ClaimedAction, Phase};
 use engine_model::record_format::key::EstateName;
-use engine_transaction::estate::{Estate, TransactionConfig};
+use engine_model::transaction_config::TransactionConfig;
+use engine_transaction::estate::Estate;
 use engine_transaction::recorder::{Call, CallRefused, NothingMore, Recorder, Step};
 use engine_transaction::transaction::{
     Begun, ClaimStatus, Transaction, TransactionError, is_only_busy,

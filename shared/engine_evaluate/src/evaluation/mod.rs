@@ -40,5 +40,4 @@ pub use permits::Permit;
 pub use read_logs::Reader;
 pub use scope::{ModuleScope, unsupported_attribute, unsupported_in_block};
 pub use threads::evaluating;
-pub use threads::worker_threads;
 pub use working::{Named, Working};

@@ -1,25 +1,13 @@
 //! Runs evaluations on the runtime's threads, and always leaves one free for provider calls and
 //! lease renewal.
 
-use std::num::NonZeroUsize;
+use engine_model::environment::threads::{CORES, worker_threads};
 use std::sync::LazyLock;
-use std::thread::available_parallelism;
 use tokio::runtime::{Handle, RuntimeFlavor};
 use tokio::sync::Semaphore;
 use values::remedy;
 
-/// The number of concurrent evaluations. More would only compete for the cores.
-static CORES: LazyLock<usize> =
-    LazyLock::new(|| available_parallelism().map_or(1, NonZeroUsize::get));
-
 static EVALUATIONS: LazyLock<Semaphore> = LazyLock::new(|| Semaphore::new(*CORES));
-
-/// The number of worker threads that a runtime needs to run evaluations inline: one more than
-/// evaluations can occupy. With fewer, each evaluation moves to a blocking thread, which usually
-/// costs more than the evaluation itself.
-pub fn worker_threads() -> usize {
-    *CORES + 1
-}
 
 /// Runs a possibly long evaluation without blocking the runtime's other work. A single-threaded
 /// runtime runs it inline, which keeps its order deterministic.

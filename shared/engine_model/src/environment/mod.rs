@@ -7,6 +7,7 @@ pub mod identifiers;
 pub mod in_flight;
 pub mod random;
 pub mod stop;
+pub mod threads;
 
 use crate::environment::clock::Clock;
 use crate::environment::hooks::{Hook, HookAction};

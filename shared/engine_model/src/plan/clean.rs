@@ -63,3 +63,23 @@ impl CleanIndex {
         }
     }
 }
+
+/// For this many seconds after a change, a read may still return the old object.
+const CONSISTENCY_DELAY: i64 = 60;
+
+/// When something outside Plumbline may last have changed objects, in seconds since the epoch.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct SuspectedDrift {
+    /// A time that applies to every instance.
+    pub all: Option<i64>,
+    /// The times of single instances, by address.
+    pub instances: BTreeMap<String, i64>,
+}
+
+impl SuspectedDrift {
+    /// Whether an instance may have changed since it was read at this time.
+    pub fn outdates(&self, address: &str, read: i64) -> bool {
+        let changed = self.all.max(self.instances.get(address).copied());
+        changed.is_some_and(|changed| read < changed.saturating_add(CONSISTENCY_DELAY))
+    }
+}

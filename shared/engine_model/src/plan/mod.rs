@@ -6,6 +6,7 @@ pub mod clean;
 pub mod deferral;
 pub mod dependents;
 pub mod moves;
+pub mod options;
 pub mod query;
 pub mod reads;
 

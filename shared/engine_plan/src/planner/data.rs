@@ -2,7 +2,7 @@
 
 use super::arguments::validate_configuration;
 use super::refresh::report;
-use super::{AbsentInstances, PlanWalk, upstream};
+use super::{PlanWalk, upstream};
 use crate::planner::arguments::configure;
 use engine_evaluate::change_rules::{planned_unknown, without_unknowns};
 use engine_evaluate::evaluation::declared::Declared;
@@ -14,6 +14,7 @@ use engine_evaluate::provider::diagnostics::{CallFailure, accepted, not_deferred
 use engine_model::object::Object;
 use engine_model::plan::changes::{Action, ActionReason, ResourceInstanceChange};
 use engine_model::plan::deferral::Deferral;
+use engine_model::plan::options::AbsentInstances;
 use engine_model::plan::{PlanMode, RefreshedInstance, Seen};
 use engine_model::planned_upstream::StateSelector;
 use engine_model::saved_plan::inputs::effects::ReadFor;

@@ -1,13 +1,14 @@
 //! Generates configuration for imported objects that have no resource block, from the attributes
 //! that their providers return.
 
-use super::generated_text::resource_block;
 use super::import::{self, target};
-use super::{PlanOptions, PlanWalk, Rehearsed, walked};
+use super::{PlanWalk, Rehearsed, walked};
 use engine_evaluate::ephemeral;
 use engine_evaluate::evaluation::declared::Declared;
 use engine_evaluate::evaluation::{EvalContext, RepetitionData, evaluating};
+use engine_model::generated_configuration::resource_block;
 use engine_model::plan::ImportKey;
+use engine_model::plan::options::PlanOptions;
 use engine_model::state::State;
 use language::diagnostics::{Diagnostic, Diagnostics};
 use language::module::{Configuration, Import, LocalProviderConfig};

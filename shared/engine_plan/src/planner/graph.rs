@@ -2,7 +2,7 @@
 
 use super::import_targets::ImportBlock;
 use super::targeting::{Targeting, modules_include_removed};
-use super::{PlanOptions, Rehearsed, actions, generated};
+use super::{Rehearsed, actions, generated};
 use engine_evaluate::evaluation::{EvalContext, Operation};
 use engine_evaluate::graph::references::references_of_block;
 use engine_evaluate::graph::vertex::{
@@ -12,6 +12,7 @@ use engine_evaluate::graph::{Graph, VertexId};
 use engine_model::hashing::{HashMap, HashSet};
 use engine_model::plan::PlanMode;
 use engine_model::plan::dependents::SelfReferringModules;
+use engine_model::plan::options::PlanOptions;
 use engine_model::state::State;
 use language::Dialect;
 use language::module::Configuration;

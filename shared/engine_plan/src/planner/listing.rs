@@ -1,13 +1,14 @@
 //! Runs the `list` blocks of the root module. Only the values that they reference are planned.
 
-use super::generated_text::{import_block, resource_block};
-use super::{PlanOptions, PlanWalk, Rehearsed, walked};
+use super::{PlanWalk, Rehearsed, walked};
 use engine_evaluate::evaluation::declared::Declared;
 use engine_evaluate::evaluation::{EvalContext, RepetitionData, evaluating};
 use engine_evaluate::graph::Walked;
 use engine_evaluate::graph::lifetimes::end_after_use;
 use engine_evaluate::objects::codec::{mark_by_configuration, mark_by_schema};
 use engine_evaluate::provider::diagnostics::{failed_call, in_body};
+use engine_model::generated_configuration::{import_block, resource_block};
+use engine_model::plan::options::PlanOptions;
 use engine_model::plan::query::{
     GeneratedImport, ListRequested, ListResult, Listing, QueryOptions,
 };

@@ -4,10 +4,7 @@ use super::arguments::{configure as evaluate, validate_configuration};
 use super::ignored::ignored_paths;
 use super::import::{self, ImportedObjects};
 use super::refresh::{self, Refreshed, record_drift, refresh};
-use super::{
-    AbsentInstances, PlanWalk, deletion, needed_reads, protection, removal, replace_triggers,
-    type_change,
-};
+use super::{PlanWalk, deletion, needed_reads, protection, removal, replace_triggers, type_change};
 use crate::planner::deletion::DeposedObjects;
 use engine_evaluate::change_rules::{changes_at, same_marks};
 use engine_evaluate::evaluation::declared::Declared;
@@ -20,6 +17,7 @@ use engine_evaluate::provisioning;
 use engine_model::environment::hooks::HookObject;
 use engine_model::object::{Object, ObjectStatus};
 use engine_model::plan::changes::{Action, ActionReason, ResourceInstanceChange};
+use engine_model::plan::options::AbsentInstances;
 use engine_model::plan::{PlanMode, RefreshedInstance, Seen};
 use language::Dialect;
 use language::diagnostics::Diagnostic;

@@ -11,7 +11,6 @@ mod early_reads;
 mod footprints;
 pub mod fresh_inputs;
 mod generated;
-mod generated_text;
 mod graph;
 pub mod guard_changes;
 mod ignored;
@@ -46,7 +45,6 @@ pub use data::{read as read_data_source, unread};
 pub use dialect_change::check as check_dialect_change;
 pub use generated::GeneratedResource;
 pub use generated::generate;
-pub use generated_text::argument_text;
 pub use graph::build as build_graph;
 pub use ignored::ignored_paths;
 pub use import_targets::impossible as impossible_imports;
@@ -67,13 +65,11 @@ use engine_evaluate::graph::lifetimes::end_after_use;
 use engine_evaluate::graph::vertex::Vertex;
 use engine_evaluate::graph::{Graph, Visit, Walked, walk};
 use engine_model::plan::changes::{Action, Changes, OutputChange};
-use engine_model::plan::deferral::Deferral;
 use engine_model::plan::moves::moved_state;
-use engine_model::plan::query::QueryOptions;
+use engine_model::plan::options::{PlanOptions, UnmetConditions};
 use engine_model::plan::reads::Reads;
 use engine_model::plan::{Plan, PlanMode, Schemas, Seen};
 use engine_model::state::{State, null_store};
-use engine_model::target::Target;
 use graph::PlanGraph;
 use language::diagnostics::{Diagnostic, Diagnostics};
 use language::module::Configuration;
@@ -84,130 +80,8 @@ pub use rehearsal::{Rehearsed, rehearse};
 pub(crate) use removal::RemovedBlocks;
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use values::address::{ActionInstance, ModuleInstance, ModulePath, ResourceInstance};
+use values::address::{ModuleInstance, ModulePath, ResourceInstance};
 use values::{Type, Value};
-
-/// The options of a plan.
-#[derive(Clone, Debug)]
-pub struct PlanOptions {
-    /// Whether this is a normal, refresh-only or destroy plan.
-    pub mode: PlanMode,
-    /// Whether to refresh remote objects first. If not, the records are taken as current.
-    pub refresh: bool,
-    /// Instances to replace even if their provider would not.
-    pub replace: Vec<ResourceInstance>,
-    /// Limits the plan to these targets and their dependencies. Empty means everything.
-    pub targets: Vec<Target>,
-    /// Leaves out these targets and everything that depends on them. It cannot be combined with
-    /// `targets`.
-    pub excludes: Vec<Target>,
-    /// Objects to import, as if by import blocks: the provider's ID for each target instance.
-    pub imports: BTreeMap<ResourceInstance, Arc<str>>,
-    /// Set for a query, which only runs the targeted `list` blocks and produces no plan.
-    pub query: Option<QueryOptions>,
-    /// An action to invoke, with no other changes. Without a key, all its instances are invoked.
-    pub invoke: Option<ActionInstance>,
-    /// How failed conditions are reported.
-    pub conditions: UnmetConditions,
-    /// How a refresh-only plan treats instances that have no object.
-    pub absent: AbsentInstances,
-    /// Whether changes that cannot be planned yet are deferred to a later plan.
-    pub deferral: Deferral,
-}
-
-/// How failed preconditions and postconditions are reported.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum UnmetConditions {
-    /// Warnings in a refresh-only plan, and errors in other plans.
-    #[default]
-    WarnWhereNothingChanges,
-    /// Errors in every plan.
-    Fail,
-}
-
-/// How expressions see an instance that `count` or `for_each` declares but that has no object.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum AbsentInstances {
-    /// It is omitted, as in Terraform, so referencing it is an error.
-    #[default]
-    LeftOut,
-    /// It is unknown, so that it does not stop other objects from being refreshed.
-    Unknown,
-}
-
-impl PlanOptions {
-    /// Whether `targets` or `excludes` limit the plan.
-    fn is_targeted(&self) -> bool {
-        !self.targets.is_empty() || !self.excludes.is_empty()
-    }
-
-    /// Whether the targets come from the user. A query targets its lists and an import targets its
-    /// instance, and neither produces a plan.
-    fn has_named_targets(&self) -> bool {
-        self.query.is_none() && self.imports.is_empty()
-    }
-
-    /// The warning that a plan with these options gives because it leaves something out. It advises
-    /// against routine use, so a program that chooses the targets by itself may remove it.
-    pub fn targeting_warning(&self) -> Option<Diagnostic> {
-        let option = if self.targets.is_empty() { "-exclude" } else { "-target" };
-        let is_partial = self.has_named_targets() && self.is_targeted() && self.invoke.is_none();
-        is_partial.then(|| targeting::warning(option))
-    }
-
-    /// An error if the options conflict.
-    pub fn contradiction(&self) -> Option<Diagnostic> {
-        if !self.excludes.is_empty() && (!self.targets.is_empty() || self.invoke.is_some()) {
-            let detail = "-exclude cannot be combined with -target or -invoke. Use one of them.";
-            return Some(Diagnostic::error("Invalid combination of arguments", detail));
-        }
-        if self.invoke.is_some() && self.deferral == Deferral::Allowed {
-            let detail = "The -allow-deferral option cannot be used with -invoke, because an \
-                invoked action cannot be deferred.";
-            return Some(Diagnostic::error("Invalid arguments", detail));
-        }
-        // Only no-ops and updates can become replacements, and other modes plan neither.
-        if self.mode == PlanMode::Normal || self.replace.is_empty() {
-            return None;
-        }
-        Some(Diagnostic::error(
-            "Unsupported plan mode",
-            "Forcing resource instance replacement (with -replace=...) is allowed only in normal planning mode.",
-        ))
-    }
-
-    /// An error if the action to invoke is not declared.
-    fn undeclared_action(&self, configuration: &Configuration) -> Option<Diagnostic> {
-        let invoke = self.invoke.as_ref()?;
-        if configuration.action(&invoke.config()).is_some() {
-            return None;
-        }
-        Some(Diagnostic::error(
-            "No such action",
-            format!(
-                "The action {invoke} is not declared in the configuration, so it cannot be invoked."
-            ),
-        ))
-    }
-}
-
-impl Default for PlanOptions {
-    fn default() -> PlanOptions {
-        PlanOptions {
-            mode: PlanMode::Normal,
-            refresh: true,
-            replace: Vec::new(),
-            targets: Vec::new(),
-            excludes: Vec::new(),
-            imports: BTreeMap::new(),
-            query: None,
-            invoke: None,
-            conditions: UnmetConditions::default(),
-            absent: AbsentInstances::default(),
-            deferral: Deferral::Refused,
-        }
-    }
-}
 
 /// One planning walk.
 pub struct PlanWalk {

@@ -1,10 +1,11 @@
 //! The normal plan that precedes a destroy plan, as in Terraform. It is not shown to the user.
 
 use super::outcome::CollectedResults;
-use super::{PlanOptions, contradicting_blocks, plan};
+use super::{contradicting_blocks, plan};
 use engine_evaluate::evaluation::EvalContext;
 use engine_model::plan::changes::Action;
 use engine_model::plan::dependents::recorded_behind;
+use engine_model::plan::options::PlanOptions;
 use engine_model::plan::{Plan, PlanMode, RefreshedInstance, Schemas, Seen};
 use engine_model::state::State;
 use engine_model::target::Target;

@@ -3,7 +3,7 @@
 
 use super::early_reads::{EarlyReads, Refresh, Start};
 use super::refresh::{read_object, refresh};
-use super::{Outcome, PlanOptions, PlanWalk, Rehearsed, RemovedBlocks, data, graph};
+use super::{Outcome, PlanWalk, Rehearsed, RemovedBlocks, data, graph};
 use crate::input_digests::programs;
 use crate::planner::moves::Moves;
 use engine_evaluate::ephemeral;
@@ -16,6 +16,7 @@ use engine_evaluate::provider::schemas::resource_schema;
 use engine_model::hashing::HashMap;
 use engine_model::object::{DeposedKey, Object, ObjectStatus, StoredObject};
 use engine_model::plan::deferral::Deferral;
+use engine_model::plan::options::PlanOptions;
 use engine_model::plan::{Plan, PlanMode, RefreshedInstance, Seen};
 use engine_model::saved_plan::inputs::PlanInputs;
 use engine_model::saved_plan::inputs::effects::ReadFor;

@@ -3,7 +3,6 @@
 //! written by compare-and-swap, as in a transaction with an empty read set.
 
 use super::{Estate, EstateError, SavedResult, Swapped, swap_instance};
-use crate::estate::TransactionConfig;
 use crate::estate::history::Checkpoint;
 use engine_model::doubts;
 use engine_model::durations::has_remote_effects;
@@ -15,6 +14,7 @@ use engine_model::record_format::body::{
     RecordKind, TransactionBody, UnknownFields, WrittenBy, decode, encode,
 };
 use engine_model::state::recorded_objects::{ObjectId, RecordedObjects};
+use engine_model::transaction_config::TransactionConfig;
 use records::{Key, StoreError, Version};
 use values::address::{ResourceInstance, ResourceMode};
 use values::remedy::{PLUMB, Remedy};

@@ -28,7 +28,6 @@ mod snapshot;
 mod snapshot_renewal;
 mod sweep;
 mod taking_over;
-mod transaction_config;
 pub mod unaccepted_drift;
 mod workspaces;
 
@@ -45,7 +44,6 @@ pub use rewriting::Rewritten;
 pub use run_history::RunHistory;
 pub use saved_results::{SavedResult, SavedResultStatus};
 pub use taking_over::TakeOverError;
-pub use transaction_config::TransactionConfig;
 
 pub(crate) use compare_and_swap::{Swapped, swap, swap_instance};
 

@@ -4,10 +4,11 @@
 //! plans inherit. It has one holder, so only one apply of an estate runs commands at a time.
 
 use super::{Executing, Transaction, TransactionError, lease};
-use crate::estate::{Estate, EstateHeader, TransactionConfig};
+use crate::estate::{Estate, EstateHeader};
 use engine_model::environment::identifiers::RunId;
 use engine_model::record_format::body::fields::{COMMANDS, CommandsRecord, UnfinishedCommand};
 use engine_model::record_format::body::{Phase, TransactionBody};
+use engine_model::transaction_config::TransactionConfig;
 use engine_model::verdict::{PLAN_AGAIN, RejectCode, Stage, Verdict};
 use values::remedy::Remedy;
 

@@ -1,9 +1,10 @@
 //! Reports actions that were interrupted when their transaction died.
 
 use super::{Transaction, lease};
-use crate::estate::{Estate, EstateError, EstateHeader, TransactionConfig};
+use crate::estate::{Estate, EstateError, EstateHeader};
 use engine_model::environment::identifiers::{PlanId, Principal, RunId};
 use engine_model::record_format::body::{Phase, TransactionBody};
+use engine_model::transaction_config::TransactionConfig;
 use std::sync::{Arc, Mutex, PoisonError};
 
 /// An action that was running when its transaction died. Its outcome is unknown.

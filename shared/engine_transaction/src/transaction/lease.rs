@@ -1,13 +1,14 @@
 //! The lease: one invocation at a time works on a transaction, and knows when it must stop.
 
 use super::{Holder, TransactionError, TransactionRequest};
-use crate::estate::{Estate, EstateError, Swapped, TransactionConfig, swap};
+use crate::estate::{Estate, EstateError, Swapped, swap};
 use crate::recorder::NothingMore;
 use engine_model::environment::identifiers::{PlanId, WriteId};
 use engine_model::environment::stop::Deadline;
 use engine_model::record_format::body::{
     FORMAT, Phase, TransactionBody, UnknownFields, decode, encode,
 };
+use engine_model::transaction_config::TransactionConfig;
 use records::{Hold, HoldGuard, Key, StoreError, Version};
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};

@@ -56,7 +56,7 @@ pub use settling::{InFlight, Reservation, Settled, Settlement, Settler};
 pub use turns::{CallEffect, HeldTurns, Turns};
 
 use crate::estate::history::Head;
-use crate::estate::{Estate, EstateHeader, EstateReading, TransactionConfig};
+use crate::estate::{Estate, EstateHeader, EstateReading};
 use claim_notes::ClaimNotes;
 use commit_order::AppliedCommit;
 use engine_model::durations::RecordedDurations;
@@ -68,6 +68,7 @@ use engine_model::record_format::body::fields::{CommitApply, RESULT, StoredResul
 use engine_model::record_format::body::{
     FORMAT, JournalBody, Phase, TransactionBody, WrittenBy, encode,
 };
+use engine_model::transaction_config::TransactionConfig;
 use estate_recorder::RecorderStart;
 use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};

@@ -2,11 +2,12 @@
 
 use super::lease;
 use super::rivals::Rivals;
-use crate::estate::{Estate, EstateError, EstateHeader, EstateReading, TransactionConfig};
+use crate::estate::{Estate, EstateError, EstateHeader, EstateReading};
 use crate::transaction::foreign_claims::foreign_claims;
 use engine_model::environment::identifiers::PlanId;
 use engine_model::record_format::body::{Claim, ClaimState, Phase, TransactionBody, decode};
 use engine_model::saved_plan::SavedPlan;
+use engine_model::transaction_config::TransactionConfig;
 use futures::stream::{self, StreamExt, TryStreamExt};
 use std::collections::{BTreeMap, BTreeSet};
 

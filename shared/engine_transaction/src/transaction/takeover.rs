@@ -8,8 +8,7 @@ use super::reservation::RecordReservation;
 use super::settling::{InFlight, Settled, Settlement, Settler};
 use super::{Holder, Transaction, TransactionError, lease};
 use crate::estate::{
-    Estate, EstateError, EstateHeader, EstateReading, RecordFacts, Swapped, TransactionConfig,
-    swap, swap_instance,
+    Estate, EstateError, EstateHeader, EstateReading, RecordFacts, Swapped, swap, swap_instance,
 };
 use engine_model::environment::clock::moment;
 use engine_model::environment::identifiers::{PlanId, RunId, WriteId, hexadecimal};
@@ -19,6 +18,7 @@ use engine_model::record_format::body::{
     TransactionBody, decode, encode,
 };
 use engine_model::state::InstanceState;
+use engine_model::transaction_config::TransactionConfig;
 use engine_model::turns::{TakenTurn, Turn};
 use futures::stream::{self, StreamExt, TryStreamExt};
 use records::{Key, Version};

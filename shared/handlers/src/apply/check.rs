@@ -3,8 +3,8 @@
 use crate::context::OperationContext;
 use crate::validate::{replan, require_uninterrupted};
 use backends::RunError;
-use engine_apply::context::Variables;
 use engine_apply::context::settler::ProviderSettler;
+use engine_model::plan::options::Variables;
 use engine_model::saved_plan::{PlannedCommands, SavedPlan};
 use engine_model::verdict::Verdict;
 use engine_model::waiver::Waiver;

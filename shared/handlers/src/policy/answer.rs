@@ -1,7 +1,7 @@
 //! Parses the output of a policy program.
 
 use super::program::{Ended, ProgramOutput};
-use crate::redaction::Redactor;
+use redaction::Redactor;
 use serde_json::Value;
 
 /// The maximum length of one objection, in characters.

@@ -7,16 +7,16 @@
 mod answer;
 mod program;
 
-use crate::redaction::Redactor;
-use crate::shown_plan;
 use answer::{Objection, PolicyAnswer};
 use engine_model::saved_plan::SavedPlan;
 use engine_model::verdict::{Outcome, RejectCode, Stage, Verdict};
 use program::{Program, ProgramError};
 use project_settings::{Enforcement, PolicyTable};
 use providers::children::Parent;
+use redaction::Redactor;
 use std::ffi::OsString;
 use std::path::PathBuf;
+use views::shown_plan;
 
 /// The environment variables that a policy program inherits: enough to start, and no credentials.
 const INHERITED: [&str; 6] = ["PATH", "LD_LIBRARY_PATH", "LANG", "LC_ALL", "TZ", "TMPDIR"];

@@ -2,10 +2,10 @@
 //! object whose create is in doubt.
 
 use crate::context::OperationContext;
-use crate::source::Source;
 use backends::RunError;
-use engine_apply::context::Variables;
 use engine_model::environment::identifiers::{Principal, RunId};
+use engine_model::plan::options::Variables;
+use engine_model::source::Source;
 use engine_transaction::estate::{Adopted, Estate};
 use language::diagnostics::{Diagnostic, Diagnostics};
 use values::address::ResourceInstance;

@@ -3,7 +3,8 @@
 
 use backends::RunError;
 use engine_model::environment::identifiers::{Principal, RunId};
-use engine_transaction::estate::{Estate, TransactionConfig};
+use engine_model::transaction_config::TransactionConfig;
+use engine_transaction::estate::Estate;
 use values::address::ResourceInstance;
 
 /// Discards the instance's doubt and stray results, or only the stray result of `run`. Returns how

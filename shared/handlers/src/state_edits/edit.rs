@@ -8,9 +8,10 @@ use backends::error::{EDIT_ATTEMPTS, EditRefusal};
 use backends::stores::ContractTerms;
 use engine_model::environment::identifiers::{PlanId, Principal, RunId};
 use engine_model::record_format::body::UNSAVED;
+use engine_model::transaction_config::TransactionConfig;
 use engine_model::verdict::Verdict;
 use engine_transaction::editing::{EditError, Edits};
-use engine_transaction::estate::{Estate, EstateReading, TransactionConfig};
+use engine_transaction::estate::{Estate, EstateReading};
 use engine_transaction::recorder::RecordError;
 use engine_transaction::transaction::{
     Begun, InFlight, Settled, Settler, Transaction, TransactionError, TransactionRequest,

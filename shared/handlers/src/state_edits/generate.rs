@@ -2,11 +2,11 @@
 
 use crate::OperationContext;
 use crate::plan::first_reading;
-use crate::source::Source;
 use backends::RunError;
-use engine_apply::context::Variables;
+use engine_model::plan::options::{PlanOptions, Variables};
+use engine_model::source::Source;
 use engine_model::state::existing_state::NewEstate;
-use engine_plan::planner::{GeneratedResource, PlanOptions};
+use engine_plan::planner::GeneratedResource;
 use language::diagnostics::Diagnostics;
 
 /// Generates a resource block for each import block whose target is not declared. Observers are not

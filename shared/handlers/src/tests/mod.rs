@@ -5,7 +5,6 @@ mod large_results;
 mod nested_drift;
 mod outage;
 mod pausing;
-mod redaction;
 mod requests;
 mod saved_plans;
 mod usual_requests;

@@ -3,7 +3,6 @@
 use crate::OperationContext;
 use crate::apply::PlanToApply;
 use crate::plan::PlanOutcome;
-use crate::source::{self, Modules};
 use crate::tests::saved_plans::builtin_only;
 use crate::tests::usual_requests::{to_apply, to_plan};
 use async_trait::async_trait;
@@ -18,7 +17,9 @@ use engine_model::environment::random::Random;
 use engine_model::environment::stop::Stop;
 use engine_model::record_format::key::EstateName;
 use engine_model::saved_plan::HmacKey;
-use engine_transaction::estate::{Estate, TransactionConfig};
+use engine_model::source::{self, Modules};
+use engine_model::transaction_config::TransactionConfig;
+use engine_transaction::estate::Estate;
 use language::files::{FileSystem, Memory};
 use project_settings::Project;
 use records::Opening;

@@ -3,7 +3,6 @@
 use crate::OperationContext;
 use crate::apply::{ApplyOutcome, PlanToApply};
 use crate::plan::PlanOutcome;
-use crate::source::{self, Modules};
 use crate::tests::usual_requests::{to_apply, to_plan};
 use backends::RunError;
 use engine_model::environment::Environment;
@@ -11,8 +10,10 @@ use engine_model::environment::random::Random;
 use engine_model::environment::stop::Stop;
 use engine_model::record_format::key::EstateName;
 use engine_model::saved_plan::HmacKey;
+use engine_model::source::{self, Modules};
+use engine_model::transaction_config::TransactionConfig;
 use engine_model::verdict::{Stage, Verdict};
-use engine_transaction::estate::{Estate, TransactionConfig};
+use engine_transaction::estate::Estate;
 use language::files::{FileSystem, Memory};
 use providers::builtin::BuiltinProvider;
 use records::{CountingStore, MemoryStore, Method, RecordStore};
@@ -114,7 +115,7 @@ async fn a_saved_plan_is_validated_and_applied_once() {
         &fixture.context,
         &bytes,
         &fixture.key,
-        engine_apply::context::Variables::new(),
+        engine_model::plan::options::Variables::new(),
         &[],
     )
     .await

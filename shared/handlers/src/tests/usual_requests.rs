@@ -2,13 +2,13 @@
 
 use crate::apply::{ApplyRequest, PlanToApply};
 use crate::plan::PlanRequest;
-use crate::refresh::{RefreshSettings, SuspectedDrift};
-use crate::source::Source;
-use engine_apply::context::Variables;
+use crate::refresh::RefreshSettings;
 use engine_model::environment::identifiers::{Principal, RunId};
+use engine_model::plan::clean::SuspectedDrift;
+use engine_model::plan::options::{PlanOptions, Variables};
 use engine_model::saved_plan::DEFAULT_EXPIRY;
+use engine_model::source::Source;
 use engine_model::state::existing_state::NewEstate;
-use engine_plan::planner::PlanOptions;
 
 pub(crate) fn to_plan(source: Source) -> PlanRequest {
     PlanRequest {

@@ -6,7 +6,6 @@ use values::json::JsonError;
 /// Why a call failed. The message uses Terraform's wording and has no full stop, because the caller
 /// puts it into a diagnostic.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[allow(missing_docs, reason = "some names need no comment")]
 pub enum CallError {
     /// One argument is at fault: "Invalid value for NAME parameter: MESSAGE."
     #[error("{message}")]

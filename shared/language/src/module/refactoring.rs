@@ -1,7 +1,5 @@
 //! `moved`, `removed`, `import` and `check` blocks.
 
-#![allow(missing_docs, reason = "some names need no comment")]
-
 use std::sync::Arc;
 
 use values::address::{

@@ -126,7 +126,6 @@ pub enum IgnoreChanges {
 
 /// A path of `ignore_changes`, relative to the resource: `tags["Name"]`.
 #[derive(Clone, Debug)]
-#[allow(missing_docs, reason = "some names need no comment")]
 pub struct IgnoredPath {
     /// At least one step; the first is an attribute.
     pub steps: Vec<TraversalStep>,

@@ -19,7 +19,6 @@ use crate::syntax::ast::Expression;
 
 /// A root module and all modules under it.
 #[derive(Clone, Debug)]
-#[allow(missing_docs, reason = "some names need no comment")]
 pub struct Configuration {
     pub root: Arc<ModuleNode>,
     /// The source files that all spans refer to.

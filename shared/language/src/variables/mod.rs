@@ -87,7 +87,6 @@ pub enum ValueSource {
 
 /// A value for a variable, before it is converted.
 #[derive(Clone, Debug)]
-#[allow(missing_docs, reason = "some names need no comment")]
 pub struct InputValue {
     pub value: Value,
     /// The value's source, for error messages.

@@ -13,7 +13,6 @@ use crate::syntax::{is_identifier, parse_body};
 
 /// Why `.tfvars` text could not be parsed or written.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[allow(missing_docs, reason = "some names need no comment")]
 pub enum ValuesTextError {
     /// The text cannot be parsed.
     #[error("invalid tfvars syntax: {0}")]

@@ -2,7 +2,6 @@
 
 /// Limits for unpacking.
 #[derive(Clone, Copy, Debug)]
-#[allow(missing_docs, reason = "some names need no comment")]
 pub struct Bounds {
     /// The maximum unpacked size in bytes, including headers.
     pub bytes: u64,

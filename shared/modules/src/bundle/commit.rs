@@ -29,7 +29,6 @@ pub struct TreeEntry {
 /// The type of a tree entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(from = "String")]
-#[allow(missing_docs, reason = "some names need no comment")]
 pub enum TreeMode {
     Directory,
     File,

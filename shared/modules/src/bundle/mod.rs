@@ -47,7 +47,6 @@ pub struct BundleFiles {
 
 /// A file of a source archive.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[allow(missing_docs, reason = "some names need no comment")]
 pub struct BundleFile {
     pub content: Bytes,
     /// Whether it is executable, as the scripts of `external` data sources and provisioners are.
@@ -56,7 +55,6 @@ pub struct BundleFile {
 
 /// An archive could not be unpacked or written.
 #[derive(Debug, thiserror::Error)]
-#[allow(missing_docs, reason = "some names need no comment")]
 pub enum BundleError {
     /// The tar archive is invalid or damaged.
     #[error(

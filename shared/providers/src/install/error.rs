@@ -10,7 +10,6 @@ use values::remedy::PLUMB;
 
 /// A provider was not installed.
 #[derive(Debug, thiserror::Error)]
-#[allow(missing_docs, reason = "some names need no comment")]
 pub enum InstallError {
     /// No available version matches the constraints.
     #[error(
@@ -136,7 +135,6 @@ pub enum InstallError {
 
 /// An archive could not be downloaded.
 #[derive(Debug, thiserror::Error)]
-#[allow(missing_docs, reason = "some names need no comment")]
 pub enum DownloadError {
     /// The connection failed, or the archive is truncated or too large.
     #[error(transparent)]

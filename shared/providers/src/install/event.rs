@@ -6,7 +6,6 @@ use values::address::ProviderAddress;
 
 /// A step of an installation.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[allow(missing_docs, reason = "some names need no comment")]
 pub enum InstallEvent<'a> {
     /// The provider is built in, so there is nothing to install.
     Builtin { provider: &'a ProviderAddress },

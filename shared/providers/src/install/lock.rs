@@ -12,7 +12,6 @@ pub struct Locks(pub BTreeMap<ProviderAddress, ProviderLock>);
 
 /// One provider's entry in the lock file.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[allow(missing_docs, reason = "some names need no comment")]
 pub struct ProviderLock {
     pub version: Version,
     /// The constraints that it was selected for.

@@ -34,7 +34,6 @@ pub struct Package {
 
 /// Why a provider's package cannot be run.
 #[derive(Debug, thiserror::Error)]
-#[allow(missing_docs, reason = "some names need no comment")]
 pub enum PackageError {
     /// The provider is not in the lock file, or its package is missing.
     #[error("it is not installed")]

@@ -9,7 +9,6 @@ use std::sync::Arc;
 /// A settings file cannot be used.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{file}:{line}: {detail}")]
-#[allow(missing_docs, reason = "some names need no comment")]
 pub struct InvalidSettings {
     pub file: String,
     /// Line, from 1.

@@ -17,7 +17,6 @@ use std::sync::Arc;
 use values::address::ProviderAddress;
 
 /// Installs into a directory that no other process uses at the same time.
-#[allow(missing_docs, reason = "some names need no comment")]
 pub struct StreamingInstaller {
     /// The directory of the packages, laid out like `.terraform/providers`.
     pub directory: PathBuf,

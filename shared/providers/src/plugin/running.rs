@@ -15,7 +15,6 @@ pub struct RunningPlugin {
 
 /// `TF_REATTACH_PROVIDERS` is invalid.
 #[derive(Debug, thiserror::Error)]
-#[allow(missing_docs, reason = "some names need no comment")]
 pub enum InvalidRunningPlugins {
     /// It is not the JSON that a plugin prints when it starts in debug mode.
     #[error("it is not the JSON that a provider prints when it starts in debug mode ({0})")]

@@ -7,14 +7,14 @@ pub(crate) mod codec;
 pub(crate) mod methods;
 pub(crate) mod schema;
 pub(crate) mod stored_schema;
-#[allow(missing_docs, unreachable_pub, dead_code, clippy::all)]
+#[allow(unreachable_pub, dead_code, clippy::all)]
 #[rustfmt::skip]
 pub mod tfplugin5;
 /// The messages of protocol 6.10, generated from `proto/tfplugin6.proto`.
-#[allow(missing_docs, unreachable_pub, dead_code, clippy::all)]
+#[allow(unreachable_pub, dead_code, clippy::all)]
 #[rustfmt::skip]
 pub mod tfplugin6;
-#[allow(missing_docs, unreachable_pub, dead_code, clippy::all)]
+#[allow(unreachable_pub, dead_code, clippy::all)]
 #[rustfmt::skip]
 mod tfplugin6_11;
 pub mod wire;
@@ -23,7 +23,6 @@ pub use codec::{from_dynamic_value, to_dynamic_value};
 
 /// A major version of the plugin protocol.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[allow(missing_docs, reason = "some names need no comment")]
 pub enum Version {
     V5,
     V6,

@@ -33,7 +33,6 @@ pub struct CredentialsHelper {
 
 /// A credentials helper failed.
 #[derive(Debug, thiserror::Error)]
-#[allow(missing_docs, reason = "some names need no comment")]
 pub enum HelperError {
     /// There is no such program.
     #[error(

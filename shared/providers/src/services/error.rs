@@ -1,5 +1,3 @@
-#![allow(missing_docs, reason = "some names need no comment")]
-
 use super::{HelperError, HostName};
 use crate::https::HttpsError;
 use http::StatusCode;

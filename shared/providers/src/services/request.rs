@@ -9,7 +9,6 @@ use url::Url;
 
 /// An HTTP response.
 #[derive(Clone, Debug)]
-#[allow(missing_docs, reason = "some names need no comment")]
 pub struct Answer<B> {
     pub status: StatusCode,
     pub headers: HeaderMap,

@@ -6,7 +6,7 @@
 
 use super::submodules::{self, CommitTree, Origin};
 use super::{definition_files, download, links, selection};
-use handlers::source::Source;
+use engine_model::source::Source;
 use language::diagnostics::Diagnostic;
 use language::files::FileKind;
 use modules::bundle::{Bounds, BundleError, BundleFiles};

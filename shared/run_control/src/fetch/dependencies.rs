@@ -3,7 +3,7 @@
 
 use crate::order::previews::ProposedOrder;
 use crate::order::{self, Graph, OtherDeclarations};
-use handlers::source::Source;
+use engine_model::source::Source;
 use run_model::kind::RunKind;
 use run_model::used_outputs::UsedOutputs;
 use run_step::environment::function::OpenBundle;

@@ -7,7 +7,7 @@ use super::checkout::{Oversized, WholeCommit};
 use super::module_installation::{self, ModuleNetwork};
 use super::pinned_sources::{self, Pin, PinnedSources};
 use super::{download, links, provider_installation, refusals, selection};
-use handlers::source::{self, Modules, Source};
+use engine_model::source::{self, Modules, Source};
 use language::diagnostics::Diagnostics;
 use language::files::Memory;
 use language::module::Queries;

@@ -7,7 +7,7 @@
 //! configuration's text can reach it.
 
 use super::named_paths::{self, NamedPath};
-use handlers::source::Source;
+use engine_model::source::Source;
 use language::diagnostics::{Diagnostic, Diagnostics};
 use modules::bundle::{BundleFiles, Gap, GapKind, is_configuration};
 use project_settings::paths::normalize;

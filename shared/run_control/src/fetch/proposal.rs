@@ -7,7 +7,7 @@
 use super::changes::{declarations_of_branch, is_proposal, proposed_files};
 use super::declared::Declarations;
 use super::{definition_files, merging};
-use handlers::source::Source;
+use engine_model::source::Source;
 use modules::bundle::BundleFiles;
 use run_model::changed_paths::ChangedPaths;
 use run_model::ledger::Impact;

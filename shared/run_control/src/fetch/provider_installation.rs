@@ -2,7 +2,7 @@
 //! has no lock file.
 
 use super::module_installation::{ModuleNetwork, registry_credentials};
-use handlers::provider_requirements::{check_locks, version_constraints};
+use engine_model::provider_requirements::{check_locks, version_constraints};
 use language::diagnostics::{Diagnostic, Diagnostics};
 use language::module::Configuration;
 use modules::bundle::{BundleFile, BundleFiles};

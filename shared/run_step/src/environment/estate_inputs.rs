@@ -23,6 +23,7 @@ use engine_model::record_format::key::EstateName;
 use futures::future::try_join_all;
 use project_settings::secrets::{Secret, SecretError, Secrets};
 use project_settings::workspace::WorkspaceName;
+use providers::Providers;
 use providers::https::{HttpsClient, Proxies};
 use providers::services::{Credentials, Services};
 use run_model::deployment::{
@@ -307,6 +308,14 @@ impl EstateInputs {
 
     pub(super) fn has_own_identity(&self) -> bool {
         self.role.is_some() || self.profiles.is_some() || self.environment.contains_key(ACCESS_KEY)
+    }
+
+    /// Gives Google's providers the estate's federated identity, if it has one.
+    pub fn federated(&self, providers: Arc<dyn Providers>) -> Arc<dyn Providers> {
+        match &self.google {
+            Some(google) => google.clone().wrap(providers),
+            None => providers,
+        }
     }
 
     /// A variable of the estate's environment.

@@ -48,7 +48,7 @@ use std::time::Duration;
 /// The address of the deployment's API.
 pub const API_VARIABLE: &str = "PLUMB_API";
 /// Sets how many instances are processed at once.
-pub(super) const PARALLELISM_VARIABLE: &str = "PLUMB_PARALLELISM";
+pub const PARALLELISM_VARIABLE: &str = "PLUMB_PARALLELISM";
 /// The default folder of a project's records. A source archive has none.
 pub(super) const STORE: &str = ".plumb";
 /// Holds `store.kubernetes` as an inline table, if the records are in a cluster. Everything else

@@ -4,8 +4,8 @@
 mod artifact_cache;
 mod aws_profiles;
 pub mod built_in;
-mod checkout_files;
 mod concurrency;
+mod estate_access;
 pub mod estate_inputs;
 mod estate_stores;
 pub mod function;
@@ -14,7 +14,6 @@ pub mod invocation_settings;
 pub mod local;
 mod mirror_error;
 pub mod mirrored_archive;
-mod operation_context;
 mod output_access;
 pub mod package_parts;
 pub mod path_lock;

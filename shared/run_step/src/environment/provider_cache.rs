@@ -30,7 +30,7 @@ impl ProviderUse {
 }
 
 impl FunctionEnvironment {
-    pub(super) async fn with_provider_cache(
+    pub async fn with_provider_cache(
         &self,
         providers: InstalledProviders,
         used_for: ProviderUse,

@@ -24,8 +24,6 @@ pub struct PackageFolder {
     pub root: PathBuf,
     /// Its size limit, in bytes.
     pub room: u64,
-    /// Another folder, with packages that the function's image has already unpacked.
-    pub baked: Option<PathBuf>,
     /// The verified checksums of the packages in `root`.
     pub checksums: UnpackedChecksums,
 }
@@ -113,12 +111,6 @@ pub async fn install(
         dev_overrides: BTreeMap::new(),
         running: BTreeMap::new(),
     };
-    if let Some(directory) = folder.baked.clone() {
-        let baked = ProviderPackages { directory, ..packages.clone() };
-        if locks.0.keys().all(|provider| baked.is_present(provider)) {
-            return Ok(baked);
-        }
-    }
     let installer = installer(packages.directory.clone());
     let mut missing = Vec::new();
     let mut present = Vec::new();

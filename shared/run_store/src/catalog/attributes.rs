@@ -1,6 +1,6 @@
 //! Masks the attributes of an object for display.
 
-use handlers::redaction::SecretDetector;
+use redaction::SecretDetector;
 use serde_json::Value as Json;
 use std::collections::BTreeMap;
 use values::Value;

@@ -16,7 +16,7 @@ use engine_model::upstream_secrets::UpstreamSecrets;
 use engine_transaction::estate::EstateReading;
 use engine_transaction::estate::history::HistoryOutline;
 use futures::stream::{StreamExt, TryStreamExt, iter};
-use handlers::redaction::{Redactor, SecretDetector};
+use redaction::{Redactor, SecretDetector};
 use run_model::reference::EstateReference;
 use std::collections::BTreeMap;
 use std::num::NonZeroU8;

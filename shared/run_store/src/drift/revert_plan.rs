@@ -17,7 +17,7 @@ use views::findings::{changed_paths, overlaps};
 pub fn objections(saved: &SavedPlan) -> Vec<String> {
     let plan = &saved.plan;
     let changes = &saved.plan.changes;
-    let (source, diagnostics) = handlers::source::from_bundle(&saved.bundle);
+    let (source, diagnostics) = engine_model::source::from_bundle(&saved.bundle);
     if diagnostics.has_errors() || !plan.complete || plan.mode != PlanMode::Normal {
         return vec!["The plan cannot be compared with its configuration.".to_owned()];
     }

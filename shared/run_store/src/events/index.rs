@@ -9,7 +9,7 @@ use crate::states::{RunStateError, RunStates};
 use engine_model::object::StoredObject;
 use engine_model::object::concealment::marked_path;
 use engine_model::state::State;
-use handlers::redaction::Redactor;
+use redaction::Redactor;
 use run_model::reference::EstateReference;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;

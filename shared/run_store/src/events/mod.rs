@@ -26,7 +26,7 @@ mod suspicion;
 pub use attribution::Calls;
 pub use failure::{is_first_failure, record_failure};
 pub use index::ResourceIndex;
-pub use related_estates::estates_related_to;
+pub use related_estates::{DriftedObject, estates_related_to};
 pub use suspicion::{suspected_drift, suspected_drift_in};
 
 pub use pacing::MAX_WAIT;

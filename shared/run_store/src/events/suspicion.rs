@@ -7,7 +7,7 @@ use crate::keys;
 use crate::states::{RunStateError, RunStates};
 use crate::stores::DeploymentStores;
 use backends::stores::StoresError;
-use handlers::refresh::SuspectedDrift;
+use engine_model::plan::clean::SuspectedDrift;
 use records::{RecordStore, RefusalCause, StoreError};
 use run_model::reference::EstateReference;
 

@@ -8,7 +8,7 @@ use engine_model::durations::format;
 use engine_model::environment::stop::{Stop, StopLevel};
 use engine_model::saved_plan::PlannedCommand;
 use handlers::apply::{CommandFailure, CommandRunner, Outputs};
-use handlers::redaction::Redactor;
+use redaction::Redactor;
 use run_model::deployment::Input;
 use run_step::environment::estate_inputs::EstateInputs;
 use run_step::environment::function::FunctionEnvironment;

@@ -2,19 +2,20 @@
 //! variables, and selects the state.
 
 use crate::checkout::Checkout;
+use crate::operation_context::context_for;
 use crate::state_source::DeployedState;
 use crate::{planned_commands, state_mirror};
 use backends::RunError;
 use backends::signing::plan_key::PlanKey;
 use backends::terraform::BackendSettings;
-use engine_apply::context::Variables;
 use engine_model::environment::identifiers::PlanId;
+use engine_model::plan::options::Variables;
 use engine_model::record_format::body::Phase;
 use engine_model::saved_plan::{PlannedCommands, SavedPlan, UnverifiedPlan};
+use engine_model::source::Source;
 use engine_model::verdict::Verdict;
 use engine_transaction::transaction::Transaction;
 use handlers::OperationContext;
-use handlers::source::Source;
 use language::diagnostics::Diagnostic;
 use run_model::deployment::{DeployedEstate, Deployment};
 use run_model::options::RunOptions;
@@ -126,10 +127,16 @@ async fn open_estate(
 ) -> Result<OperationContext, StepError> {
     let estate = &step.run.estate.0;
     let hooks = vec![step.redactor.observer()];
-    let mut context = step
-        .environment
-        .context_for(ProviderUse::Applying, estate, &step.stores, &checkout.bundle, inputs, hooks)
-        .await?;
+    let mut context = context_for(
+        step.environment,
+        ProviderUse::Applying,
+        estate,
+        &step.stores,
+        &checkout.bundle,
+        inputs,
+        hooks,
+    )
+    .await?;
     checkout.configure(&mut context);
     let commit = step.origin().ok().and_then(|origin| Some(origin.commit.as_ref()?.sha.clone()));
     context.estate = context.estate.with_commit(Arc::new(move || commit.clone()));

@@ -201,6 +201,6 @@ async fn show(
 ) -> Result<StepOutput, StepError> {
     match &step.draft {
         Some(draft) => draft.set_plan(plan, &step.redactor).await.map(|()| output),
-        None => output.with_plan(&handlers::shown_plan::view(&plan.plan, &plan.bundle)),
+        None => output.with_plan(&views::shown_plan::view(&plan.plan, &plan.bundle)),
     }
 }

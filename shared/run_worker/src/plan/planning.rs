@@ -10,13 +10,13 @@ use crate::{
     dependencies, inventory, planned_commands, resolution, shared_outputs, upstream_reads,
 };
 use engine_apply::applying::skipped_changes_warning;
-use engine_model::plan::clean::RefreshScope;
+use engine_model::plan::clean::{RefreshScope, SuspectedDrift};
+use engine_model::plan::options::{AbsentInstances, PlanOptions};
 use engine_model::saved_plan::{PlannedCommit, SavedPlan};
 use engine_model::source_commit::{Branch, SourceCommit};
 use engine_model::verdict::Verdict;
-use engine_plan::planner::{AbsentInstances, PlanOptions};
 use handlers::plan::{PlanKind, PlanRequest};
-use handlers::refresh::{IndexAccess, RefreshSettings, SuspectedDrift};
+use handlers::refresh::{IndexAccess, RefreshSettings};
 use handlers::unused_settings::PlanSettings;
 use language::diagnostics::Diagnostics;
 use project_settings::Refresh;

@@ -4,15 +4,16 @@
 use super::purpose::Purpose;
 use crate::checkout::Checkout;
 use crate::disk_lock::DiskAccess;
+use crate::operation_context::context_for;
 use crate::state_source::DeployedState;
 use crate::{dependencies, planned_outputs, preparation};
 use backends::RunError;
 use backends::planned_outputs::StateName;
-use engine_apply::context::Variables;
+use engine_model::plan::options::Variables;
 use engine_model::saved_plan::inputs::effects::may_write_files;
+use engine_model::source::Source;
 use engine_model::state::existing_state::NewEstate;
 use handlers::OperationContext;
-use handlers::source::Source;
 use language::diagnostics::Diagnostics;
 use run_model::deployment::Deployment;
 use run_model::kind::RunKind;
@@ -87,9 +88,9 @@ pub(super) async fn prepare(
     }
 
     let used_for = ProviderUse::Planning(step.run.mode);
-    let mut context = environment
-        .context_for(used_for, &estate, &step.stores, bundle, &inputs, Vec::new())
-        .await?;
+    let mut context =
+        context_for(environment, used_for, &estate, &step.stores, bundle, &inputs, Vec::new())
+            .await?;
     checkout.configure(&mut context);
     let state = DeployedState::resolve(step, &mut context, &checkout, &source, &inputs).await?;
     let selected = state.select_in_workspace(step, &mut context, settings, &inputs);

@@ -2,7 +2,7 @@
 //! estate's record of them.
 
 use crate::checkout::Checkout;
-use handlers::source::Source;
+use engine_model::source::Source;
 use records::PutMode;
 use run_model::reference::Mode;
 use run_model::used_paths::PlanUsage;

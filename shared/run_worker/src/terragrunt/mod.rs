@@ -247,10 +247,10 @@ fn unit(rendered: &Rendered, mut calls: Calls) -> Result<Unit, String> {
 /// stored, and `apply` does not run Terragrunt to get them again.
 pub(crate) fn refuse_ephemeral(
     module: &Module,
-    with_unit: &engine_apply::context::Variables,
-    without_unit: &engine_apply::context::Variables,
+    with_unit: &engine_model::plan::options::Variables,
+    without_unit: &engine_model::plan::options::Variables,
 ) -> Diagnostics {
-    let value = |variables: &engine_apply::context::Variables, name: &str| {
+    let value = |variables: &engine_model::plan::options::Variables, name: &str| {
         variables.get(name).map(|input| input.value.clone())
     };
     let set_by_unit =

@@ -1,5 +1,3 @@
-#![allow(missing_docs, reason = "some names need no comment")]
-
 use super::{InstanceKey, ModuleInstance, ModulePath};
 use std::fmt;
 use std::sync::Arc;

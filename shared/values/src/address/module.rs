@@ -19,7 +19,6 @@ pub struct ModulePath(pub Arc<[Arc<str>]>);
 
 /// One module call and the key of its instance.
 #[derive(Clone, PartialEq, Eq, Hash, PartialOrd, Ord, Debug)]
-#[allow(missing_docs, reason = "some names need no comment")]
 pub struct ModuleStep {
     pub name: Arc<str>,
     pub key: InstanceKey,

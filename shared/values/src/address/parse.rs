@@ -9,7 +9,6 @@ use std::sync::Arc;
 /// The text is not a valid address.
 #[derive(Debug, Clone, thiserror::Error, PartialEq)]
 #[error("invalid address {text:?}: {reason}")]
-#[allow(missing_docs, reason = "some names need no comment")]
 pub struct AddressError {
     /// The text that was parsed.
     pub text: String,

@@ -16,7 +16,6 @@ pub struct ProviderAddress {
 /// One configuration of a provider, in the module that declares it:
 /// `provider["registry.terraform.io/hashicorp/aws"].west`.
 #[derive(Clone, PartialEq, Eq, Hash, PartialOrd, Ord)]
-#[allow(missing_docs, reason = "some names need no comment")]
 pub struct ProviderConfigAddress {
     /// The module that declares it.
     pub module: ModulePath,

@@ -4,7 +4,6 @@ use std::str::FromStr;
 /// A provider source string is invalid. The messages match Terraform's.
 #[derive(Debug, Clone, thiserror::Error, PartialEq)]
 #[error("{detail}")]
-#[allow(missing_docs, reason = "some names need no comment")]
 pub struct ProviderSourceError {
     /// Title of the diagnostic.
     pub summary: &'static str,

@@ -18,7 +18,6 @@ pub struct Schema {
 
 /// A configuration block: its attributes and the blocks nested in it.
 #[derive(Clone, Debug, Default, PartialEq)]
-#[allow(missing_docs, reason = "some names need no comment")]
 pub struct Block {
     pub attributes: BTreeMap<Arc<str>, Attribute>,
     pub blocks: BTreeMap<Arc<str>, NestedBlock>,
@@ -30,7 +29,6 @@ pub struct Block {
 
 /// A provider's documentation of a block or attribute.
 #[derive(Clone, Debug, PartialEq)]
-#[allow(missing_docs, reason = "some names need no comment")]
 pub enum Description {
     Plain(Arc<str>),
     Markdown(Arc<str>),
@@ -77,7 +75,6 @@ pub struct NestedAttributes {
 
 /// A block nested in another.
 #[derive(Clone, Debug, PartialEq)]
-#[allow(missing_docs, reason = "some names need no comment")]
 pub struct NestedBlock {
     /// Whether the blocks form one object or a collection.
     pub nesting: Nesting,
@@ -90,7 +87,6 @@ pub struct NestedBlock {
 
 /// The kind of value that nested blocks or objects form.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[allow(missing_docs, reason = "some names need no comment")]
 pub enum Nesting {
     /// One object, or null.
     Single,

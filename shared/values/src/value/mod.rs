@@ -26,7 +26,6 @@ pub struct Value {
 
 /// The content of a value, without its top-level marks.
 #[derive(Clone)]
-#[allow(missing_docs, reason = "some names need no comment")]
 pub enum Kind {
     /// A typed null.
     Null(Type),
@@ -99,7 +98,6 @@ impl Elements<BTreeMap<Arc<str>, Value>> {
 
 /// Facts that are already known about an unknown value.
 #[derive(Clone, PartialEq, Eq, Hash, PartialOrd, Ord, Debug, Default)]
-#[allow(missing_docs, reason = "some names need no comment")]
 pub struct Refinement {
     /// The value is not null.
     pub not_null: bool,

@@ -71,7 +71,6 @@ struct ExplainedAttribute {
 
 /// An address cannot be explained.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[allow(missing_docs, reason = "some names need no comment")]
 pub enum Unexplained {
     /// Neither the configuration nor the records have it.
     Unknown {

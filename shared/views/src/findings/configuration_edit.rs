@@ -102,7 +102,8 @@ impl ConfigurationEdit {
                 format!("Set this key in {place}:"),
                 Some(format!("{key} = {}", expression_text(&value))),
             ),
-            None => match engine_plan::planner::argument_text(schema, name, &real) {
+            None => match engine_model::generated_configuration::argument_text(schema, name, &real)
+            {
                 None => {
                     ConfigurationEdit::new(format!("Remove {place} from the resource block."), None)
                 }

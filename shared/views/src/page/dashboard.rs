@@ -38,7 +38,6 @@ pub struct HomePage {
 
 /// One estate on the dashboard.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[allow(missing_docs, reason = "some names need no comment")]
 pub struct EstateRow {
     pub name: String,
     /// The last run, other than a drift check.

@@ -6,7 +6,6 @@ use values::quote::percent_encoded;
 
 /// Identifies the run that a page shows.
 #[derive(Clone, Copy, Debug)]
-#[allow(missing_docs, reason = "some names need no comment")]
 pub struct RunPage<'a> {
     pub estate: &'a str,
     pub run: &'a str,

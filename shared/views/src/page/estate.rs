@@ -1,8 +1,6 @@
 //! The page of one estate: its runs, dependencies, outputs and resources, and the operations that
 //! the user may start.
 
-#![allow(missing_docs, reason = "some names need no comment")]
-
 use super::document::Sends;
 use super::forms::OperationForm;
 use super::hold::ShownHold;

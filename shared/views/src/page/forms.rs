@@ -5,7 +5,6 @@ use maud::{Markup, html};
 
 /// A form that starts an operation.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[allow(missing_docs, reason = "some names need no comment")]
 pub struct OperationForm {
     pub title: String,
     /// A sentence or two on what submitting the form does.
@@ -21,7 +20,6 @@ pub struct OperationForm {
 
 /// A field of a form.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[allow(missing_docs, reason = "some names need no comment")]
 pub struct FormField {
     /// The name that is posted.
     pub name: String,

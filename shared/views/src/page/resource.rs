@@ -1,7 +1,5 @@
 //! The page of one resource: its names, drift, history and attributes.
 
-#![allow(missing_docs, reason = "internal: items have a comment if it adds something")]
-
 use super::document::Sends;
 use super::estate::{Listing, listing};
 use super::findings::{FindingForms, FindingList};

@@ -1,7 +1,5 @@
 //! The page of a rollout: the runs of one commit, their plans, and the forms that decide on them.
 
-#![allow(missing_docs, reason = "internal: items have a comment if it adds something")]
-
 use super::activity::RunPhase;
 use super::decision::data_loss;
 use super::document::Sends;

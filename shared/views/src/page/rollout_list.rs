@@ -11,7 +11,6 @@ const NAMED: usize = 6;
 
 /// Whose approval a rollout waits for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-#[allow(missing_docs, reason = "some names need no comment")]
 pub enum Turn {
     User,
     Others,
@@ -20,7 +19,6 @@ pub enum Turn {
 
 /// The runs of one commit, or a run that stands alone.
 #[derive(Clone, Debug)]
-#[allow(missing_docs, reason = "some names need no comment")]
 pub struct RolloutRow {
     pub headline: Headline,
     /// A line for each other change that its runs apply.

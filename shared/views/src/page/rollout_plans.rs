@@ -1,8 +1,6 @@
 //! The plans on a rollout's page: first the changes that estates share, then the rest of each
 //! estate's plan.
 
-#![allow(missing_docs, reason = "internal: items have a comment if it adds something")]
-
 use super::activity::RunActivity;
 use super::changes::{Fold, Naming, details};
 use super::html::{Budget, section};

@@ -10,7 +10,6 @@ const SEARCH_ABOVE: usize = 10;
 
 /// One run in a list.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[allow(missing_docs, reason = "some names need no comment")]
 pub struct RunRow {
     pub estate: String,
     pub run: String,

@@ -1,7 +1,5 @@
 //! The search for resources in all estates: its form and its results.
 
-#![allow(missing_docs, reason = "internal: items have a comment if it adds something")]
-
 use super::document::Sends;
 use super::html::{Budget, section};
 use super::run_list::table;

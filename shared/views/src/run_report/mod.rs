@@ -28,7 +28,6 @@ pub(crate) const COMMAND_TYPE: &str = "(command)";
 
 /// The report of a run.
 #[derive(Clone, Debug, Default, PartialEq)]
-#[allow(missing_docs, reason = "some names need no comment")]
 pub struct RunReport {
     pub estate: String,
     /// The run, or `None` for a saved plan that belongs to no run.
@@ -92,7 +91,6 @@ impl Fact {
 
 /// The status of one part of the workflow.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[allow(missing_docs, reason = "some names need no comment")]
 pub enum Progress {
     /// Finished.
     Done,
@@ -107,7 +105,6 @@ pub enum Progress {
 
 /// One part of the workflow.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[allow(missing_docs, reason = "some names need no comment")]
 pub struct PathStep {
     pub name: String,
     pub progress: Progress,
@@ -126,7 +123,6 @@ pub struct NextStep {
 
 /// An error or a warning, as it is shown.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[allow(missing_docs, reason = "some names need no comment")]
 pub struct Message {
     /// Whether it is an error.
     pub error: bool,
@@ -145,7 +141,6 @@ pub struct AppliedReport {
 
 /// The part of a run's report that one step produces.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[allow(missing_docs, reason = "some names need no comment")]
 pub struct StepReport {
     pub format: u32,
     /// The plan that it made.
@@ -274,7 +269,6 @@ pub struct ChangeReport {
 
 /// The change or value of an output.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[allow(missing_docs, reason = "some names need no comment")]
 pub struct OutputReport {
     pub name: String,
     /// Its difference, or its value.

@@ -49,7 +49,6 @@ impl From<&MemberProgress> for ChangeStanding {
 
 /// A planned change with its progress.
 #[derive(Clone, Copy, Debug)]
-#[allow(missing_docs, reason = "some names need no comment")]
 pub struct StandingChange<'a> {
     /// Its position among the changes of the plan.
     pub position: usize,

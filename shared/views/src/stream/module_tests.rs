@@ -6,7 +6,7 @@ use crate::Colour;
 use crate::json::{Escape, Fields, Json, write_array};
 use crate::module_tests::{status_word, summary_text};
 use crate::product::NAME;
-use engine_apply::module_tests::{
+use engine_model::module_tests::{
     FileProgress, Leftovers, ShownResult, TestStatus, TestSuite, TestSummary,
 };
 use language::diagnostics::Diagnostic;
@@ -23,7 +23,6 @@ pub struct TestPlace<'a> {
 
 /// The progress of a test run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[allow(missing_docs, reason = "some names need no comment")]
 pub enum RunProgress {
     Starting,
     /// It has ended with this status.

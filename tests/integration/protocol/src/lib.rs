@@ -5,8 +5,6 @@
 //! it injects crashes, lost and late responses, expired leases, manual changes and creates by other
 //! users. docs/internals/testing.md explains the invariants.
 
-#![allow(missing_docs, reason = "internal: items have a comment if it adds something")]
-
 mod case;
 mod cases;
 mod event;

@@ -8,8 +8,6 @@
 //!
 //! At the end, a process without faults recovers the estate, and the invariants are checked.
 
-#![allow(missing_docs, reason = "internal: items have a comment if it adds something")]
-
 mod adoptions;
 pub mod breakage;
 pub mod configuration;

@@ -13,7 +13,7 @@ use crate::situation::Situation;
 use crate::thing::{NAMED, THING};
 use crate::trace::Trace;
 use crate::world::{Times, World};
-use engine_transaction::estate::TransactionConfig;
+use engine_model::transaction_config::TransactionConfig;
 use records::BulkRead;
 use std::collections::BTreeSet;
 use std::time::Duration;

@@ -23,8 +23,6 @@
 //! - `TEST_PROVIDER_LATE_ZONE`: leaves the `zone` that it chooses empty in the result of a create.
 //! - `TEST_PROVIDER_READ_MS`: makes every read of a resource take this long.
 
-#![allow(missing_docs, reason = "internal: items have a comment if it adds something")]
-
 mod action;
 mod cloud;
 mod computed;

@@ -4,7 +4,6 @@
 //! Each request is atomic. A server listens on a free loopback port until the process ends, and
 //! does not depend on its client's async runtime.
 
-#![allow(missing_docs, reason = "internal: items have a comment if it adds something")]
 #![expect(clippy::unwrap_used, reason = "what a test cannot do without may panic")]
 
 mod bucket;

@@ -4,7 +4,7 @@ use super::findings::{Area, Findings};
 use super::target::Target;
 use crate::failure::Failure;
 use crate::session::Session;
-use handlers::provider_requirements::version_constraints;
+use engine_model::provider_requirements::version_constraints;
 use language::module::Configuration;
 use providers::install::{Locks, Version, VersionConstraints};
 use run_step::environment::provider_mirror::{MirrorError, mirrored_versions};

@@ -15,7 +15,7 @@ use crate::flags::{Flags, UsageError};
 use crate::invocation::Invocation;
 use crate::provider_installation::recorded;
 use crate::session::Session;
-use handlers::source::Source;
+use engine_model::source::Source;
 use language::diagnostics::Diagnostic;
 use language::module::Queries;
 use providers::install::Platform;

@@ -2,7 +2,7 @@
 
 use crate::reporter::{OutputFormat, Reporter};
 use crate::session::Session;
-use engine_apply::module_tests::{FileProgress, Leftovers, RunReport, TestObserver};
+use engine_model::module_tests::{FileProgress, Leftovers, RunReport, TestObserver};
 use language::module::test_file::{Run, TestFile};
 use language::source::Sources;
 use std::sync::{Arc, Mutex, PoisonError};

@@ -5,7 +5,7 @@ use crate::flags::Flags;
 use crate::session::Session;
 use crate::tested_modules::TestedModules;
 use crate::{required_providers, variables};
-use engine_apply::module_tests::{SuiteFile, TestSuite};
+use engine_model::module_tests::{SuiteFile, TestSuite};
 use language::module::test_file::{self, DEFAULT_DIRECTORY};
 use language::variables::{VariableInputs, given_values_for};
 use std::path::Path;

@@ -167,7 +167,7 @@ fn the_times_of_transactions_are_settings() {
     let plan_expiry = 7 * 24 * 60 * 60;
     assert_eq!(
         terms,
-        engine_transaction::estate::TransactionConfig { plan_expiry, ..Default::default() }
+        engine_model::transaction_config::TransactionConfig { plan_expiry, ..Default::default() }
     );
     assert_eq!(parse("plans.expiry = '14d'").unwrap().terms().plan_expiry, 2 * plan_expiry);
     let text = "[transactions]\nlease = \"6s\"\nmargin = \"0s\"\nskew = \"2s\"\n[plans]\nexpiry = \"1h\"\n";

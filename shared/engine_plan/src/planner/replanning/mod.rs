@@ -11,7 +11,7 @@ mod unset;
 
 use super::early_reads::EarlyReads;
 use super::read_set::{Readers, readers};
-use super::{Outcome, PlanOptions, PlanWalk, Rehearsed, RemovedBlocks, rereading};
+use super::{Outcome, PlanWalk, Rehearsed, RemovedBlocks, rereading};
 use crate::input_digests::changes::{digest_changes, digest_outputs};
 use crate::planner::fresh_inputs::FreshInputs;
 use crate::planner::moves::Moves;
@@ -24,6 +24,7 @@ use engine_model::locking::write;
 use engine_model::plan::actions::ActionInvocation;
 use engine_model::plan::changes::{Action, ResourceInstanceChange};
 use engine_model::plan::deferral::Deferral;
+use engine_model::plan::options::PlanOptions;
 use engine_model::plan::{ImportKey, RefreshedInstance};
 use engine_model::saved_plan::input_digest::Parts;
 use engine_model::saved_plan::{CanonicalChanges, ChangeKey, SavedPlan, with_inputs};

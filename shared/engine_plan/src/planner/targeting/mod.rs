@@ -348,15 +348,6 @@ fn keep_also(graph: &Graph<Vertex>, roots: impl Iterator<Item = VertexId>, keep:
 }
 
 /// The warning that the plan is partial.
-pub(super) fn warning(option: &str) -> Diagnostic {
-    Diagnostic::warning(
-        "Resource targeting is in effect",
-        format!(
-            "You are creating a plan with the {option} option, which means that the result of this plan may not represent all of the changes requested by the current configuration.\n\nThe {option} option is not for routine use, and is provided only for exceptional situations such as recovering from errors or mistakes, or when Plumbline specifically suggests to use it as part of an error message."
-        ),
-    )
-}
-
 /// An error if `-target` leaves out either end of a move.
 pub(super) fn moves_excluded(targets: &[Target], moves: &MovedInstances) -> Option<Diagnostic> {
     if targets.is_empty() {

@@ -8,10 +8,11 @@ mod stored;
 
 use super::lease::Lease;
 use super::outage::OutageErrors;
-use crate::estate::{Estate, EstateError, TransactionConfig};
+use crate::estate::{Estate, EstateError};
 use engine_model::environment::stop::{Stop, StopLevel};
 use engine_model::plan::Plan;
 use engine_model::record_format::body::{Claim, FORMAT, TransactionBody, TurnBody, decode};
+use engine_model::transaction_config::TransactionConfig;
 use engine_model::turns::{TakenTurn, Turn};
 use records::{Key, Version};
 use std::collections::{BTreeMap, BTreeSet};

@@ -1,9 +1,10 @@
 //! The records of turns: who has one, and when it may be taken from them.
 
-use crate::estate::{Estate, EstateError, Swapped, TransactionConfig, swap};
+use crate::estate::{Estate, EstateError, Swapped, swap};
 use crate::transaction::lease;
 use engine_model::environment::identifiers::WriteId;
 use engine_model::record_format::body::{Phase, TransactionBody, TurnBody, decode, encode};
+use engine_model::transaction_config::TransactionConfig;
 use engine_model::turns::{TakenTurn, Turn};
 use records::{Key, Record, Version};
 

@@ -10,7 +10,6 @@ mod validation_reads;
 
 use crate::OperationContext;
 use crate::apply::{ApplyOutcome, ApplyRequest, CallTiming, PlanToApply, apply};
-use crate::source::{self, Modules};
 use crate::tests::usual_requests::{to_apply, to_plan};
 use cloud::{Cloud, World};
 use engine_model::environment::Environment;
@@ -19,7 +18,9 @@ use engine_model::environment::random::Random;
 use engine_model::environment::stop::{Deadline, Stop};
 use engine_model::record_format::key::EstateName;
 use engine_model::saved_plan::HmacKey;
-use engine_transaction::estate::{Estate, TransactionConfig};
+use engine_model::source::{self, Modules};
+use engine_model::transaction_config::TransactionConfig;
+use engine_transaction::estate::Estate;
 use language::files::Memory;
 use records::{MemoryStore, RecordStore};
 use std::collections::BTreeMap;

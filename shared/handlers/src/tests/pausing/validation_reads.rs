@@ -3,7 +3,7 @@
 use super::Fixture;
 use super::property::Dice;
 use crate::validate::validate;
-use engine_apply::context::Variables;
+use engine_model::plan::options::Variables;
 use providers::limited;
 use providers::limits::{CallLimits, RefreshConcurrency};
 use std::sync::Arc;

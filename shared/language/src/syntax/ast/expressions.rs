@@ -1,7 +1,5 @@
 //! Expression nodes, other than templates and traversals.
 
-#![allow(missing_docs, reason = "some names need no comment")]
-
 use super::{RelativeTraversal, Template, TemplatePart, Traversal, with_stack};
 use crate::source::Span;
 use crate::syntax::json::JsonString;

@@ -31,7 +31,6 @@ pub fn with_stack<R>(f: impl FnOnce() -> R) -> R {
 
 /// The syntax that a part of the configuration is written in.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[allow(missing_docs, reason = "some names need no comment")]
 pub enum Syntax {
     /// The native syntax.
     Native,

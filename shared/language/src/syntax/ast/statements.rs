@@ -85,7 +85,6 @@ impl Drop for Body {
 
 /// `name = expression`
 #[derive(Clone, Debug)]
-#[allow(missing_docs, reason = "some names need no comment")]
 pub struct Attribute {
     pub name: Arc<str>,
     pub name_span: Span,
@@ -101,7 +100,6 @@ pub struct Attribute {
 
 /// `type "label" { … }`
 #[derive(Clone, Debug)]
-#[allow(missing_docs, reason = "some names need no comment")]
 pub struct Block {
     /// The block type.
     pub type_name: Arc<str>,

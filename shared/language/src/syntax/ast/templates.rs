@@ -24,7 +24,6 @@ impl Template {
 
 /// One part of a template.
 #[derive(Clone, Debug)]
-#[allow(missing_docs, reason = "some names need no comment")]
 pub enum TemplatePart {
     /// Text with escapes resolved, trim markers applied and Unicode in normal form C.
     Literal {
@@ -54,7 +53,6 @@ impl TemplatePart {
 
 /// `%{if}…%{else}…%{endif}`
 #[derive(Debug)]
-#[allow(missing_docs, reason = "some names need no comment")]
 pub struct TemplateIf {
     pub condition: Expression,
     /// A [`Template`]; a missing branch is the empty string.

@@ -1,7 +1,5 @@
 //! Traversals: a name followed by attributes and constant indexes.
 
-#![allow(missing_docs, reason = "some names need no comment")]
-
 use super::Expression;
 use crate::source::Span;
 use std::sync::Arc;

@@ -1,6 +1,5 @@
 /// The reason why a signature is not accepted.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[allow(missing_docs, reason = "some names need no comment")]
 pub enum SignatureError {
     /// None of the keys made the signature.
     #[error("authentication signature from unknown issuer")]

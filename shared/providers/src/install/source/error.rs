@@ -7,7 +7,6 @@ use values::remedy::PLUMB;
 
 /// A package source gave no usable response.
 #[derive(Debug, thiserror::Error)]
-#[allow(missing_docs, reason = "some names need no comment")]
 pub enum SourceError {
     /// The source needs network access, which is not available.
     #[error(

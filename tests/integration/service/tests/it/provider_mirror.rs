@@ -57,7 +57,6 @@ impl Installer {
         let folder = PackageFolder {
             root: self.directory.path().join("folder"),
             room,
-            baked: Some(self.directory.path().join("baked")),
             checksums: self.checksums.clone(),
         };
         let packages =
@@ -118,21 +117,6 @@ async fn a_lock_file_from_another_platform_vouches_by_the_archive() {
 }
 
 #[tokio::test]
-async fn baked_packages_are_verified_and_need_no_room() {
-    let mut installer = Installer::new();
-    installer.lock("a").await;
-    installer.install(u64::MAX).await.unwrap();
-    let baked = installer.directory.path().join("baked");
-    std::fs::rename(installer.directory.path().join("folder/packages"), &baked).unwrap();
-    assert_eq!(installer.install(0).await.unwrap(), [true]);
-    let package = format!("registry.terraform.io/hashicorp/a/1.0.0/{}", Platform::current());
-    std::fs::write(baked.join(package).join("terraform-provider-a"), "another").unwrap();
-    assert_eq!(installer.install(0).await.unwrap(), [false]);
-    installer.lock("b").await;
-    assert_eq!(installer.install(u64::MAX).await.unwrap(), [true, true], "both are the mirror's");
-}
-
-#[tokio::test]
 async fn a_package_that_has_changed_in_the_folder_is_installed_again() {
     let mut installer = Installer::new();
     installer.lock("a").await;
@@ -149,7 +133,7 @@ async fn concurrent_steps_of_one_process_download_a_package_once() {
     installer.lock("a").await;
     let root = installer.directory.path().join("folder");
     let checksums = installer.checksums.clone();
-    let folder = PackageFolder { root, room: u64::MAX, baked: None, checksums };
+    let folder = PackageFolder { root, room: u64::MAX, checksums };
     let mirror = CountingStore::new(installer.mirror);
     let lists = MemoryStore::new();
     let installs =

@@ -4,7 +4,6 @@ pub mod provider_server {
     #![allow(
         unused_variables,
         dead_code,
-        missing_docs,
         clippy::wildcard_imports,
         clippy::let_unit_value,
     )]

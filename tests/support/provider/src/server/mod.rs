@@ -1,10 +1,10 @@
 //! A plugin's side of the plugin handshake.
 
-#[allow(missing_docs, unreachable_pub, clippy::all)]
+#[allow(unreachable_pub, clippy::all)]
 #[rustfmt::skip]
 mod controller;
 mod service;
-#[allow(missing_docs, unreachable_pub, clippy::all)]
+#[allow(unreachable_pub, clippy::all)]
 #[rustfmt::skip]
 mod generated;
 mod listener;

@@ -4,21 +4,22 @@
 mod cloud;
 
 use cloud::Cloud;
-use engine_apply::context::Variables;
 use engine_model::applied::Ending;
 use engine_model::environment::Environment;
 use engine_model::environment::identifiers::{Principal, RunId};
 use engine_model::environment::stop::Stop;
+use engine_model::plan::clean::SuspectedDrift;
+use engine_model::plan::options::{PlanOptions, Variables};
 use engine_model::record_format::key::EstateName;
 use engine_model::saved_plan::{DEFAULT_EXPIRY, HmacKey, SavedPlan, UnverifiedPlan};
+use engine_model::source::{self, Modules};
 use engine_model::state::existing_state::NewEstate;
-use engine_plan::planner::PlanOptions;
-use engine_transaction::estate::{Estate, TransactionConfig as Terms};
+use engine_model::transaction_config::TransactionConfig as Terms;
+use engine_transaction::estate::Estate;
 use handlers::OperationContext;
 use handlers::apply::{ApplyRequest, PlanToApply};
 use handlers::plan::PlanRequest;
-use handlers::refresh::{RefreshSettings, SuspectedDrift};
-use handlers::source::{self, Modules};
+use handlers::refresh::RefreshSettings;
 use language::diagnostics::Diagnostics;
 use language::files::Memory;
 use records::MemoryStore;

@@ -82,7 +82,6 @@ async fn download_of(
     let folder = PackageFolder {
         root: root.path().to_owned(),
         room: 1 << 20,
-        baked: None,
         checksums: UnpackedChecksums::default(),
     };
     let mirror = S3Artifacts::new(connection).unwrap();

@@ -1,7 +1,6 @@
 //! An estate in memory, and the processes that apply plans to it through the handlers.
 
 use super::cloud::{ATTACHMENT, Cloud, THING};
-use engine_apply::context::Variables;
 use engine_model::applied::Ending;
 use engine_model::durations::DurationSettings;
 use engine_model::environment::Environment;
@@ -10,16 +9,18 @@ use engine_model::environment::hooks::Hook;
 use engine_model::environment::identifiers::{Principal, RunId};
 use engine_model::environment::random::Random;
 use engine_model::environment::stop::{Deadline, Stop};
+use engine_model::plan::clean::SuspectedDrift;
+use engine_model::plan::options::{PlanOptions, Variables};
 use engine_model::record_format::key::EstateName;
 use engine_model::saved_plan::{DEFAULT_EXPIRY, HmacKey, SavedPlan};
+use engine_model::source::{self, Modules};
 use engine_model::state::existing_state::NewEstate;
-use engine_plan::planner::PlanOptions;
-use engine_transaction::estate::{Estate, TransactionConfig};
+use engine_model::transaction_config::TransactionConfig;
+use engine_transaction::estate::Estate;
 use handlers::OperationContext;
 use handlers::apply::{ApplyOutcome, ApplyRequest, CallTiming, PlanToApply};
 use handlers::plan::PlanRequest;
-use handlers::refresh::{RefreshSettings, SuspectedDrift};
-use handlers::source::{self, Modules};
+use handlers::refresh::RefreshSettings;
 use language::files::Memory;
 use records::{Key, MemoryStore, Method, Record, RecordStore, StoreError};
 use sha2::{Digest, Sha256};

@@ -16,7 +16,7 @@ use values::{Type, Value};
 /// A resource block, without a trailing newline, with the object's configurable attributes.
 /// Sensitive values are left for the user to fill in. `provider` is set if it differs from the one
 /// that the type implies.
-pub(super) fn resource_block(
+pub fn resource_block(
     resource: &Resource,
     provider: Option<&LocalProviderConfig>,
     schema: &Block,
@@ -66,7 +66,7 @@ pub fn argument_text(schema: &Block, name: &str, object: &Value) -> Option<Strin
 }
 
 /// An import block that imports by identity, without a trailing newline.
-pub(super) fn import_block(
+pub fn import_block(
     resource: &Resource,
     provider: Option<&LocalProviderConfig>,
     identity: &Value,

@@ -1,6 +1,8 @@
 //! Redaction of secrets that become known during an apply.
 
-use crate::redaction::Redactor;
+#![expect(clippy::unwrap_used, reason = "what a test cannot do without may panic")]
+
+use redaction::Redactor;
 use values::Value;
 use values::address::ResourceInstance;
 

@@ -1,11 +1,11 @@
 //! A saved plan as it is shown to people, and as `plumb show -json` writes it.
 
-use crate::source;
+use crate::plan_json::{PlanDocument, write_plan_in_dialect};
+use crate::{PlanView, checks_json, configuration_json, relevant_attributes, sets};
 use engine_model::plan::Plan;
 use engine_model::saved_plan::{Bundle, SavedPlan};
+use engine_model::source;
 use std::io::{self, Write};
-use views::plan_json::{PlanDocument, write_plan_in_dialect};
-use views::{PlanView, checks_json, configuration_json, relevant_attributes, sets};
 
 /// The view for terminals, pages and comments, which has only the outside changes that may have
 /// affected the plan. If the configuration in `bundle` cannot be loaded, it has all of them.

@@ -1,10 +1,10 @@
 //! The timeouts and limits of transactions.
 
-use engine_model::saved_plan::DEFAULT_EXPIRY;
+use crate::saved_plan::DEFAULT_EXPIRY;
 
 /// The timeouts and limits of transactions. All invocations on one estate use the same ones. The
 /// time that must be left for a provider call to begin is part of the invocation's own
-/// [`Deadline`](engine_model::environment::stop::Deadline).
+/// [`Deadline`](crate::environment::stop::Deadline).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct TransactionConfig {
     /// How long a plan may be applied, in seconds. Tombstones and other records without an object

@@ -17,19 +17,19 @@ use values::address::ProviderAddress;
 
 const FILE_TYPES: [&str; 2] = ["local_file", "local_sensitive_file"];
 
-pub(super) struct Folders {
+pub(crate) struct Folders {
     /// The root module's directory, which relative paths start from.
-    pub(super) module: PathBuf,
+    pub(crate) module: PathBuf,
     /// The directories that only this step uses.
-    pub(super) own: [PathBuf; 2],
+    pub(crate) own: [PathBuf; 2],
     /// The parent of all directories that steps discard. Under `plumb serve`, other steps may be
     /// using it.
-    pub(super) discarded: PathBuf,
+    pub(crate) discarded: PathBuf,
 }
 
 /// Makes the `local` provider report the recorded object for each file that steps discard. It also
 /// writes the file again, because data sources and functions may read it.
-pub(super) fn restoring(providers: Arc<dyn Providers>, folders: Folders) -> Arc<dyn Providers> {
+pub(crate) fn restoring(providers: Arc<dyn Providers>, folders: Folders) -> Arc<dyn Providers> {
     Arc::new(RestoringProviders { providers, folders: Arc::new(folders) })
 }
 

@@ -1,9 +1,8 @@
 //! Loads a configuration from a directory, or from the files bundled in a saved plan.
 
-use backends::state_content::is_empty;
+use crate::saved_plan::Bundle;
+use crate::state::existing_state::{ConfiguredBackend, WORKSPACES_BESIDE};
 use bytes::Bytes;
-use engine_model::saved_plan::Bundle;
-use engine_model::state::existing_state::{ConfiguredBackend, ExistingFiles, WORKSPACES_BESIDE};
 use language::Dialect;
 use language::diagnostics::Diagnostics;
 use language::files::{DirectoryEntry, FileKind, FileSystem, Memory};
@@ -168,29 +167,6 @@ pub fn configured_backend(settings: &Settings) -> ConfiguredBackend {
         }
         Some(Storage::Backend(backend)) => {
             ConfiguredBackend::Remote { ty: backend.kind.to_string() }
-        }
-    }
-}
-
-/// A root module's directory, for checking whether state files exist in it. Empty states do not
-/// count.
-pub struct RootFolder<'a>(pub &'a dyn FileSystem);
-
-impl ExistingFiles for RootFolder<'_> {
-    fn exists(&self, path: &str) -> io::Result<bool> {
-        match self.0.kind(Path::new(path)) {
-            Ok(FileKind::File) => Ok(!is_empty(&self.0.read(Path::new(path))?)),
-            Ok(FileKind::Directory) => {
-                for entry in self.0.read_directory(Path::new(path))? {
-                    if self.exists(&format!("{path}/{}", entry.name.to_string_lossy()))? {
-                        return Ok(true);
-                    }
-                }
-                Ok(false)
-            }
-            Ok(_) => Ok(true),
-            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(false),
-            Err(error) => Err(error),
         }
     }
 }

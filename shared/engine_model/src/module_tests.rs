@@ -1,15 +1,81 @@
-//! The events and reports of running tests.
+//! The suites of module tests, and the events and reports of running them.
 
-use super::TestStatus;
-use engine_model::plan::Plan;
-use engine_model::state::State;
+use crate::plan::Plan;
+use crate::state::State;
 use jiff::Timestamp;
 use language::diagnostics::Diagnostics;
+use language::module::Configuration;
 use language::module::test_file::{Run, TestFile};
 use language::source::Sources;
+use language::variables::RootValues;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 use values::address::ResourceInstance;
+
+/// A module and its test files.
+#[derive(Debug)]
+pub struct TestSuite {
+    /// The module under test.
+    pub configuration: Arc<Configuration>,
+    /// Test files in the order in which they are run.
+    pub files: Vec<SuiteFile>,
+}
+
+/// One test file, with the modules and values that its runs need.
+#[derive(Clone, Debug)]
+pub struct SuiteFile {
+    pub file: TestFile,
+    /// The modules that runs test instead of the main one, by run name.
+    pub modules: BTreeMap<Arc<str>, Arc<Configuration>>,
+    /// Variable values from outside the file, for all its runs.
+    pub values: RootValues,
+}
+
+/// The status of a run, a file or a suite. Later variants are worse, and the worst of several wins.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub enum TestStatus {
+    /// Not started.
+    #[default]
+    Pending,
+    /// Skipped after an error or an interrupt.
+    Skip,
+    /// All assertions hold.
+    Pass,
+    /// An assertion does not hold.
+    Fail,
+    /// It could not be executed, or its failures were not as expected.
+    Error,
+}
+
+/// The number of runs with each status.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct TestSummary {
+    /// The overall status.
+    pub status: TestStatus,
+    /// Runs that passed.
+    pub passed: usize,
+    /// Runs with a failed assertion.
+    pub failed: usize,
+    /// Runs that ended with an error.
+    pub errored: usize,
+    /// Runs that were skipped.
+    pub skipped: usize,
+}
+
+impl TestSummary {
+    /// Counts one more run.
+    pub fn add(&mut self, status: TestStatus) {
+        self.status = self.status.max(status);
+        match status {
+            TestStatus::Pass => self.passed += 1,
+            TestStatus::Fail => self.failed += 1,
+            TestStatus::Error => self.errored += 1,
+            TestStatus::Skip => self.skipped += 1,
+            TestStatus::Pending => {}
+        }
+    }
+}
 
 /// The progress of a test file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -41,11 +107,11 @@ pub struct RunReport {
 }
 
 impl RunReport {
-    pub(super) fn skipped() -> RunReport {
+    pub fn skipped() -> RunReport {
         RunReport { status: TestStatus::Skip, ..RunReport::default() }
     }
 
-    pub(super) fn error(diagnostics: Diagnostics) -> RunReport {
+    pub fn error(diagnostics: Diagnostics) -> RunReport {
         RunReport { status: TestStatus::Error, diagnostics, ..RunReport::default() }
     }
 }
@@ -72,7 +138,7 @@ pub struct Leftovers {
 }
 
 impl Leftovers {
-    pub(super) fn from_state(state: &State, diagnostics: Diagnostics) -> Leftovers {
+    pub fn from_state(state: &State, diagnostics: Diagnostics) -> Leftovers {
         let mut objects = Vec::new();
         for (address, instance) in &state.instances {
             if address.resource.mode != values::address::ResourceMode::Managed {

@@ -8,9 +8,9 @@ mod words;
 
 pub use stream::Unfinished;
 
-use engine_apply::context::Variables;
 use engine_model::environment::hooks::{Hook, HookAction, HookObject};
 use engine_model::plan::changes::{Action, ResourceInstanceChange};
+use engine_model::plan::options::Variables;
 use engine_model::plan::{ImportKey, Plan};
 use engine_model::upstream_secrets::UpstreamSecrets;
 use language::diagnostics::Diagnostics;
