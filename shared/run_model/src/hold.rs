@@ -6,11 +6,10 @@ use serde::{Deserialize, Deserializer, Serialize};
 use std::fmt;
 use values::remedy::Remedy;
 use views::product::shell_word;
+use views::short_hash;
 
 /// The most reasons that a warning lists.
 const MAX_SHOWN_REASONS: usize = 10;
-/// The characters of a hash that are shown.
-pub(crate) const SHORT_HASH: usize = 7;
 
 /// One cause of a hold.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -270,7 +269,7 @@ impl fmt::Display for HoldReason {
 impl fmt::Display for EarlierProblem {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let push = match &self.push {
-            Push::Commit(sha) => format!("commit {}", sha.get(..SHORT_HASH).unwrap_or(sha)),
+            Push::Commit(sha) => format!("commit {}", short_hash(sha)),
             Push::Outputs(run) => format!("the changed outputs of run {run}"),
         };
         let place = if self.is_in_stage { "in an earlier stage" } else { "upstream" };

@@ -1,9 +1,7 @@
 //! The files that are planned for a pull request that may be behind its branch.
 
 use serde::{Deserialize, Serialize};
-
-/// The characters of a commit hash that are shown.
-const SHORT_HASH: usize = 7;
+use views::short_hash;
 
 /// Which files a pull request's preview planned. A run has no such value if the pull request
 /// contains the head of its branch, because merging would not change its files.
@@ -40,7 +38,7 @@ impl PreviewBasis {
     pub fn explanation(&self, branch: &str) -> String {
         let (behind, reason) = match self {
             PreviewBasis::Merged { base, .. } => {
-                let base: String = base.chars().take(SHORT_HASH).collect();
+                let base = short_hash(base);
                 return format!("The pull request was planned as merged into {branch} at {base}.");
             }
             PreviewBasis::Head { behind, reason } => (behind, reason),

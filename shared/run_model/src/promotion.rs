@@ -1,9 +1,9 @@
 //! Whether the earlier stages have applied the commit of a run.
 
-use crate::hold::SHORT_HASH;
 use crate::reference::EstateReference;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use views::short_hash;
 
 /// The most estates of earlier stages that a run lists as lacking its commit.
 const MAX_GAPS: usize = 20;
@@ -111,7 +111,7 @@ impl Gap {
 
     fn describe(&self) -> String {
         let commits = self.commits.iter().map(|LackedCommit { sha, title }| {
-            let hash: String = sha.chars().take(SHORT_HASH).collect();
+            let hash = short_hash(sha);
             title.as_ref().map_or_else(|| hash.clone(), |title| format!("{hash} ({title})"))
         });
         let older = (self.older_commits > 0).then(|| format!("and {} older", self.older_commits));

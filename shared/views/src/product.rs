@@ -1,5 +1,7 @@
 //! The product's names and versions, for output.
 
+use crate::short_hash;
+
 /// The product's name, for use in sentences.
 pub const NAME: &str = "Plumbline";
 /// The name of the CLI's executable.
@@ -20,8 +22,7 @@ pub fn shell_word(word: &str) -> String {
 /// An estate's applied commit and its number of unapplied commits: `1a2b3c4, 2 commits behind`.
 /// `None` if neither is known.
 pub fn standing_line(applied: Option<&str>, title: Option<&str>, behind: usize) -> Option<String> {
-    let mut commit =
-        applied.map_or_else(|| "unknown".to_owned(), |sha| sha.chars().take(7).collect());
+    let mut commit = applied.map_or_else(|| "unknown".to_owned(), short_hash);
     commit.extend(title.map(|title| format!(" ({})", plain_line(title, SHORT_TITLE))));
     match behind {
         0 => applied.map(|_| commit),

@@ -1,12 +1,11 @@
 //! The table that `runs list` prints, both for an estate's own history and for a deployment's runs.
 
 use crate::product::{SHORT_TITLE, plain_line};
+use crate::short_hash;
 use crate::visible::named;
 use engine_model::environment::clock::moment;
 use std::io::{self, Write};
 
-/// How many characters of a commit hash are shown.
-const SHORT_HASH: usize = 7;
 const HEADINGS: [&str; 7] = ["RUN", "PURPOSE", "BY", "STATUS", "STARTED", "COMMIT", "CHANGES"];
 
 /// One row of the table.
@@ -31,7 +30,7 @@ pub struct ListedRun {
 
 impl ListedRun {
     fn cells(self) -> [String; 7] {
-        let hash = self.commit.map(|sha| sha.chars().take(SHORT_HASH).collect::<String>());
+        let hash = self.commit.map(|sha| short_hash(&sha));
         let pull_request = self.pull_request.map(|number| format!(" (#{number})"));
         let cells = [
             self.run,

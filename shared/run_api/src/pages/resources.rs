@@ -11,9 +11,7 @@ use run_store::catalog::{MASK, Query};
 use serde_json::Value as Json;
 use views::findings::Finding;
 use views::page::{HistoryRow, Link, Listing, ResourcePage, SearchPage, SearchRow};
-
-/// The characters of a commit hash that are shown if it has no link.
-const SHORT_HASH: usize = 7;
+use views::short_hash;
 
 impl Api<'_> {
     pub(crate) async fn show_resource(
@@ -104,7 +102,7 @@ impl Api<'_> {
         for (sha, pull_request) in commits {
             // An apply from the CLI may have used files that were not committed.
             let noun = if on_deployment { "Commit" } else { "Checkout of" };
-            let label = format!("{noun} {sha:.SHORT_HASH$}");
+            let label = format!("{noun} {}", short_hash(&sha));
             let commit =
                 Commit { repository: repository.clone(), sha, branch: String::new(), pull_request };
             match commit_links(&self.deployment, &commit, Label::Long) {

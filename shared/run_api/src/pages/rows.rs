@@ -7,9 +7,7 @@ use run_model::source::Commit;
 use run_store::summary::RunSummary;
 use values::quote::percent_encoded;
 use views::page::{Link, RunRow};
-
-/// The characters of a commit hash that are shown.
-const SHORT_HASH: usize = 7;
+use views::short_hash;
 
 pub(super) fn run_row(
     deployment: &Deployment,
@@ -95,7 +93,7 @@ pub(super) fn links_with_pull_requests(
         Label::Short => Link::external(&name, &url),
         Label::Long => Link::external(&format!("{noun} {name}"), &url),
     };
-    let hash = commit.sha.chars().take(SHORT_HASH).collect();
+    let hash = short_hash(&commit.sha);
     let mut links = vec![link("Commit", hash, pages.url("commit", &percent_encoded(&commit.sha)))];
     for number in pull_requests {
         let (noun, sign, section) = match pages.host {

@@ -18,11 +18,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use values::address::{ResourceInstance, ResourceMode};
 use views::product::COMMAND;
 use views::run_report::{Message, StepReport};
+use views::short_hash;
 
 /// The most objects that one message lists.
 const LISTED: usize = 20;
-/// The characters of a commit hash that are shown.
-const SHORT_HASH: usize = 7;
 
 /// How another estate is involved in a change, the most dangerous first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -367,7 +366,7 @@ async fn planned_imports(
 fn describe_plan(import: &PlannedImport) -> String {
     match import.pull_request {
         Some(number) => format!("a plan of pull request {number}"),
-        None => format!("a plan of commit {:.SHORT_HASH$}", import.sha),
+        None => format!("a plan of commit {}", short_hash(&import.sha)),
     }
 }
 

@@ -9,14 +9,13 @@ use super::run_list::{changes, table};
 use super::site::{Link, ServedPage, Site};
 use crate::headline::Headline;
 use crate::run_report::{Danger, PlanReport, Tone, summary_line};
+use crate::short_hash;
 use maud::{Markup, html};
 use std::collections::BTreeMap;
 use values::quote::percent_encoded;
 
 /// The most characters of a failed run's first error that are shown.
 const MAX_ERROR_CHARS: usize = 4_000;
-/// How many characters of a commit hash are shown.
-const SHORT_HASH: usize = 7;
 /// The most estates that a sentence names.
 const NAMED: usize = 20;
 
@@ -42,7 +41,7 @@ pub struct RolloutPage {
 impl Site {
     /// Renders the page of a rollout. Its form approves only the plans that the page shows in full.
     pub fn rollout_page(&self, page: &RolloutPage) -> ServedPage {
-        let hash: String = page.commit.chars().take(SHORT_HASH).collect();
+        let hash = short_hash(&page.commit);
         let name = match &page.headline {
             Some(headline) => headline.what.clone(),
             None => format!("Commit {hash}"),

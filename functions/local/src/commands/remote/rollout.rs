@@ -18,9 +18,7 @@ use run_api::client::{RemoteApi, in_query};
 use run_api::responses::{Approvable, RolloutApproved, RolloutEstate, RolloutView, RunDetails};
 use serde_json::{Value, json};
 use values::remedy::PLUMB;
-
-/// The characters of a commit hash that are shown.
-const SHORT_HASH: usize = 7;
+use views::short_hash;
 
 pub(in crate::commands) async fn rollout(
     invocation: &Invocation,
@@ -69,7 +67,7 @@ fn commit(session: &Session, flags: &Flags) -> Result<String, Failure> {
 }
 
 fn table(rollout: &RolloutView) -> String {
-    let hash: String = rollout.commit.chars().take(SHORT_HASH).collect();
+    let hash = short_hash(&rollout.commit);
     let title =
         rollout.headline.as_ref().map(ToString::to_string).or_else(|| rollout.title.clone());
     let title =

@@ -22,8 +22,6 @@ use views::findings::{AutomaticRevert, Finding};
 
 /// The most runs that a message lists, and the most findings that it lists as new, and as resolved.
 const LISTED: usize = 10;
-/// The characters of a commit hash that are shown.
-const SHORT_HASH: usize = 12;
 
 /// A message in plain text. Any of its text may come from users.
 #[derive(Serialize, Deserialize)]
@@ -60,8 +58,7 @@ pub(super) fn event_of(state: &Run) -> Option<ChatEvent> {
 impl ChatMessage {
     pub(super) fn for_run(report: &Report, state: &Run) -> ChatMessage {
         let commit = report.commit.as_ref().map(|commit| {
-            let sha: String = commit.sha.chars().take(SHORT_HASH).collect();
-            format!("Commit {sha} on {} of {}", commit.branch, commit.repository)
+            format!("Commit {:.12} on {} of {}", commit.sha, commit.branch, commit.repository)
         });
         let source = Vec::from_iter(commit);
         let mut lines = vec![format!("Run {}", report.run)];
