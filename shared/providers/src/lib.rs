@@ -14,7 +14,6 @@ pub mod https;
 pub mod install;
 mod installed;
 pub mod limits;
-pub mod planned_private;
 pub mod plugin;
 pub mod protocol;
 mod provider;
@@ -41,11 +40,9 @@ pub use requests::{
     ShowProgress, TakeListed, UpgradeIdentityRequest, UpgradeResourceStateRequest,
     ValidateListRequest,
 };
-pub use schema::ComputedBlocks;
 pub use schema::{
     Capabilities, FunctionParameter, FunctionSignature, IdentityAttribute, IdentitySchema,
     ProviderSchema, TypedSchema,
 };
 pub use schema_cache::{SchemaCache, SharedSchema};
-pub use source::Providers;
-pub use source::limited;
+pub use source::{Providers, limited};

@@ -90,6 +90,9 @@ pub struct PlanResourceRequest {
     pub config: Value,
     /// The provider's private data for the object.
     pub prior_private: Arc<[u8]>,
+    /// The private data from the provider's first plan of this change, or empty in that plan. With
+    /// it, the provider can repeat a value that it drew at random.
+    pub planned_private: Arc<[u8]>,
     /// The module's `provider_meta`, if the provider accepts one.
     pub provider_meta: Option<Value>,
     /// The object's identity, if known.

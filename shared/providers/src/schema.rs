@@ -28,21 +28,18 @@ pub struct ProviderSchema {
 /// needs it. Cheap to clone.
 #[derive(Clone, Debug)]
 pub struct TypedSchema {
-    typed: Arc<LazyLock<(Schema, Type, ComputedBlocks), Decode>>,
+    typed: Arc<LazyLock<Prepared, Decode>>,
     identity: Option<Arc<IdentitySchema>>,
 }
 
 /// A configuration uses a few of a provider's thousands of types, so each is prepared on first use.
-type Decode = Box<dyn FnOnce() -> (Schema, Type, ComputedBlocks) + Send>;
+type Decode = Box<dyn FnOnce() -> Prepared + Send>;
 
-/// The blocks that a provider may fill in if the configuration has none. It accompanies a
-/// [`Schema`], whose released structs cannot gain a field.
-#[derive(Clone, Debug, Default)]
-pub struct ComputedBlocks {
-    /// Whether this block is computed.
-    pub is_computed: bool,
-    /// The nested blocks that are computed, or contain computed ones.
-    pub nested: BTreeMap<Arc<str>, ComputedBlocks>,
+#[derive(Debug)]
+struct Prepared {
+    schema: Schema,
+    ty: Type,
+    has_computed_blocks: bool,
 }
 
 /// Optional parts of the protocol that a provider offers.
@@ -110,22 +107,22 @@ pub struct FunctionParameter {
 }
 
 impl TypedSchema {
-    pub(crate) fn lazy(
-        decode: impl FnOnce() -> (Schema, ComputedBlocks) + Send + 'static,
-    ) -> TypedSchema {
+    pub(crate) fn lazy(decode: impl FnOnce() -> Schema + Send + 'static) -> TypedSchema {
         let typed: Decode = Box::new(|| {
-            let (schema, computed) = decode();
+            let schema = decode();
             let ty = schema.block.implied_type();
-            (schema, ty, computed)
+            let has_computed_blocks = schema.block.has_computed_blocks();
+            Prepared { schema, ty, has_computed_blocks }
         });
         TypedSchema { typed: Arc::new(LazyLock::new(typed)), identity: None }
     }
     /// The object type of configurations and states.
     pub fn ty(&self) -> &Type {
-        &self.typed.1
+        &self.typed.ty
     }
-    pub fn computed_blocks(&self) -> &ComputedBlocks {
-        &self.typed.2
+    /// Whether any nested block is computed. It is cached, because some schemas are huge.
+    pub fn has_computed_blocks(&self) -> bool {
+        self.typed.has_computed_blocks
     }
     /// The identity schema, if this is a managed resource type that has one.
     pub fn identity(&self) -> Option<&IdentitySchema> {
@@ -138,20 +135,20 @@ impl TypedSchema {
     }
     /// The null object of this schema.
     pub fn null(&self) -> Value {
-        Value::null(self.typed.1.clone())
+        Value::null(self.typed.ty.clone())
     }
 }
 
 impl Deref for TypedSchema {
     type Target = Schema;
     fn deref(&self) -> &Schema {
-        &self.typed.0
+        &self.typed.schema
     }
 }
 
 impl From<Schema> for TypedSchema {
     fn from(schema: Schema) -> TypedSchema {
-        TypedSchema::lazy(|| (schema, ComputedBlocks::default()))
+        TypedSchema::lazy(|| schema)
     }
 }
 

@@ -2,7 +2,6 @@
 //! attributes.
 
 use super::{Violation, attribute, length, same};
-use providers::{ComputedBlocks, TypedSchema};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use values::schema::{Attribute, AttributeType, Block, NestedAttributes, NestedBlock, Nesting};
@@ -10,20 +9,18 @@ use values::{Path, PathStep, Value};
 
 /// The rules that a planned object breaks. All values without marks, and `config` as it was sent.
 pub(crate) fn assert_plan_valid(
-    schema: &TypedSchema,
+    schema: &Block,
     prior: &Value,
     config: &Value,
     planned: &Value,
 ) -> Vec<Violation> {
     let mut violations = Vec::new();
-    let computed = schema.computed_blocks();
-    block(&schema.block, computed, prior, config, planned, &Path::root(), &mut violations);
+    block(schema, prior, config, planned, &Path::root(), &mut violations);
     violations
 }
 
 fn block(
     schema: &Block,
-    computed: &ComputedBlocks,
     prior: &Value,
     config: &Value,
     planned: &Value,
@@ -34,14 +31,12 @@ fn block(
         return;
     }
     attributes(&schema.attributes, prior, config, planned, path, out);
-    let none_computed = ComputedBlocks::default();
     for (name, nested) in &schema.blocks {
-        let computed = computed.nested.get(name).unwrap_or(&none_computed);
         let path = path.child(PathStep::Attribute(name.clone()));
         let prior = attribute(prior, name);
         let config = attribute(config, name);
         let planned = attribute(planned, name);
-        let is_valid = if computed.is_computed && config.is_null() {
+        let is_valid = if nested.block.computed && config.is_null() {
             // The provider chooses the blocks, but a collection of them is never null.
             nested.nesting == Nesting::Single || !planned.is_null()
         } else {
@@ -52,7 +47,7 @@ fn block(
         }
         if !config.is_known() {
             out.push(Violation::new(&path, "planned a value for an unknown dynamic block"));
-        } else if !planned.is_known() && computed.is_computed {
+        } else if !planned.is_known() && nested.block.computed {
             out.push(Violation::new(&path, "planned unknown value for configured block"));
         } else if !planned.is_known() {
             out.push(Violation::new(
@@ -60,7 +55,7 @@ fn block(
                 "attribute representing nested block must not be unknown itself; set nested attribute values to unknown instead",
             ));
         } else {
-            nested_block(nested, computed, &prior, &config, &planned, &path, out);
+            nested_block(nested, &prior, &config, &planned, &path, out);
         }
     }
 }
@@ -81,7 +76,6 @@ fn same_existence(config: &Value, planned: &Value, path: &Path, out: &mut Vec<Vi
 
 fn nested_block(
     schema: &NestedBlock,
-    computed: &ComputedBlocks,
     prior: &Value,
     config: &Value,
     planned: &Value,
@@ -90,7 +84,7 @@ fn nested_block(
 ) {
     let kind = match schema.nesting {
         Nesting::Single | Nesting::Group => {
-            return block(&schema.block, computed, prior, config, planned, path, out);
+            return block(&schema.block, prior, config, planned, path, out);
         }
         Nesting::List => "list",
         Nesting::Set => "set",
@@ -120,15 +114,7 @@ fn nested_block(
         Nesting::Map => {
             keyed(planned, config, path, "block", out, |key, planned, config, path, out| {
                 if planned.is_known() {
-                    block(
-                        &schema.block,
-                        computed,
-                        &element_of(prior, key),
-                        config,
-                        planned,
-                        path,
-                        out,
-                    )
+                    block(&schema.block, &element_of(prior, key), config, planned, path, out)
                 } else {
                     unknown_element(path, out)
                 }
@@ -153,15 +139,7 @@ fn nested_block(
                 match (element.is_known(), configured.get(i)) {
                     (false, _) => unknown_element(&path, out),
                     (true, Some(config)) => {
-                        block(
-                            &schema.block,
-                            computed,
-                            &item_of(prior, i),
-                            config,
-                            element,
-                            &path,
-                            out,
-                        );
+                        block(&schema.block, &item_of(prior, i), config, element, &path, out);
                     }
                     (true, None) => {}
                 }

@@ -10,7 +10,6 @@ use engine_model::plan::deferral::Deferral;
 use language::diagnostics::Diagnostic;
 use providers::{
     PlanResourceRequest, PlanResourceResponse, Provider, ProviderDiagnostic, TypedSchema,
-    planned_private,
 };
 use std::sync::Arc;
 use values::address::ResourceInstance;
@@ -55,7 +54,7 @@ impl PlanAnswer {
         planned: &Value,
     ) -> Vec<Diagnostic> {
         let violations = assert_plan_valid(
-            schema,
+            &schema.block,
             &prior.unmark_deep(),
             &with_unset_blocks_null(schema, &self.effective.unmark_deep()),
             &self.response.planned_state,
@@ -99,12 +98,12 @@ impl PlanRequest<'_> {
             prior_state: prior.clone(),
             config,
             prior_private: self.private,
+            planned_private: self.planned_private,
             provider_meta: None,
             prior_identity: self.identity,
             deferral_allowed: deferral == Deferral::Allowed,
         };
-        let call = planned_private::plan_resource(self.provider, request, self.planned_private);
-        let (mut response, warnings) = accepted(call.await)?;
+        let (mut response, warnings) = accepted(self.provider.plan_resource(request).await)?;
         not_deferred(response.deferred)?;
         // Write-only attributes must be null in the plan, even if the provider uses the legacy SDK.
         if let Some(violation) =

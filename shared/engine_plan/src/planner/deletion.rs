@@ -298,6 +298,7 @@ impl Target {
                 proposed_new_state: null.clone(),
                 config: null,
                 prior_private: object.private.clone(),
+                planned_private: Default::default(),
                 provider_meta: None,
                 prior_identity: object.identity_value(&self.schema),
                 deferral_allowed: walk.context.deferrals.are_allowed(),

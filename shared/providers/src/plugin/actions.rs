@@ -1,14 +1,14 @@
 use super::provider::PluginProvider;
 use crate::protocol::codec::{deferred, diagnostics, respond};
 use crate::protocol::methods::{self, Method};
-use crate::protocol::wire;
+use crate::protocol::tfplugin6;
 use crate::{
     InvokeActionRequest, PlanActionRequest, PlanActionResponse, ProviderError, Response,
     ShowProgress,
 };
 use std::ops::ControlFlow;
+use tfplugin6::invoke_action::event::Type;
 use values::Value;
-use wire::invoke_action::event::Type;
 
 /// The provider calls for `action` blocks.
 impl PluginProvider {
@@ -17,7 +17,7 @@ impl PluginProvider {
         call: &Method,
         ty: &str,
         config: &Value,
-    ) -> Result<Option<wire::DynamicValue>, ProviderError> {
+    ) -> Result<Option<tfplugin6::DynamicValue>, ProviderError> {
         let schema = self.known_schema(call).await?;
         self.encode(call, config, self.lookup("action", &schema.actions, ty)?.ty())
     }
@@ -28,11 +28,11 @@ impl PluginProvider {
         config: &Value,
     ) -> Result<Response<()>, ProviderError> {
         let call = &methods::VALIDATE_ACTION;
-        let request = wire::validate_action_config::Request {
+        let request = tfplugin6::validate_action_config::Request {
             action_type: ty.into(),
             config: self.action_config(call, ty, config).await?,
         };
-        let answer: wire::validate_action_config::Response =
+        let answer: tfplugin6::validate_action_config::Response =
             self.client.call(call, request).await?;
         Ok(respond(None, diagnostics(answer.diagnostics), || ()))
     }
@@ -42,12 +42,12 @@ impl PluginProvider {
         request: PlanActionRequest,
     ) -> Result<Response<PlanActionResponse>, ProviderError> {
         let call = &methods::PLAN_ACTION;
-        let request = wire::plan_action::Request {
+        let request = tfplugin6::plan_action::Request {
             config: self.action_config(call, &request.ty, &request.config).await?,
             action_type: request.ty.to_string(),
             client_capabilities: self.capabilities(request.deferral_allowed, true),
         };
-        let answer: wire::plan_action::Response = self.client.call(call, request).await?;
+        let answer: tfplugin6::plan_action::Response = self.client.call(call, request).await?;
         let value = PlanActionResponse { deferred: deferred(answer.deferred) };
         Ok(Response::with(value, diagnostics(answer.diagnostics)))
     }
@@ -58,12 +58,12 @@ impl PluginProvider {
         progress: &ShowProgress<'_>,
     ) -> Result<Response<()>, ProviderError> {
         let call = &methods::INVOKE_ACTION;
-        let request = wire::invoke_action::Request {
+        let request = tfplugin6::invoke_action::Request {
             config: self.action_config(call, &request.ty, &request.config).await?,
             action_type: request.ty.to_string(),
             client_capabilities: self.capabilities(false, true),
         };
-        let take = |event: wire::invoke_action::Event| match event.r#type {
+        let take = |event: tfplugin6::invoke_action::Event| match event.r#type {
             Some(Type::Completed(end)) => ControlFlow::Break(diagnostics(end.diagnostics)),
             Some(Type::Progress(reported)) => {
                 progress(&reported.message);

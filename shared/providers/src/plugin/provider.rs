@@ -1,11 +1,10 @@
 use super::client::Client;
 use super::handshake::Address;
-use crate::planned_private;
 use crate::protocol::codec::{
     deferred, diagnostics, from_dynamic_value, path, respond, timestamp, to_dynamic_value,
 };
 use crate::protocol::methods::{self, Method};
-use crate::protocol::{Version, tfplugin5, wire};
+use crate::protocol::{Version, tfplugin5, tfplugin6};
 use crate::schema_cache::SharedSchema;
 use crate::{
     ApplyResourceRequest, ApplyResourceResponse, CallFunctionRequest, ConfigureRequest,
@@ -67,9 +66,9 @@ impl PluginProvider {
         &self,
         deferral_allowed: bool,
         write_only_attributes_allowed: bool,
-    ) -> Option<wire::ClientCapabilities> {
+    ) -> Option<tfplugin6::ClientCapabilities> {
         let is_protocol_6 = self.protocol() == Version::V6;
-        Some(wire::ClientCapabilities {
+        Some(tfplugin6::ClientCapabilities {
             deferral_allowed,
             write_only_attributes_allowed,
             store_planned_private: is_protocol_6,
@@ -82,7 +81,7 @@ impl PluginProvider {
         call: &Method,
         value: &Value,
         ty: &Type,
-    ) -> Result<Option<wire::DynamicValue>, ProviderError> {
+    ) -> Result<Option<tfplugin6::DynamicValue>, ProviderError> {
         to_dynamic_value(value, ty).map(Some).map_err(|detail| ProviderError::Encode {
             provider: self.client.address.clone(),
             call: call.name,
@@ -95,7 +94,7 @@ impl PluginProvider {
         call: &Method,
         value: Option<&Value>,
         schema: Option<&TypedSchema>,
-    ) -> Result<Option<wire::DynamicValue>, ProviderError> {
+    ) -> Result<Option<tfplugin6::DynamicValue>, ProviderError> {
         match (schema, value) {
             (None, _) => Ok(None),
             (Some(s), Some(v)) => self.encode(call, v, s.ty()),
@@ -108,11 +107,11 @@ impl PluginProvider {
         call: &Method,
         value: Option<&Value>,
         schema: Option<&IdentitySchema>,
-    ) -> Result<Option<wire::ResourceIdentityData>, ProviderError> {
+    ) -> Result<Option<tfplugin6::ResourceIdentityData>, ProviderError> {
         match (schema, value) {
-            (Some(s), Some(v)) if !v.is_null() => {
-                Ok(Some(wire::ResourceIdentityData { identity_data: self.encode(call, v, &s.ty)? }))
-            }
+            (Some(s), Some(v)) if !v.is_null() => Ok(Some(tfplugin6::ResourceIdentityData {
+                identity_data: self.encode(call, v, &s.ty)?,
+            })),
             _ => Ok(None),
         }
     }
@@ -120,7 +119,7 @@ impl PluginProvider {
     pub(super) fn decode(
         &self,
         call: &Method,
-        value: Option<&wire::DynamicValue>,
+        value: Option<&tfplugin6::DynamicValue>,
         ty: &Type,
     ) -> Result<Option<Value>, ProviderError> {
         from_dynamic_value(value, ty).map_err(|e| self.violation(call, e))
@@ -129,7 +128,7 @@ impl PluginProvider {
     pub(super) fn decode_identity(
         &self,
         call: &Method,
-        data: Option<&wire::ResourceIdentityData>,
+        data: Option<&tfplugin6::ResourceIdentityData>,
         schema: Option<&IdentitySchema>,
     ) -> Result<Option<Value>, ProviderError> {
         match (data, schema) {
@@ -165,7 +164,7 @@ impl Provider for PluginProvider {
         let schema = self.known_schema(call).await?;
         let ty = schema.provider.ty();
         let request =
-            wire::validate_provider_config::Request { config: self.encode(call, config, ty)? };
+            tfplugin6::validate_provider_config::Request { config: self.encode(call, config, ty)? };
         // Only protocol 5 returns a prepared configuration. In protocol 6 the field stays empty.
         let answer: tfplugin5::prepare_provider_config::Response =
             self.client.call(call, request).await?;
@@ -181,12 +180,12 @@ impl Provider for PluginProvider {
     ) -> Result<Response<()>, ProviderError> {
         let call = &methods::VALIDATE_RESOURCE;
         let (schema, ..) = self.resource(call, ty).await?;
-        let request = wire::validate_resource_config::Request {
+        let request = tfplugin6::validate_resource_config::Request {
             type_name: ty.into(),
             config: self.encode(call, config, schema.ty())?,
             client_capabilities: self.capabilities(false, write_only_allowed),
         };
-        let answer: wire::validate_resource_config::Response =
+        let answer: tfplugin6::validate_resource_config::Response =
             self.client.call(call, request).await?;
         Ok(respond(None, diagnostics(answer.diagnostics), || ()))
     }
@@ -199,11 +198,11 @@ impl Provider for PluginProvider {
         let call = &methods::VALIDATE_DATA;
         let schema = self.known_schema(call).await?;
         let schema = self.lookup("data source", &schema.data_sources, ty)?;
-        let request = wire::validate_data_resource_config::Request {
+        let request = tfplugin6::validate_data_resource_config::Request {
             type_name: ty.into(),
             config: self.encode(call, config, schema.ty())?,
         };
-        let answer: wire::validate_data_resource_config::Response =
+        let answer: tfplugin6::validate_data_resource_config::Response =
             self.client.call(call, request).await?;
         Ok(respond(None, diagnostics(answer.diagnostics), || ()))
     }
@@ -216,11 +215,11 @@ impl Provider for PluginProvider {
         let call = &methods::VALIDATE_EPHEMERAL;
         let schema = self.known_schema(call).await?;
         let schema = self.lookup("ephemeral resource type", &schema.ephemeral, ty)?;
-        let request = wire::validate_ephemeral_resource_config::Request {
+        let request = tfplugin6::validate_ephemeral_resource_config::Request {
             type_name: ty.into(),
             config: self.encode(call, config, schema.ty())?,
         };
-        let answer: wire::validate_ephemeral_resource_config::Response =
+        let answer: tfplugin6::validate_ephemeral_resource_config::Response =
             self.client.call(call, request).await?;
         Ok(respond(None, diagnostics(answer.diagnostics), || ()))
     }
@@ -228,13 +227,14 @@ impl Provider for PluginProvider {
     async fn configure(&self, request: ConfigureRequest) -> Result<Response<()>, ProviderError> {
         let call = &methods::CONFIGURE;
         let schema = self.known_schema(call).await?;
-        let request = wire::configure_provider::Request {
+        let request = tfplugin6::configure_provider::Request {
             terraform_version: request.terraform_version.to_string(),
             config: self.encode(call, &request.config, schema.provider.ty())?,
             client_capabilities: self
                 .capabilities(request.deferral_allowed, request.write_only_allowed),
         };
-        let answer: wire::configure_provider::Response = self.client.call(call, request).await?;
+        let answer: tfplugin6::configure_provider::Response =
+            self.client.call(call, request).await?;
         Ok(respond(None, diagnostics(answer.diagnostics), || ()))
     }
 
@@ -244,12 +244,15 @@ impl Provider for PluginProvider {
     ) -> Result<Response<Value>, ProviderError> {
         let call = &methods::UPGRADE_STATE;
         let (schema, ..) = self.resource(call, &request.ty).await?;
-        let request = wire::upgrade_resource_state::Request {
+        let request = tfplugin6::upgrade_resource_state::Request {
             type_name: request.ty.to_string(),
             version: i64::try_from(request.version).unwrap_or(i64::MAX),
-            raw_state: Some(wire::RawState { json: bytes(&request.json), flatmap: HashMap::new() }),
+            raw_state: Some(tfplugin6::RawState {
+                json: bytes(&request.json),
+                flatmap: HashMap::new(),
+            }),
         };
-        let answer: wire::upgrade_resource_state::Response =
+        let answer: tfplugin6::upgrade_resource_state::Response =
             self.client.call(call, request).await?;
         let state = self.decode(call, answer.upgraded_state.as_ref(), schema.ty())?;
         Ok(respond(state, diagnostics(answer.diagnostics), || schema.null()))
@@ -264,15 +267,15 @@ impl Provider for PluginProvider {
         let Some(identity) = identity else {
             return Err(ProviderError::unsupported(self.address(), call.name));
         };
-        let request = wire::upgrade_resource_identity::Request {
+        let request = tfplugin6::upgrade_resource_identity::Request {
             type_name: request.ty.to_string(),
             version: i64::try_from(request.version).unwrap_or(i64::MAX),
-            raw_identity: Some(wire::RawState {
+            raw_identity: Some(tfplugin6::RawState {
                 json: bytes(&request.json),
                 flatmap: HashMap::new(),
             }),
         };
-        let answer: wire::upgrade_resource_identity::Response =
+        let answer: tfplugin6::upgrade_resource_identity::Response =
             self.client.call(call, request).await?;
         let upgraded =
             self.decode_identity(call, answer.upgraded_identity.as_ref(), Some(&identity))?;
@@ -286,7 +289,7 @@ impl Provider for PluginProvider {
     ) -> Result<Response<ReadResourceResponse>, ProviderError> {
         let call = &methods::READ;
         let (schema, identity, meta) = self.resource(call, &request.ty).await?;
-        let request = wire::read_resource::Request {
+        let request = tfplugin6::read_resource::Request {
             type_name: request.ty.to_string(),
             current_state: self.encode(call, &request.current, schema.ty())?,
             private: bytes(&request.private),
@@ -298,7 +301,7 @@ impl Provider for PluginProvider {
                 identity.as_ref(),
             )?,
         };
-        let answer: wire::read_resource::Response = self.client.call(call, request).await?;
+        let answer: tfplugin6::read_resource::Response = self.client.call(call, request).await?;
         let state = self.decode(call, answer.new_state.as_ref(), schema.ty())?;
         let identity =
             self.decode_identity(call, answer.new_identity.as_ref(), identity.as_ref())?;
@@ -318,7 +321,7 @@ impl Provider for PluginProvider {
     ) -> Result<Response<PlanResourceResponse>, ProviderError> {
         let call = &methods::PLAN;
         let (schema, identity, meta) = self.resource(call, &request.ty).await?;
-        let request = wire::plan_resource_change::Request {
+        let request = tfplugin6::plan_resource_change::Request {
             type_name: request.ty.to_string(),
             prior_state: self.encode(call, &request.prior_state, schema.ty())?,
             proposed_new_state: self.encode(call, &request.proposed_new_state, schema.ty())?,
@@ -333,10 +336,11 @@ impl Provider for PluginProvider {
             )?,
             planned_private: match self.protocol() {
                 Version::V5 => Vec::new(),
-                Version::V6 => planned_private::current(),
+                Version::V6 => bytes(&request.planned_private),
             },
         };
-        let answer: wire::plan_resource_change::Response = self.client.call(call, request).await?;
+        let answer: tfplugin6::plan_resource_change::Response =
+            self.client.call(call, request).await?;
         let state = self.decode(call, answer.planned_state.as_ref(), schema.ty())?;
         let planned_identity =
             self.decode_identity(call, answer.planned_identity.as_ref(), identity.as_ref())?;
@@ -358,7 +362,7 @@ impl Provider for PluginProvider {
     ) -> Result<Response<ApplyResourceResponse>, ProviderError> {
         let call = &methods::APPLY;
         let (schema, identity, meta) = self.resource(call, &request.ty).await?;
-        let request = wire::apply_resource_change::Request {
+        let request = tfplugin6::apply_resource_change::Request {
             type_name: request.ty.to_string(),
             prior_state: self.encode(call, &request.prior_state, schema.ty())?,
             planned_state: self.encode(call, &request.planned_state, schema.ty())?,
@@ -371,7 +375,8 @@ impl Provider for PluginProvider {
                 identity.as_ref(),
             )?,
         };
-        let answer: wire::apply_resource_change::Response = self.client.call(call, request).await?;
+        let answer: tfplugin6::apply_resource_change::Response =
+            self.client.call(call, request).await?;
         let mut reported = diagnostics(answer.diagnostics);
         // The change has already happened, so keep whatever can be decoded and report the rest as
         // errors.
@@ -404,13 +409,14 @@ impl Provider for PluginProvider {
     ) -> Result<Response<ImportResourceResponse>, ProviderError> {
         let call = &methods::IMPORT;
         let (_, identity, _) = self.resource(call, &request.ty).await?;
-        let request = wire::import_resource_state::Request {
+        let request = tfplugin6::import_resource_state::Request {
             type_name: request.ty.to_string(),
             id: request.id.to_string(),
             client_capabilities: self.capabilities(request.deferral_allowed, true),
             identity: self.encode_identity(call, request.identity.as_ref(), identity.as_ref())?,
         };
-        let answer: wire::import_resource_state::Response = self.client.call(call, request).await?;
+        let answer: tfplugin6::import_resource_state::Response =
+            self.client.call(call, request).await?;
         let mut imported = Vec::new();
         for object in answer.imported_resources {
             let (schema, identity, _) = self.resource(call, &object.type_name).await?;
@@ -436,8 +442,9 @@ impl Provider for PluginProvider {
     ) -> Result<Response<MoveResourceResponse>, ProviderError> {
         let call = &methods::MOVE;
         let (schema, identity, _) = self.resource(call, &request.target_type).await?;
-        let raw = |json: &Arc<[u8]>| wire::RawState { json: bytes(json), flatmap: HashMap::new() };
-        let request = wire::move_resource_state::Request {
+        let raw =
+            |json: &Arc<[u8]>| tfplugin6::RawState { json: bytes(json), flatmap: HashMap::new() };
+        let request = tfplugin6::move_resource_state::Request {
             source_provider_address: request.source_provider.to_string(),
             source_type_name: request.source_type.to_string(),
             source_schema_version: i64::try_from(request.source_schema_version).unwrap_or(i64::MAX),
@@ -448,7 +455,8 @@ impl Provider for PluginProvider {
             source_identity_schema_version: i64::try_from(request.source_identity_version)
                 .unwrap_or(i64::MAX),
         };
-        let answer: wire::move_resource_state::Response = self.client.call(call, request).await?;
+        let answer: tfplugin6::move_resource_state::Response =
+            self.client.call(call, request).await?;
         let state = self.decode(call, answer.target_state.as_ref(), schema.ty())?;
         let identity =
             self.decode_identity(call, answer.target_identity.as_ref(), identity.as_ref())?;
@@ -464,7 +472,7 @@ impl Provider for PluginProvider {
         let call = &methods::READ_DATA;
         let schema = self.known_schema(call).await?;
         let data = self.lookup("data source", &schema.data_sources, &request.ty)?;
-        let request = wire::read_data_source::Request {
+        let request = tfplugin6::read_data_source::Request {
             type_name: request.ty.to_string(),
             config: self.encode(call, &request.config, data.ty())?,
             provider_meta: self.encode_meta(
@@ -474,7 +482,7 @@ impl Provider for PluginProvider {
             )?,
             client_capabilities: self.capabilities(request.deferral_allowed, true),
         };
-        let answer: wire::read_data_source::Response = self.client.call(call, request).await?;
+        let answer: tfplugin6::read_data_source::Response = self.client.call(call, request).await?;
         let state = self.decode(call, answer.state.as_ref(), data.ty())?;
         Ok(respond(state, diagnostics(answer.diagnostics), || data.null())
             .map(|state| ReadDataSourceResponse { state, deferred: deferred(answer.deferred) }))
@@ -487,12 +495,12 @@ impl Provider for PluginProvider {
         let call = &methods::OPEN_EPHEMERAL;
         let schema = self.known_schema(call).await?;
         let schema = self.lookup("ephemeral resource type", &schema.ephemeral, &request.ty)?;
-        let request = wire::open_ephemeral_resource::Request {
+        let request = tfplugin6::open_ephemeral_resource::Request {
             type_name: request.ty.to_string(),
             config: self.encode(call, &request.config, schema.ty())?,
             client_capabilities: self.capabilities(request.deferral_allowed, true),
         };
-        let answer: wire::open_ephemeral_resource::Response =
+        let answer: tfplugin6::open_ephemeral_resource::Response =
             self.client.call(call, request).await?;
         let result = self.decode(call, answer.result.as_ref(), schema.ty())?;
         Ok(respond(result, diagnostics(answer.diagnostics), || schema.null()).map(|result| {
@@ -509,11 +517,11 @@ impl Provider for PluginProvider {
         &self,
         handle: EphemeralHandle,
     ) -> Result<Response<RenewEphemeralResponse>, ProviderError> {
-        let request = wire::renew_ephemeral_resource::Request {
+        let request = tfplugin6::renew_ephemeral_resource::Request {
             type_name: handle.ty.to_string(),
             private: handle.private.as_ref().map(bytes),
         };
-        let answer: wire::renew_ephemeral_resource::Response =
+        let answer: tfplugin6::renew_ephemeral_resource::Response =
             self.client.call(&methods::RENEW_EPHEMERAL, request).await?;
         let value = RenewEphemeralResponse {
             private: answer.private.map(Arc::from),
@@ -526,11 +534,11 @@ impl Provider for PluginProvider {
         &self,
         handle: EphemeralHandle,
     ) -> Result<Response<()>, ProviderError> {
-        let request = wire::close_ephemeral_resource::Request {
+        let request = tfplugin6::close_ephemeral_resource::Request {
             type_name: handle.ty.to_string(),
             private: handle.private.as_ref().map(bytes),
         };
-        let answer: wire::close_ephemeral_resource::Response =
+        let answer: tfplugin6::close_ephemeral_resource::Response =
             self.client.call(&methods::CLOSE_EPHEMERAL, request).await?;
         Ok(respond(None, diagnostics(answer.diagnostics), || ()))
     }
@@ -585,8 +593,9 @@ impl Provider for PluginProvider {
             arguments.extend(self.encode(call, argument, &parameter.ty)?);
         }
         let wire_request =
-            wire::call_function::Request { name: request.name.to_string(), arguments };
-        let answer: wire::call_function::Response = self.client.call(call, wire_request).await?;
+            tfplugin6::call_function::Request { name: request.name.to_string(), arguments };
+        let answer: tfplugin6::call_function::Response =
+            self.client.call(call, wire_request).await?;
         if let Some(error) = answer.error {
             return Ok(Err(FunctionError {
                 text: error.text,
@@ -628,8 +637,8 @@ impl Provider for PluginProvider {
             process.end_family_on_exit();
         }
         let call = &methods::STOP;
-        let answer: wire::stop_provider::Response =
-            self.client.call(call, wire::stop_provider::Request {}).await?;
+        let answer: tfplugin6::stop_provider::Response =
+            self.client.call(call, tfplugin6::stop_provider::Request {}).await?;
         if answer.error.is_empty() {
             return Ok(());
         }

@@ -1,7 +1,7 @@
 use super::provider::PluginProvider;
 use crate::protocol::codec::diagnostics;
 use crate::protocol::methods::{self, Method};
-use crate::protocol::{Version, schema, stored_schema, tfplugin5, wire};
+use crate::protocol::{Version, schema, stored_schema, tfplugin5, tfplugin6};
 use crate::{
     IdentitySchema, Provider, ProviderDiagnostic, ProviderError, ProviderSchema, Response,
     TypedSchema,
@@ -52,8 +52,10 @@ impl PluginProvider {
         Ok(Response::with(self.shared.set(Arc::new(schema)), reported))
     }
 
-    async fn request_schema(&self) -> Result<wire::get_provider_schema::Response, ProviderError> {
-        let request = wire::get_provider_schema::Request {};
+    async fn request_schema(
+        &self,
+    ) -> Result<tfplugin6::get_provider_schema::Response, ProviderError> {
+        let request = tfplugin6::get_provider_schema::Request {};
         match self.client.version {
             Version::V6 => self.client.call(&methods::GET_SCHEMA, request).await,
             Version::V5 => {
@@ -66,8 +68,8 @@ impl PluginProvider {
 
     async fn request_identity_schemas(
         &self,
-    ) -> Result<wire::get_resource_identity_schemas::Response, ProviderError> {
-        let request = wire::get_resource_identity_schemas::Request {};
+    ) -> Result<tfplugin6::get_resource_identity_schemas::Response, ProviderError> {
+        let request = tfplugin6::get_resource_identity_schemas::Request {};
         match self.client.call(&methods::GET_IDENTITY_SCHEMAS, request).await {
             // Most providers predate resource identities.
             Err(ProviderError::Unsupported { .. }) => Ok(Default::default()),

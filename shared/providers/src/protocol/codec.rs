@@ -1,4 +1,4 @@
-use super::wire;
+use super::tfplugin6;
 use crate::{Deferred, ProviderDiagnostic, Response, Severity};
 use std::sync::Arc;
 use values::{Path, PathStep, Type, Value};
@@ -7,9 +7,9 @@ use values::{Path, PathStep, Type, Value};
 ///
 /// # Errors
 /// If the value does not convert to the type.
-pub fn to_dynamic_value(value: &Value, ty: &Type) -> Result<wire::DynamicValue, String> {
+pub fn to_dynamic_value(value: &Value, ty: &Type) -> Result<tfplugin6::DynamicValue, String> {
     let msgpack = values::msgpack::to_msgpack(value, ty).map_err(|e| e.to_string())?;
-    Ok(wire::DynamicValue { msgpack, json: Vec::new() })
+    Ok(tfplugin6::DynamicValue { msgpack, json: Vec::new() })
 }
 
 /// Decodes a value from the plugin protocol. Returns `None` if none was sent.
@@ -17,7 +17,7 @@ pub fn to_dynamic_value(value: &Value, ty: &Type) -> Result<wire::DynamicValue, 
 /// # Errors
 /// If it cannot be decoded as a value of the type.
 pub fn from_dynamic_value(
-    value: Option<&wire::DynamicValue>,
+    value: Option<&tfplugin6::DynamicValue>,
     ty: &Type,
 ) -> Result<Option<Value>, String> {
     match value {
@@ -31,11 +31,11 @@ pub fn from_dynamic_value(
     }
 }
 
-pub(crate) fn diagnostics(wire: Vec<wire::Diagnostic>) -> Vec<ProviderDiagnostic> {
+pub(crate) fn diagnostics(wire: Vec<tfplugin6::Diagnostic>) -> Vec<ProviderDiagnostic> {
     wire.into_iter()
         .map(|diagnostic| ProviderDiagnostic {
             severity: match diagnostic.severity() {
-                wire::diagnostic::Severity::Warning => Severity::Warning,
+                tfplugin6::diagnostic::Severity::Warning => Severity::Warning,
                 // An unknown severity must not pass for success.
                 _ => Severity::Error,
             },
@@ -47,8 +47,8 @@ pub(crate) fn diagnostics(wire: Vec<wire::Diagnostic>) -> Vec<ProviderDiagnostic
 }
 
 /// Decodes a path up to its first invalid step. The prefix still points to an enclosing value.
-pub(crate) fn path(wire: &wire::AttributePath) -> Path {
-    use wire::attribute_path::step::Selector;
+pub(crate) fn path(wire: &tfplugin6::AttributePath) -> Path {
+    use tfplugin6::attribute_path::step::Selector;
     let steps = wire.steps.iter().map_while(|step| match step.selector.as_ref()? {
         Selector::AttributeName(n) => Some(PathStep::Attribute(Arc::from(n.as_str()))),
         Selector::ElementKeyString(k) => Some(PathStep::Key(Arc::from(k.as_str()))),
@@ -57,8 +57,8 @@ pub(crate) fn path(wire: &wire::AttributePath) -> Path {
     Path(steps.collect())
 }
 
-pub(crate) fn deferred(wire: Option<wire::Deferred>) -> Option<Deferred> {
-    use wire::deferred::Reason;
+pub(crate) fn deferred(wire: Option<tfplugin6::Deferred>) -> Option<Deferred> {
+    use tfplugin6::deferred::Reason;
     wire.map(|deferred| match deferred.reason() {
         Reason::Unknown => Deferred::Unknown,
         Reason::ResourceConfigUnknown => Deferred::ResourceConfigUnknown,

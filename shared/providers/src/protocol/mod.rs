@@ -10,14 +10,10 @@ pub(crate) mod stored_schema;
 #[allow(unreachable_pub, dead_code, clippy::all)]
 #[rustfmt::skip]
 pub mod tfplugin5;
-/// The messages of protocol 6.10, generated from `proto/tfplugin6.proto`.
+/// The messages of protocol 6.11, generated from `proto/tfplugin6.proto`.
 #[allow(unreachable_pub, dead_code, clippy::all)]
 #[rustfmt::skip]
 pub mod tfplugin6;
-#[allow(unreachable_pub, dead_code, clippy::all)]
-#[rustfmt::skip]
-mod tfplugin6_11;
-pub mod wire;
 
 pub use codec::{from_dynamic_value, to_dynamic_value};
 

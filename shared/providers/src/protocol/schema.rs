@@ -1,7 +1,7 @@
-use super::{tfplugin5, wire};
+use super::{tfplugin5, tfplugin6};
 use crate::{
-    Capabilities, ComputedBlocks, FunctionParameter, FunctionSignature, IdentityAttribute,
-    IdentitySchema, ProviderSchema, TypedSchema,
+    Capabilities, FunctionParameter, FunctionSignature, IdentityAttribute, IdentitySchema,
+    ProviderSchema, TypedSchema,
 };
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
@@ -16,11 +16,11 @@ const MAX_DEPTH: usize = 256;
 type Invalid = String;
 
 pub(crate) fn provider_schema(
-    answer: wire::get_provider_schema::Response,
-    identities: HashMap<String, wire::ResourceIdentitySchema>,
+    answer: tfplugin6::get_provider_schema::Response,
+    identities: HashMap<String, tfplugin6::ResourceIdentitySchema>,
 ) -> Result<ProviderSchema, Invalid> {
     let capabilities = answer.server_capabilities.unwrap_or_default();
-    let schema = |wire| schema(wire).map(|decoded| TypedSchema::lazy(|| decoded));
+    let schema = |wire| schema(wire).map(TypedSchema::from);
     let resources = with_identities(convert_by_name(answer.resource_schemas, schema)?, identities)?;
     Ok(ProviderSchema {
         provider: answer.provider.map(schema).transpose()?.unwrap_or_default(),
@@ -44,7 +44,7 @@ pub(crate) fn provider_schema(
 
 pub(super) fn with_identities(
     mut resources: BTreeMap<Arc<str>, TypedSchema>,
-    identities: HashMap<String, wire::ResourceIdentitySchema>,
+    identities: HashMap<String, tfplugin6::ResourceIdentitySchema>,
 ) -> Result<BTreeMap<Arc<str>, TypedSchema>, Invalid> {
     for (ty, identity) in convert_by_name(identities, identity_schema)? {
         resources.entry(ty).and_modify(|resource| *resource = resource.with_identity(identity));
@@ -65,26 +65,13 @@ fn convert_by_name<W, T>(
         .collect()
 }
 
-pub(super) fn schema(wire: wire::Schema) -> Result<(Schema, ComputedBlocks), Invalid> {
+pub(super) fn schema(wire: tfplugin6::Schema) -> Result<Schema, Invalid> {
     let version = u64::try_from(wire.version)
         .map_err(|_| format!("schema version {} is negative", wire.version))?;
-    let root = wire.block.unwrap_or_default();
-    let computed = computed_blocks(&root);
-    Ok((Schema { version, block: block(root, 0)? }, computed))
+    Ok(Schema { version, block: block(wire.block.unwrap_or_default(), 0)? })
 }
 
-fn computed_blocks(block: &wire::schema::Block) -> ComputedBlocks {
-    let mut nested = BTreeMap::new();
-    for declared in &block.block_types {
-        let inner = declared.block.as_ref().map(computed_blocks).unwrap_or_default();
-        if inner.is_computed || !inner.nested.is_empty() {
-            nested.insert(Arc::from(declared.type_name.as_str()), inner);
-        }
-    }
-    ComputedBlocks { is_computed: block.computed, nested }
-}
-
-fn block(wire: wire::schema::Block, depth: usize) -> Result<Block, Invalid> {
+fn block(wire: tfplugin6::schema::Block, depth: usize) -> Result<Block, Invalid> {
     if depth > MAX_DEPTH {
         return Err(format!("blocks nest deeper than {MAX_DEPTH} levels"));
     }
@@ -100,11 +87,15 @@ fn block(wire: wire::schema::Block, depth: usize) -> Result<Block, Invalid> {
         blocks,
         description: description(wire.description, kind),
         deprecated: wire.deprecated,
+        computed: wire.computed,
     })
 }
 
-fn nested_block(wire: wire::schema::NestedBlock, depth: usize) -> Result<NestedBlock, Invalid> {
-    use wire::schema::nested_block::NestingMode;
+fn nested_block(
+    wire: tfplugin6::schema::NestedBlock,
+    depth: usize,
+) -> Result<NestedBlock, Invalid> {
+    use tfplugin6::schema::nested_block::NestingMode;
     let nesting = match wire.nesting() {
         NestingMode::Invalid => return Err("invalid nesting mode".into()),
         NestingMode::Single => Nesting::Single,
@@ -122,7 +113,7 @@ fn nested_block(wire: wire::schema::NestedBlock, depth: usize) -> Result<NestedB
 }
 
 fn attributes(
-    wire: Vec<wire::schema::Attribute>,
+    wire: Vec<tfplugin6::schema::Attribute>,
     depth: usize,
 ) -> Result<BTreeMap<Arc<str>, Attribute>, Invalid> {
     wire.into_iter()
@@ -139,7 +130,7 @@ fn parse_type(json: &[u8]) -> Result<values::Type, Invalid> {
     values::json::type_from_json(json).map_err(|e| e.to_string())
 }
 
-fn attribute(wire: wire::schema::Attribute, depth: usize) -> Result<Attribute, Invalid> {
+fn attribute(wire: tfplugin6::schema::Attribute, depth: usize) -> Result<Attribute, Invalid> {
     let kind = wire.description_kind();
     let ty = match wire.nested_type {
         Some(object) => AttributeType::Nested(nested_attributes(object, depth)?),
@@ -158,10 +149,10 @@ fn attribute(wire: wire::schema::Attribute, depth: usize) -> Result<Attribute, I
 }
 
 fn nested_attributes(
-    wire: wire::schema::Object,
+    wire: tfplugin6::schema::Object,
     depth: usize,
 ) -> Result<NestedAttributes, Invalid> {
-    use wire::schema::object::NestingMode;
+    use tfplugin6::schema::object::NestingMode;
     if depth > MAX_DEPTH {
         return Err(format!("attributes nest deeper than {MAX_DEPTH} levels"));
     }
@@ -175,7 +166,7 @@ fn nested_attributes(
     Ok(NestedAttributes { nesting, attributes: attributes(wire.attributes, depth + 1)? })
 }
 
-fn identity_schema(wire: wire::ResourceIdentitySchema) -> Result<IdentitySchema, Invalid> {
+fn identity_schema(wire: tfplugin6::ResourceIdentitySchema) -> Result<IdentitySchema, Invalid> {
     let version = u64::try_from(wire.version)
         .map_err(|_| format!("identity schema version {} is negative", wire.version))?;
     let attributes = wire
@@ -195,7 +186,7 @@ fn identity_schema(wire: wire::ResourceIdentitySchema) -> Result<IdentitySchema,
     Ok(IdentitySchema::new(version, attributes))
 }
 
-fn function(wire: wire::Function) -> Result<FunctionSignature, Invalid> {
+fn function(wire: tfplugin6::Function) -> Result<FunctionSignature, Invalid> {
     let kind = wire.description_kind();
     let returns = wire.r#return.ok_or("a function has no return type")?;
     Ok(FunctionSignature {
@@ -208,7 +199,7 @@ fn function(wire: wire::Function) -> Result<FunctionSignature, Invalid> {
     })
 }
 
-fn parameter(wire: wire::function::Parameter) -> Result<FunctionParameter, Invalid> {
+fn parameter(wire: tfplugin6::function::Parameter) -> Result<FunctionParameter, Invalid> {
     let kind = wire.description_kind();
     Ok(FunctionParameter {
         ty: parse_type(&wire.r#type)?,
@@ -219,11 +210,11 @@ fn parameter(wire: wire::function::Parameter) -> Result<FunctionParameter, Inval
     })
 }
 
-fn description(text: String, kind: wire::StringKind) -> Option<Description> {
+fn description(text: String, kind: tfplugin6::StringKind) -> Option<Description> {
     let text = self::text(text)?;
     Some(match kind {
-        wire::StringKind::Plain => Description::Plain(text),
-        wire::StringKind::Markdown => Description::Markdown(text),
+        tfplugin6::StringKind::Plain => Description::Plain(text),
+        tfplugin6::StringKind::Markdown => Description::Markdown(text),
     })
 }
 
@@ -234,11 +225,11 @@ fn text(text: String) -> Option<Arc<str>> {
 /// Converts a response to protocol 5's GetSchema to that of protocol 6.
 pub(crate) fn from_protocol_5(
     answer: tfplugin5::get_provider_schema::Response,
-) -> wire::get_provider_schema::Response {
-    fn schemas(map: HashMap<String, tfplugin5::Schema>) -> HashMap<String, wire::Schema> {
+) -> tfplugin6::get_provider_schema::Response {
+    fn schemas(map: HashMap<String, tfplugin5::Schema>) -> HashMap<String, tfplugin6::Schema> {
         map.into_iter().map(|(name, schema)| (name, schema_of_5(schema))).collect()
     }
-    wire::get_provider_schema::Response {
+    tfplugin6::get_provider_schema::Response {
         provider: answer.provider.map(schema_of_5),
         resource_schemas: schemas(answer.resource_schemas),
         data_source_schemas: schemas(answer.data_source_schemas),
@@ -252,24 +243,24 @@ pub(crate) fn from_protocol_5(
             .action_schemas
             .into_iter()
             .map(|(name, declared)| {
-                (name, wire::ActionSchema { schema: declared.schema.map(schema_of_5) })
+                (name, tfplugin6::ActionSchema { schema: declared.schema.map(schema_of_5) })
             })
             .collect(),
     }
 }
 
-fn schema_of_5(s: tfplugin5::Schema) -> wire::Schema {
-    wire::Schema { version: s.version, block: s.block.map(block_of_5) }
+fn schema_of_5(s: tfplugin5::Schema) -> tfplugin6::Schema {
+    tfplugin6::Schema { version: s.version, block: s.block.map(block_of_5) }
 }
 
-fn block_of_5(b: tfplugin5::schema::Block) -> wire::schema::Block {
-    wire::schema::Block {
+fn block_of_5(b: tfplugin5::schema::Block) -> tfplugin6::schema::Block {
+    tfplugin6::schema::Block {
         version: b.version,
         attributes: b.attributes.into_iter().map(attribute_of_5).collect(),
         block_types: b
             .block_types
             .into_iter()
-            .map(|nested| wire::schema::NestedBlock {
+            .map(|nested| tfplugin6::schema::NestedBlock {
                 type_name: nested.type_name,
                 block: nested.block.map(block_of_5),
                 nesting: nested.nesting,
@@ -284,8 +275,8 @@ fn block_of_5(b: tfplugin5::schema::Block) -> wire::schema::Block {
     }
 }
 
-fn attribute_of_5(a: tfplugin5::schema::Attribute) -> wire::schema::Attribute {
-    wire::schema::Attribute {
+fn attribute_of_5(a: tfplugin5::schema::Attribute) -> tfplugin6::schema::Attribute {
+    tfplugin6::schema::Attribute {
         name: a.name,
         r#type: a.r#type,
         description: a.description,

@@ -2,7 +2,7 @@
 //! decoded on first use.
 
 use super::schema::{provider_schema, schema, with_identities};
-use super::wire;
+use super::tfplugin6;
 use crate::{ProviderSchema, TypedSchema};
 use bytes::Bytes;
 use prost::Message;
@@ -13,9 +13,9 @@ use std::sync::Arc;
 struct StoredSchema {
     /// The response to `GetProviderSchema`, without the types in the fields below.
     #[prost(message, required, tag = "1")]
-    common: wire::get_provider_schema::Response,
+    common: tfplugin6::get_provider_schema::Response,
     #[prost(message, required, tag = "2")]
-    identities: wire::get_resource_identity_schemas::Response,
+    identities: tfplugin6::get_resource_identity_schemas::Response,
     #[prost(message, repeated, tag = "3")]
     resources: Vec<StoredType>,
     #[prost(message, repeated, tag = "4")]
@@ -28,21 +28,21 @@ struct StoredSchema {
 struct StoredType {
     #[prost(string, tag = "1")]
     name: String,
-    /// An encoded [`wire::Schema`].
+    /// An encoded [`tfplugin6::Schema`].
     #[prost(bytes = "bytes", tag = "2")]
     schema: Bytes,
 }
 
 /// The result may be stored only once [`provider_schema`] has accepted the same responses.
 pub(crate) fn encode(
-    response: &wire::get_provider_schema::Response,
-    identities: &wire::get_resource_identity_schemas::Response,
+    response: &tfplugin6::get_provider_schema::Response,
+    identities: &tfplugin6::get_resource_identity_schemas::Response,
 ) -> Vec<u8> {
-    let stored = |(name, schema): (&String, &wire::Schema)| StoredType {
+    let stored = |(name, schema): (&String, &tfplugin6::Schema)| StoredType {
         name: name.clone(),
         schema: schema.encode_to_vec().into(),
     };
-    let common = wire::get_provider_schema::Response {
+    let common = tfplugin6::get_provider_schema::Response {
         provider: response.provider.clone(),
         provider_meta: response.provider_meta.clone(),
         server_capabilities: response.server_capabilities,
@@ -80,7 +80,8 @@ fn on_demand(types: Vec<StoredType>) -> BTreeMap<Arc<str>, TypedSchema> {
     let mut schemas = BTreeMap::new();
     for StoredType { name, schema: encoded } in types {
         let decode = move || {
-            let decoded = wire::Schema::decode(encoded).ok().and_then(|wire| schema(wire).ok());
+            let decoded =
+                tfplugin6::Schema::decode(encoded).ok().and_then(|wire| schema(wire).ok());
             decoded.expect("a cached schema was decoded before it was stored, and is intact")
         };
         schemas.insert(Arc::from(name), TypedSchema::lazy(decode));

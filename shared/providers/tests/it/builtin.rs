@@ -49,6 +49,7 @@ async fn plan(prior: &Value, proposed: &Value) -> (Value, Vec<Path>) {
         proposed_new_state: proposed.clone(),
         config: proposed.clone(),
         prior_private: Arc::from([]),
+        planned_private: Arc::from([]),
         provider_meta: None,
         prior_identity: None,
         deferral_allowed: false,

@@ -25,6 +25,8 @@ pub struct Block {
     pub description: Option<Description>,
     /// Whether using the block causes a deprecation warning.
     pub deprecated: bool,
+    /// Whether the provider may fill in blocks of this type if the configuration has none.
+    pub computed: bool,
 }
 
 /// A provider's documentation of a block or attribute.
@@ -186,6 +188,12 @@ impl Block {
             .map(|(name, attribute)| (name.clone(), Value::null(attribute.implied_type())));
         let blocks = self.blocks.iter().map(|(name, block)| (name.clone(), block.empty_value()));
         Value::object(attributes.chain(blocks))
+    }
+    /// Whether a block that is nested in this one, at any depth, is computed.
+    pub fn has_computed_blocks(&self) -> bool {
+        self.blocks
+            .values()
+            .any(|nested| nested.block.computed || nested.block.has_computed_blocks())
     }
 }
 

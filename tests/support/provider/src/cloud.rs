@@ -6,7 +6,7 @@ use crate::encoding::{decode, encode, internal};
 use crate::schemas::{attributes, plain};
 use crate::thing::{text, with};
 use crate::world::World;
-use providers::protocol::wire;
+use providers::protocol::tfplugin6;
 use std::collections::BTreeMap;
 use std::io::{self, Write};
 use std::process::Command;
@@ -71,8 +71,8 @@ pub(crate) fn data_schema(ty: &str) -> Schema {
 }
 
 pub(crate) fn read(
-    request: &wire::read_data_source::Request,
-) -> Result<wire::read_data_source::Response, Status> {
+    request: &tfplugin6::read_data_source::Request,
+) -> Result<tfplugin6::read_data_source::Response, Status> {
     let ty = data_schema(&request.type_name).block.implied_type();
     let mut config = decode(request.config.as_ref(), &ty)?;
     if request.type_name == ARCHIVE {
@@ -91,7 +91,7 @@ pub(crate) fn read(
         None => "done".to_owned(),
     };
     let state = encode(&with(&config, [("result", Value::string(result))]), &ty)?;
-    Ok(wire::read_data_source::Response { state, ..Default::default() })
+    Ok(tfplugin6::read_data_source::Response { state, ..Default::default() })
 }
 
 /// Logs what one configured provider receives.

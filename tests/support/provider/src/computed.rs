@@ -13,7 +13,7 @@ use crate::failure::Failure;
 use crate::schemas::{attributes, plain, to_wire};
 use crate::thing::{text, with};
 use crate::world::World;
-use providers::protocol::wire;
+use providers::protocol::tfplugin6;
 use std::sync::LazyLock;
 use tonic::Status;
 use values::schema::{Block, NestedBlock, Nesting, Schema};
@@ -26,10 +26,14 @@ fn schema() -> Schema {
     let nested = |nesting, block| NestedBlock { nesting, min_items: 0, max_items: 0, block };
     let item = || Block {
         attributes: attributes([("value", plain(Type::String).optional().computed())]),
+        computed: true,
         ..Block::default()
     };
-    let outer =
-        Block { blocks: [("inner".into(), nested(Nesting::List, item()))].into(), ..item() };
+    let outer = Block {
+        blocks: [("inner".into(), nested(Nesting::List, item()))].into(),
+        computed: false,
+        ..item()
+    };
     let blocks = [
         ("single".into(), nested(Nesting::Single, item())),
         ("list".into(), nested(Nesting::List, item())),
@@ -47,35 +51,26 @@ fn schema() -> Schema {
     Schema { version: 0, block: Block { attributes, blocks: blocks.into(), ..Block::default() } }
 }
 
-pub(crate) fn offered_schema() -> Option<(String, wire::Schema)> {
-    fn mark_computed(block: &mut wire::schema::Block) {
-        for declared in &mut block.block_types {
-            let Some(nested) = &mut declared.block else { continue };
-            nested.computed = declared.type_name != "outer";
-            mark_computed(nested);
-        }
-    }
+pub(crate) fn offered_schema() -> Option<(String, tfplugin6::Schema)> {
     std::env::var_os("TEST_PROVIDER_COMPUTED")?;
-    let mut offered = to_wire(&schema());
-    mark_computed(offered.block.as_mut()?);
-    Some((TYPE.into(), offered))
+    Some((TYPE.into(), to_wire(&schema())))
 }
 
 /// The error for a client that lacks the capabilities that this type needs.
 pub(crate) fn refusal(
-    request: &wire::validate_resource_config::Request,
-) -> Option<wire::Diagnostic> {
+    request: &tfplugin6::validate_resource_config::Request,
+) -> Option<tfplugin6::Diagnostic> {
     let client = request.client_capabilities.unwrap_or_default();
     let is_capable = client.computed_blocks_allowed && client.store_planned_private;
     (request.type_name == TYPE && !is_capable).then(|| error("The client lacks protocol 6.11"))
 }
 
 pub(crate) fn plan(
-    request: &wire::plan_resource_change::Request,
-) -> Result<wire::plan_resource_change::Response, Status> {
+    request: &tfplugin6::plan_resource_change::Request,
+) -> Result<tfplugin6::plan_resource_change::Response, Status> {
     let prior = decode(request.prior_state.as_ref(), &OBJECT)?;
     let proposed = decode(request.proposed_new_state.as_ref(), &OBJECT)?;
-    let mut response = wire::plan_resource_change::Response::default();
+    let mut response = tfplugin6::plan_resource_change::Response::default();
     let plans = text(&proposed, "plans").unwrap_or_default();
     let mut planned = with_unset_blocks(&proposed, Some(&prior), &plans);
     if !planned.is_null() && planned != prior {

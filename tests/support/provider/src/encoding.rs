@@ -2,7 +2,7 @@
 
 use crate::schemas::{attributes, plain};
 use crate::{request_tokens, thing};
-use providers::protocol::{from_dynamic_value, to_dynamic_value, wire};
+use providers::protocol::{from_dynamic_value, tfplugin6, to_dynamic_value};
 use tonic::Status;
 use values::schema::{Block, Schema};
 use values::{Path, PathStep, Type, Value};
@@ -11,32 +11,32 @@ pub(crate) fn internal(e: impl std::fmt::Display) -> Status {
     Status::internal(e.to_string())
 }
 
-pub(crate) fn error(summary: impl Into<String>) -> wire::Diagnostic {
-    wire::Diagnostic {
-        severity: wire::diagnostic::Severity::Error.into(),
+pub(crate) fn error(summary: impl Into<String>) -> tfplugin6::Diagnostic {
+    tfplugin6::Diagnostic {
+        severity: tfplugin6::diagnostic::Severity::Error.into(),
         summary: summary.into(),
         ..Default::default()
     }
 }
 
-pub(crate) fn encode(value: &Value, ty: &Type) -> Result<Option<wire::DynamicValue>, Status> {
+pub(crate) fn encode(value: &Value, ty: &Type) -> Result<Option<tfplugin6::DynamicValue>, Status> {
     to_dynamic_value(value, ty).map(Some).map_err(internal)
 }
 
 pub(crate) fn encode_identity(
     object: &Value,
-) -> Result<Option<wire::ResourceIdentityData>, Status> {
+) -> Result<Option<tfplugin6::ResourceIdentityData>, Status> {
     let Some(identity) = thing::identity(object) else { return Ok(None) };
     let identity_data = encode(&identity, &thing::identity_type())?;
-    Ok(Some(wire::ResourceIdentityData { identity_data }))
+    Ok(Some(tfplugin6::ResourceIdentityData { identity_data }))
 }
 
-pub(crate) fn decode(value: Option<&wire::DynamicValue>, ty: &Type) -> Result<Value, Status> {
+pub(crate) fn decode(value: Option<&tfplugin6::DynamicValue>, ty: &Type) -> Result<Value, Status> {
     let value = from_dynamic_value(value, ty).map_err(Status::invalid_argument)?;
     Ok(value.unwrap_or_else(|| Value::null(ty.clone())))
 }
 
-pub(crate) fn meta(value: Option<&wire::DynamicValue>) -> Result<Value, Status> {
+pub(crate) fn meta(value: Option<&tfplugin6::DynamicValue>) -> Result<Value, Status> {
     decode(value, &provider_meta().block.implied_type())
 }
 
@@ -45,8 +45,8 @@ pub(crate) fn module(meta: &Value) -> Option<String> {
     Some(meta.attribute("module")?.as_str()?.to_owned())
 }
 
-pub(crate) fn path_to_wire(path: &Path) -> wire::AttributePath {
-    use wire::attribute_path::{Step, step::Selector};
+pub(crate) fn path_to_wire(path: &Path) -> tfplugin6::AttributePath {
+    use tfplugin6::attribute_path::{Step, step::Selector};
     let steps = path
         .0
         .iter()
@@ -60,7 +60,7 @@ pub(crate) fn path_to_wire(path: &Path) -> wire::AttributePath {
         })
         .map(|selector| Step { selector: Some(selector) })
         .collect();
-    wire::AttributePath { steps }
+    tfplugin6::AttributePath { steps }
 }
 
 /// The schema of `provider_meta`, in which a module can pass its name.

@@ -1,31 +1,34 @@
 //! The provider's functions: `upper(text)`, `join_all(separator, parts...)`, `describe(value)` for
 //! any value, and `fail(text)`.
 
-use providers::protocol::{from_dynamic_value, to_dynamic_value, wire};
+use providers::protocol::{from_dynamic_value, tfplugin6, to_dynamic_value};
 use std::collections::HashMap;
 use values::json::type_to_json;
 use values::{Type, Value};
 
-fn parameter(name: &str, ty: &Type) -> wire::function::Parameter {
-    wire::function::Parameter {
+fn parameter(name: &str, ty: &Type) -> tfplugin6::function::Parameter {
+    tfplugin6::function::Parameter {
         name: name.into(),
         r#type: type_to_json(ty).into_bytes(),
         ..Default::default()
     }
 }
 
-pub(crate) fn signatures() -> HashMap<String, wire::Function> {
+pub(crate) fn signatures() -> HashMap<String, tfplugin6::Function> {
     let text = |name| parameter(name, &Type::String);
-    let returns = Some(wire::function::Return { r#type: type_to_json(&Type::String).into_bytes() });
-    let of = |parameters: Vec<wire::function::Parameter>| wire::Function {
+    let returns =
+        Some(tfplugin6::function::Return { r#type: type_to_json(&Type::String).into_bytes() });
+    let of = |parameters: Vec<tfplugin6::function::Parameter>| tfplugin6::Function {
         parameters,
         r#return: returns.clone(),
         ..Default::default()
     };
-    let upper = wire::Function { summary: "In capitals".into(), ..of(vec![text("text")]) };
-    let join_all =
-        wire::Function { variadic_parameter: Some(text("parts")), ..of(vec![text("separator")]) };
-    let anything = wire::function::Parameter {
+    let upper = tfplugin6::Function { summary: "In capitals".into(), ..of(vec![text("text")]) };
+    let join_all = tfplugin6::Function {
+        variadic_parameter: Some(text("parts")),
+        ..of(vec![text("separator")])
+    };
+    let anything = tfplugin6::function::Parameter {
         allow_null_value: true,
         allow_unknown_values: true,
         ..parameter("value", &Type::Dynamic)
@@ -39,10 +42,12 @@ pub(crate) fn signatures() -> HashMap<String, wire::Function> {
     .into()
 }
 
-pub(crate) fn call(request: &wire::call_function::Request) -> wire::call_function::Response {
-    let failed = |text: String, argument: Option<i64>| wire::call_function::Response {
+pub(crate) fn call(
+    request: &tfplugin6::call_function::Request,
+) -> tfplugin6::call_function::Response {
+    let failed = |text: String, argument: Option<i64>| tfplugin6::call_function::Response {
         result: None,
-        error: Some(wire::FunctionError { text, function_argument: argument }),
+        error: Some(tfplugin6::FunctionError { text, function_argument: argument }),
     };
     let ty = match request.name.as_str() {
         "describe" => Type::Dynamic,
@@ -65,7 +70,7 @@ pub(crate) fn call(request: &wire::call_function::Request) -> wire::call_functio
         (name, _) => return failed(format!("no function {name} of these arguments"), None),
     };
     match to_dynamic_value(&Value::string(result), &Type::String) {
-        Ok(result) => wire::call_function::Response { result: Some(result), error: None },
+        Ok(result) => tfplugin6::call_function::Response { result: Some(result), error: None },
         Err(e) => failed(e, None),
     }
 }

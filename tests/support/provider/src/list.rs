@@ -8,11 +8,11 @@ use crate::encoding::{encode, encode_identity, error, internal, path_to_wire};
 use crate::schemas::{attributes, plain};
 use crate::thing;
 use crate::world::World;
-use providers::protocol::wire;
+use providers::protocol::tfplugin6;
+use tfplugin6::list_resource::Event;
 use tonic::Status;
 use values::schema::{Attribute, Block, Schema};
 use values::{Path, Type, Value};
-use wire::list_resource::Event;
 
 pub(crate) fn schema() -> Schema {
     let prefix = match std::env::var_os("TEST_PROVIDER_LISTS_EVERYTHING") {
@@ -40,11 +40,11 @@ pub(crate) fn generates() -> bool {
     std::env::var_os("TEST_PROVIDER_GENERATES_CONFIGURATION").is_some()
 }
 
-pub(crate) fn validate(config: &Value) -> Vec<wire::Diagnostic> {
+pub(crate) fn validate(config: &Value) -> Vec<tfplugin6::Diagnostic> {
     if !fails(config, "validate") {
         return Vec::new();
     }
-    vec![wire::Diagnostic {
+    vec![tfplugin6::Diagnostic {
         attribute: Some(path_to_wire(&Path::attribute("fail_on"))),
         ..error("The world refuses to be searched so")
     }]
@@ -81,8 +81,8 @@ pub(crate) fn find_objects(
             event.resource_object = encode(&object, ty)?;
         }
         if fails(config, "warn") && events.is_empty() {
-            event.diagnostic.push(wire::Diagnostic {
-                severity: wire::diagnostic::Severity::Warning.into(),
+            event.diagnostic.push(tfplugin6::Diagnostic {
+                severity: tfplugin6::diagnostic::Severity::Warning.into(),
                 ..error("It looks odd")
             });
         }

@@ -6,12 +6,12 @@ use crate::{
     action, cloud, computed, ephemeral, functions, group, list, nested, schemas, thing, unruly,
 };
 use prost::Message;
-use providers::protocol::{tfplugin5, wire};
+use providers::protocol::{tfplugin5, tfplugin6};
 use values::Type;
 use values::json::type_to_json;
 use values::schema::{Attribute, Block, Description, Schema};
 
-pub(crate) fn schemas(protocol: u8) -> wire::get_provider_schema::Response {
+pub(crate) fn schemas(protocol: u8) -> tfplugin6::get_provider_schema::Response {
     let capable = std::env::var_os("TEST_PROVIDER_ALL_CAPABILITIES").is_some();
     let unruly = (unruly::TYPE.into(), schemas::to_wire(&unruly::schema()));
     let thing = (thing::TYPE.into(), schemas::to_wire(&thing::schema()));
@@ -23,7 +23,7 @@ pub(crate) fn schemas(protocol: u8) -> wire::get_provider_schema::Response {
     let groups = group::offered_schemas()
         .into_iter()
         .map(|(name, schema)| (name.into(), schemas::to_wire(&schema)));
-    wire::get_provider_schema::Response {
+    tfplugin6::get_provider_schema::Response {
         provider: Some(schemas::to_wire(&provider_schema())),
         provider_meta: Some(schemas::to_wire(&provider_meta())),
         resource_schemas: [thing, unruly]
@@ -47,10 +47,10 @@ pub(crate) fn schemas(protocol: u8) -> wire::get_provider_schema::Response {
         functions: functions::signatures(),
         action_schemas: [(
             action::TYPE.into(),
-            wire::ActionSchema { schema: Some(schemas::to_wire(&action::schema())) },
+            tfplugin6::ActionSchema { schema: Some(schemas::to_wire(&action::schema())) },
         )]
         .into(),
-        server_capabilities: Some(wire::ServerCapabilities {
+        server_capabilities: Some(tfplugin6::ServerCapabilities {
             plan_destroy: capable,
             get_provider_schema_optional: true,
             move_resource_state: capable,
@@ -75,21 +75,21 @@ pub(crate) fn schemas_of_protocol_5()
     Ok(response)
 }
 
-pub(crate) fn identities() -> wire::get_resource_identity_schemas::Response {
+pub(crate) fn identities() -> tfplugin6::get_resource_identity_schemas::Response {
     let by = |name: &str, version| {
-        let attribute = wire::resource_identity_schema::IdentityAttribute {
+        let attribute = tfplugin6::resource_identity_schema::IdentityAttribute {
             name: name.into(),
             r#type: type_to_json(&Type::String).into_bytes(),
             required_for_import: true,
             ..Default::default()
         };
-        wire::ResourceIdentitySchema { version, identity_attributes: vec![attribute] }
+        tfplugin6::ResourceIdentitySchema { version, identity_attributes: vec![attribute] }
     };
     let identities = [
         (thing::TYPE.into(), by(thing::identifying(), 0)),
         (unruly::TYPE.into(), by("id", unruly::IDENTITY_VERSION)),
     ];
-    wire::get_resource_identity_schemas::Response {
+    tfplugin6::get_resource_identity_schemas::Response {
         identity_schemas: identities.into(),
         diagnostics: Vec::new(),
     }

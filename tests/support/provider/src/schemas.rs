@@ -1,6 +1,6 @@
 //! The provider's schemas, and their conversion to protocol messages.
 
-use providers::protocol::wire;
+use providers::protocol::tfplugin6;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use values::Type;
@@ -19,28 +19,28 @@ pub(crate) fn plain(ty: Type) -> Attribute {
     Attribute::plain(ty)
 }
 
-pub(crate) fn to_wire(schema: &Schema) -> wire::Schema {
-    wire::Schema {
+pub(crate) fn to_wire(schema: &Schema) -> tfplugin6::Schema {
+    tfplugin6::Schema {
         version: i64::try_from(schema.version).unwrap_or(i64::MAX),
         block: Some(block(&schema.block)),
     }
 }
 
-fn block(b: &Block) -> wire::schema::Block {
+fn block(b: &Block) -> tfplugin6::schema::Block {
     let (description, description_kind) = description(b.description.as_ref());
-    wire::schema::Block {
+    tfplugin6::schema::Block {
         version: 0,
         attributes: b.attributes.iter().map(|(name, a)| attribute(name, a)).collect(),
         block_types: b.blocks.iter().map(|(name, n)| nested_block(name, n)).collect(),
         description,
         description_kind,
         deprecated: b.deprecated,
-        computed: false,
+        computed: b.computed,
     }
 }
 
-fn nested_block(name: &str, n: &NestedBlock) -> wire::schema::NestedBlock {
-    use wire::schema::nested_block::NestingMode;
+fn nested_block(name: &str, n: &NestedBlock) -> tfplugin6::schema::NestedBlock {
+    use tfplugin6::schema::nested_block::NestingMode;
     let nesting = match n.nesting {
         Nesting::Single => NestingMode::Single,
         Nesting::Group => NestingMode::Group,
@@ -48,7 +48,7 @@ fn nested_block(name: &str, n: &NestedBlock) -> wire::schema::NestedBlock {
         Nesting::Set => NestingMode::Set,
         Nesting::Map => NestingMode::Map,
     };
-    wire::schema::NestedBlock {
+    tfplugin6::schema::NestedBlock {
         type_name: name.into(),
         block: Some(block(&n.block)),
         nesting: nesting.into(),
@@ -57,13 +57,13 @@ fn nested_block(name: &str, n: &NestedBlock) -> wire::schema::NestedBlock {
     }
 }
 
-fn attribute(name: &str, a: &Attribute) -> wire::schema::Attribute {
+fn attribute(name: &str, a: &Attribute) -> tfplugin6::schema::Attribute {
     let (ty, nested_type) = match &a.ty {
         AttributeType::Plain(ty) => (type_to_json(ty).into_bytes(), None),
         AttributeType::Nested(n) => (Vec::new(), Some(nested_attributes(n))),
     };
     let (description, description_kind) = description(a.description.as_ref());
-    wire::schema::Attribute {
+    tfplugin6::schema::Attribute {
         name: name.into(),
         r#type: ty,
         description,
@@ -78,15 +78,15 @@ fn attribute(name: &str, a: &Attribute) -> wire::schema::Attribute {
     }
 }
 
-fn nested_attributes(n: &NestedAttributes) -> wire::schema::Object {
-    use wire::schema::object::NestingMode;
+fn nested_attributes(n: &NestedAttributes) -> tfplugin6::schema::Object {
+    use tfplugin6::schema::object::NestingMode;
     let nesting = match n.nesting {
         Nesting::Single | Nesting::Group => NestingMode::Single,
         Nesting::List => NestingMode::List,
         Nesting::Set => NestingMode::Set,
         Nesting::Map => NestingMode::Map,
     };
-    wire::schema::Object {
+    tfplugin6::schema::Object {
         attributes: n.attributes.iter().map(|(name, a)| attribute(name, a)).collect(),
         nesting: nesting.into(),
     }
@@ -94,8 +94,10 @@ fn nested_attributes(n: &NestedAttributes) -> wire::schema::Object {
 
 fn description(d: Option<&Description>) -> (String, i32) {
     match d {
-        None => (String::new(), wire::StringKind::Plain.into()),
-        Some(Description::Plain(text)) => (text.to_string(), wire::StringKind::Plain.into()),
-        Some(Description::Markdown(text)) => (text.to_string(), wire::StringKind::Markdown.into()),
+        None => (String::new(), tfplugin6::StringKind::Plain.into()),
+        Some(Description::Plain(text)) => (text.to_string(), tfplugin6::StringKind::Plain.into()),
+        Some(Description::Markdown(text)) => {
+            (text.to_string(), tfplugin6::StringKind::Markdown.into())
+        }
     }
 }

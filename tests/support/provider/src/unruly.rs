@@ -13,18 +13,18 @@
 use crate::encoding::{decode, encode, error, internal, path_to_wire};
 use crate::schemas::{attributes, plain};
 use crate::thing::{is_set, text, with};
-use providers::protocol::wire;
+use providers::protocol::tfplugin6;
 use std::sync::LazyLock;
+use tfplugin6::deferred::Reason;
 use tonic::Status;
 use values::schema::{Attribute, Block, NestedBlock, Nesting, Schema};
 use values::{Path, Type, Value};
-use wire::deferred::Reason;
 
 pub(crate) const TYPE: &str = "test_unruly";
 pub(crate) const IDENTITY_VERSION: i64 = 1;
 pub(crate) static OBJECT: LazyLock<Type> = LazyLock::new(|| schema().block.implied_type());
 
-type Identity = Option<wire::ResourceIdentityData>;
+type Identity = Option<tfplugin6::ResourceIdentityData>;
 
 pub(crate) fn schema() -> Schema {
     let text = || plain(Type::String);
@@ -74,32 +74,32 @@ fn corrupted(object: Value, rule: &str) -> Value {
 fn identity(id: Option<Value>) -> Result<Identity, Status> {
     let Some(id) = id.filter(|id| id.as_str().is_some()) else { return Ok(None) };
     let identity = Value::object([("id", id)]);
-    Ok(Some(wire::ResourceIdentityData { identity_data: encode(&identity, &identity.ty())? }))
+    Ok(Some(tfplugin6::ResourceIdentityData { identity_data: encode(&identity, &identity.ty())? }))
 }
 
 fn check_identity(
     object: &Value,
     identity_sent: &Identity,
-) -> Result<Vec<wire::Diagnostic>, Status> {
+) -> Result<Vec<tfplugin6::Diagnostic>, Status> {
     let wrong = is_set(object, "identified") && *identity_sent != identity(object.attribute("id"))?;
     Ok(wrong.then(|| error("Not given its identity")).into_iter().collect())
 }
 
-fn deferred(object: &Value) -> Option<wire::Deferred> {
+fn deferred(object: &Value) -> Option<tfplugin6::Deferred> {
     let needs = object.attribute("needs")?;
     let reason = match needs.as_str() {
         None if !needs.is_known() => Reason::ResourceConfigUnknown,
         Some(file) if !std::path::Path::new(file).exists() => Reason::AbsentPrereq,
         _ => return None,
     };
-    Some(wire::Deferred { reason: reason.into() })
+    Some(tfplugin6::Deferred { reason: reason.into() })
 }
 
 pub(crate) fn read(
-    request: wire::read_resource::Request,
-) -> Result<wire::read_resource::Response, Status> {
+    request: tfplugin6::read_resource::Request,
+) -> Result<tfplugin6::read_resource::Response, Status> {
     let current = decode(request.current_state.as_ref(), &OBJECT)?;
-    Ok(wire::read_resource::Response {
+    Ok(tfplugin6::read_resource::Response {
         new_state: encode(&corrupted(current.clone(), &broken(&current, "read")), &OBJECT)?,
         diagnostics: check_identity(&current, &request.current_identity)?,
         private: [&*request.private, b"r"].concat(),
@@ -109,8 +109,8 @@ pub(crate) fn read(
 }
 
 pub(crate) fn plan(
-    request: wire::plan_resource_change::Request,
-) -> Result<wire::plan_resource_change::Response, Status> {
+    request: tfplugin6::plan_resource_change::Request,
+) -> Result<tfplugin6::plan_resource_change::Response, Status> {
     let prior = decode(request.prior_state.as_ref(), &OBJECT)?;
     let proposed = decode(request.proposed_new_state.as_ref(), &OBJECT)?;
     let unknown = || Value::unknown(Type::String);
@@ -132,7 +132,7 @@ pub(crate) fn plan(
         "replace_nothing" => vec![path_to_wire(&Path::attribute("nothing"))],
         _ => Vec::new(),
     };
-    Ok(wire::plan_resource_change::Response {
+    Ok(tfplugin6::plan_resource_change::Response {
         planned_state: encode(&corrupted(planned, &rule), &OBJECT)?,
         requires_replace: replace,
         planned_private: [&*request.prior_private, b"p"].concat(),
@@ -144,8 +144,8 @@ pub(crate) fn plan(
 }
 
 pub(crate) fn apply(
-    request: wire::apply_resource_change::Request,
-) -> Result<wire::apply_resource_change::Response, Status> {
+    request: tfplugin6::apply_resource_change::Request,
+) -> Result<tfplugin6::apply_resource_change::Response, Status> {
     let prior = decode(request.prior_state.as_ref(), &OBJECT)?;
     let planned = decode(request.planned_state.as_ref(), &OBJECT)?;
     let mut diagnostics = check_identity(&prior, &request.planned_identity)?;
@@ -166,7 +166,7 @@ pub(crate) fn apply(
             corrupted(with(&planned, [("id", id), ("handed", Value::string(handed))]), rule)
         }
     };
-    Ok(wire::apply_resource_change::Response {
+    Ok(tfplugin6::apply_resource_change::Response {
         new_state: encode(&state, &OBJECT)?,
         new_identity: identity(state.attribute("id"))?,
         private: [&*request.planned_private, b"a"].concat(),
@@ -184,12 +184,12 @@ pub(crate) fn upgrade(json: &[u8]) -> Result<Value, String> {
 }
 
 pub(crate) fn upgrade_identity(
-    request: wire::upgrade_resource_identity::Request,
-) -> Result<wire::upgrade_resource_identity::Response, Status> {
+    request: tfplugin6::upgrade_resource_identity::Request,
+) -> Result<tfplugin6::upgrade_resource_identity::Response, Status> {
     let stored =
         values::json::decode(&request.raw_identity.unwrap_or_default().json).map_err(internal)?;
     let id = stored.attribute(if request.version == 0 { "name" } else { "id" });
-    Ok(wire::upgrade_resource_identity::Response {
+    Ok(tfplugin6::upgrade_resource_identity::Response {
         upgraded_identity: identity(id)?,
         diagnostics: Vec::new(),
     })
@@ -197,12 +197,12 @@ pub(crate) fn upgrade_identity(
 
 /// Accepts an object that is moved from any type, and keeps its ID and name.
 pub(crate) fn take_over(
-    request: wire::move_resource_state::Request,
-) -> Result<wire::move_resource_state::Response, Status> {
+    request: tfplugin6::move_resource_state::Request,
+) -> Result<tfplugin6::move_resource_state::Response, Status> {
     let source =
         values::json::decode(&request.source_state.unwrap_or_default().json).map_err(internal)?;
     let kept = ["id", "name"].into_iter().filter_map(|name| Some((name, source.attribute(name)?)));
-    Ok(wire::move_resource_state::Response {
+    Ok(tfplugin6::move_resource_state::Response {
         target_state: encode(&with(&schema().block.empty_value(), kept), &OBJECT)?,
         target_private: b"m".to_vec(),
         target_identity: identity(source.attribute("id"))?,

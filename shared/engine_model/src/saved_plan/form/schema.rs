@@ -114,6 +114,8 @@ impl From<BlockForm> for Block {
             blocks: form.blocks.into_iter().map(|(name, nested)| (name, nested.into())).collect(),
             description: form.description.map(Into::into),
             deprecated: form.deprecated,
+            // Only plan requests need this, and they use the provider's own schema.
+            computed: false,
         }
     }
 }

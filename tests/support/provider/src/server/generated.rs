@@ -14,209 +14,209 @@ pub mod provider_server {
         async fn get_provider_schema(
             &self,
             request: tonic::Request<
-                ::providers::protocol::wire::get_provider_schema::Request,
+                ::providers::protocol::tfplugin6::get_provider_schema::Request,
             >,
         ) -> std::result::Result<
-            tonic::Response<::providers::protocol::wire::get_provider_schema::Response>,
+            tonic::Response<::providers::protocol::tfplugin6::get_provider_schema::Response>,
             tonic::Status,
         >;
         async fn get_resource_identity_schemas(
             &self,
             request: tonic::Request<
-                ::providers::protocol::wire::get_resource_identity_schemas::Request,
+                ::providers::protocol::tfplugin6::get_resource_identity_schemas::Request,
             >,
         ) -> std::result::Result<
             tonic::Response<
-                ::providers::protocol::wire::get_resource_identity_schemas::Response,
+                ::providers::protocol::tfplugin6::get_resource_identity_schemas::Response,
             >,
             tonic::Status,
         >;
         async fn validate_provider_config(
             &self,
             request: tonic::Request<
-                ::providers::protocol::wire::validate_provider_config::Request,
+                ::providers::protocol::tfplugin6::validate_provider_config::Request,
             >,
         ) -> std::result::Result<
             tonic::Response<
-                ::providers::protocol::wire::validate_provider_config::Response,
+                ::providers::protocol::tfplugin6::validate_provider_config::Response,
             >,
             tonic::Status,
         >;
         async fn configure_provider(
             &self,
             request: tonic::Request<
-                ::providers::protocol::wire::configure_provider::Request,
+                ::providers::protocol::tfplugin6::configure_provider::Request,
             >,
         ) -> std::result::Result<
-            tonic::Response<::providers::protocol::wire::configure_provider::Response>,
+            tonic::Response<::providers::protocol::tfplugin6::configure_provider::Response>,
             tonic::Status,
         >;
         async fn stop_provider(
             &self,
-            request: tonic::Request<::providers::protocol::wire::stop_provider::Request>,
+            request: tonic::Request<::providers::protocol::tfplugin6::stop_provider::Request>,
         ) -> std::result::Result<
-            tonic::Response<::providers::protocol::wire::stop_provider::Response>,
+            tonic::Response<::providers::protocol::tfplugin6::stop_provider::Response>,
             tonic::Status,
         >;
         async fn validate_resource_config(
             &self,
             request: tonic::Request<
-                ::providers::protocol::wire::validate_resource_config::Request,
+                ::providers::protocol::tfplugin6::validate_resource_config::Request,
             >,
         ) -> std::result::Result<
             tonic::Response<
-                ::providers::protocol::wire::validate_resource_config::Response,
+                ::providers::protocol::tfplugin6::validate_resource_config::Response,
             >,
             tonic::Status,
         >;
         async fn upgrade_resource_state(
             &self,
             request: tonic::Request<
-                ::providers::protocol::wire::upgrade_resource_state::Request,
+                ::providers::protocol::tfplugin6::upgrade_resource_state::Request,
             >,
         ) -> std::result::Result<
             tonic::Response<
-                ::providers::protocol::wire::upgrade_resource_state::Response,
+                ::providers::protocol::tfplugin6::upgrade_resource_state::Response,
             >,
             tonic::Status,
         >;
         async fn upgrade_resource_identity(
             &self,
             request: tonic::Request<
-                ::providers::protocol::wire::upgrade_resource_identity::Request,
+                ::providers::protocol::tfplugin6::upgrade_resource_identity::Request,
             >,
         ) -> std::result::Result<
             tonic::Response<
-                ::providers::protocol::wire::upgrade_resource_identity::Response,
+                ::providers::protocol::tfplugin6::upgrade_resource_identity::Response,
             >,
             tonic::Status,
         >;
         async fn read_resource(
             &self,
-            request: tonic::Request<::providers::protocol::wire::read_resource::Request>,
+            request: tonic::Request<::providers::protocol::tfplugin6::read_resource::Request>,
         ) -> std::result::Result<
-            tonic::Response<::providers::protocol::wire::read_resource::Response>,
+            tonic::Response<::providers::protocol::tfplugin6::read_resource::Response>,
             tonic::Status,
         >;
         async fn plan_resource_change(
             &self,
             request: tonic::Request<
-                ::providers::protocol::wire::plan_resource_change::Request,
+                ::providers::protocol::tfplugin6::plan_resource_change::Request,
             >,
         ) -> std::result::Result<
-            tonic::Response<::providers::protocol::wire::plan_resource_change::Response>,
+            tonic::Response<::providers::protocol::tfplugin6::plan_resource_change::Response>,
             tonic::Status,
         >;
         async fn apply_resource_change(
             &self,
             request: tonic::Request<
-                ::providers::protocol::wire::apply_resource_change::Request,
+                ::providers::protocol::tfplugin6::apply_resource_change::Request,
             >,
         ) -> std::result::Result<
             tonic::Response<
-                ::providers::protocol::wire::apply_resource_change::Response,
+                ::providers::protocol::tfplugin6::apply_resource_change::Response,
             >,
             tonic::Status,
         >;
         async fn import_resource_state(
             &self,
             request: tonic::Request<
-                ::providers::protocol::wire::import_resource_state::Request,
+                ::providers::protocol::tfplugin6::import_resource_state::Request,
             >,
         ) -> std::result::Result<
             tonic::Response<
-                ::providers::protocol::wire::import_resource_state::Response,
+                ::providers::protocol::tfplugin6::import_resource_state::Response,
             >,
             tonic::Status,
         >;
         async fn move_resource_state(
             &self,
             request: tonic::Request<
-                ::providers::protocol::wire::move_resource_state::Request,
+                ::providers::protocol::tfplugin6::move_resource_state::Request,
             >,
         ) -> std::result::Result<
-            tonic::Response<::providers::protocol::wire::move_resource_state::Response>,
+            tonic::Response<::providers::protocol::tfplugin6::move_resource_state::Response>,
             tonic::Status,
         >;
         async fn validate_data_resource_config(
             &self,
             request: tonic::Request<
-                ::providers::protocol::wire::validate_data_resource_config::Request,
+                ::providers::protocol::tfplugin6::validate_data_resource_config::Request,
             >,
         ) -> std::result::Result<
             tonic::Response<
-                ::providers::protocol::wire::validate_data_resource_config::Response,
+                ::providers::protocol::tfplugin6::validate_data_resource_config::Response,
             >,
             tonic::Status,
         >;
         async fn read_data_source(
             &self,
             request: tonic::Request<
-                ::providers::protocol::wire::read_data_source::Request,
+                ::providers::protocol::tfplugin6::read_data_source::Request,
             >,
         ) -> std::result::Result<
-            tonic::Response<::providers::protocol::wire::read_data_source::Response>,
+            tonic::Response<::providers::protocol::tfplugin6::read_data_source::Response>,
             tonic::Status,
         >;
         async fn validate_ephemeral_resource_config(
             &self,
             request: tonic::Request<
-                ::providers::protocol::wire::validate_ephemeral_resource_config::Request,
+                ::providers::protocol::tfplugin6::validate_ephemeral_resource_config::Request,
             >,
         ) -> std::result::Result<
             tonic::Response<
-                ::providers::protocol::wire::validate_ephemeral_resource_config::Response,
+                ::providers::protocol::tfplugin6::validate_ephemeral_resource_config::Response,
             >,
             tonic::Status,
         >;
         async fn open_ephemeral_resource(
             &self,
             request: tonic::Request<
-                ::providers::protocol::wire::open_ephemeral_resource::Request,
+                ::providers::protocol::tfplugin6::open_ephemeral_resource::Request,
             >,
         ) -> std::result::Result<
             tonic::Response<
-                ::providers::protocol::wire::open_ephemeral_resource::Response,
+                ::providers::protocol::tfplugin6::open_ephemeral_resource::Response,
             >,
             tonic::Status,
         >;
         async fn renew_ephemeral_resource(
             &self,
             request: tonic::Request<
-                ::providers::protocol::wire::renew_ephemeral_resource::Request,
+                ::providers::protocol::tfplugin6::renew_ephemeral_resource::Request,
             >,
         ) -> std::result::Result<
             tonic::Response<
-                ::providers::protocol::wire::renew_ephemeral_resource::Response,
+                ::providers::protocol::tfplugin6::renew_ephemeral_resource::Response,
             >,
             tonic::Status,
         >;
         async fn close_ephemeral_resource(
             &self,
             request: tonic::Request<
-                ::providers::protocol::wire::close_ephemeral_resource::Request,
+                ::providers::protocol::tfplugin6::close_ephemeral_resource::Request,
             >,
         ) -> std::result::Result<
             tonic::Response<
-                ::providers::protocol::wire::close_ephemeral_resource::Response,
+                ::providers::protocol::tfplugin6::close_ephemeral_resource::Response,
             >,
             tonic::Status,
         >;
         async fn validate_list_resource_config(
             &self,
             request: tonic::Request<
-                ::providers::protocol::wire::validate_list_resource_config::Request,
+                ::providers::protocol::tfplugin6::validate_list_resource_config::Request,
             >,
         ) -> std::result::Result<
             tonic::Response<
-                ::providers::protocol::wire::validate_list_resource_config::Response,
+                ::providers::protocol::tfplugin6::validate_list_resource_config::Response,
             >,
             tonic::Status,
         >;
         /// Server streaming response type for the ListResource method.
         type ListResourceStream: tonic::codegen::tokio_stream::Stream<
                 Item = std::result::Result<
-                    ::providers::protocol::wire::list_resource::Event,
+                    ::providers::protocol::tfplugin6::list_resource::Event,
                     tonic::Status,
                 >,
             >
@@ -224,7 +224,7 @@ pub mod provider_server {
             + 'static;
         async fn list_resource(
             &self,
-            request: tonic::Request<::providers::protocol::wire::list_resource::Request>,
+            request: tonic::Request<::providers::protocol::tfplugin6::list_resource::Request>,
         ) -> std::result::Result<
             tonic::Response<Self::ListResourceStream>,
             tonic::Status,
@@ -232,50 +232,50 @@ pub mod provider_server {
         async fn generate_resource_config(
             &self,
             request: tonic::Request<
-                ::providers::protocol::wire::generate_resource_config::Request,
+                ::providers::protocol::tfplugin6::generate_resource_config::Request,
             >,
         ) -> std::result::Result<
             tonic::Response<
-                ::providers::protocol::wire::generate_resource_config::Response,
+                ::providers::protocol::tfplugin6::generate_resource_config::Response,
             >,
             tonic::Status,
         >;
         async fn get_functions(
             &self,
-            request: tonic::Request<::providers::protocol::wire::get_functions::Request>,
+            request: tonic::Request<::providers::protocol::tfplugin6::get_functions::Request>,
         ) -> std::result::Result<
-            tonic::Response<::providers::protocol::wire::get_functions::Response>,
+            tonic::Response<::providers::protocol::tfplugin6::get_functions::Response>,
             tonic::Status,
         >;
         async fn call_function(
             &self,
-            request: tonic::Request<::providers::protocol::wire::call_function::Request>,
+            request: tonic::Request<::providers::protocol::tfplugin6::call_function::Request>,
         ) -> std::result::Result<
-            tonic::Response<::providers::protocol::wire::call_function::Response>,
+            tonic::Response<::providers::protocol::tfplugin6::call_function::Response>,
             tonic::Status,
         >;
         async fn validate_action_config(
             &self,
             request: tonic::Request<
-                ::providers::protocol::wire::validate_action_config::Request,
+                ::providers::protocol::tfplugin6::validate_action_config::Request,
             >,
         ) -> std::result::Result<
             tonic::Response<
-                ::providers::protocol::wire::validate_action_config::Response,
+                ::providers::protocol::tfplugin6::validate_action_config::Response,
             >,
             tonic::Status,
         >;
         async fn plan_action(
             &self,
-            request: tonic::Request<::providers::protocol::wire::plan_action::Request>,
+            request: tonic::Request<::providers::protocol::tfplugin6::plan_action::Request>,
         ) -> std::result::Result<
-            tonic::Response<::providers::protocol::wire::plan_action::Response>,
+            tonic::Response<::providers::protocol::tfplugin6::plan_action::Response>,
             tonic::Status,
         >;
         /// Server streaming response type for the InvokeAction method.
         type InvokeActionStream: tonic::codegen::tokio_stream::Stream<
                 Item = std::result::Result<
-                    ::providers::protocol::wire::invoke_action::Event,
+                    ::providers::protocol::tfplugin6::invoke_action::Event,
                     tonic::Status,
                 >,
             >
@@ -283,7 +283,7 @@ pub mod provider_server {
             + 'static;
         async fn invoke_action(
             &self,
-            request: tonic::Request<::providers::protocol::wire::invoke_action::Request>,
+            request: tonic::Request<::providers::protocol::tfplugin6::invoke_action::Request>,
         ) -> std::result::Result<
             tonic::Response<Self::InvokeActionStream>,
             tonic::Status,
@@ -371,9 +371,9 @@ pub mod provider_server {
                     impl<
                         T: Provider,
                     > tonic::server::UnaryService<
-                        ::providers::protocol::wire::get_provider_schema::Request,
+                        ::providers::protocol::tfplugin6::get_provider_schema::Request,
                     > for GetProviderSchemaSvc<T> {
-                        type Response = ::providers::protocol::wire::get_provider_schema::Response;
+                        type Response = ::providers::protocol::tfplugin6::get_provider_schema::Response;
                         type Future = BoxFuture<
                             tonic::Response<Self::Response>,
                             tonic::Status,
@@ -381,7 +381,7 @@ pub mod provider_server {
                         fn call(
                             &mut self,
                             request: tonic::Request<
-                                ::providers::protocol::wire::get_provider_schema::Request,
+                                ::providers::protocol::tfplugin6::get_provider_schema::Request,
                             >,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
@@ -419,9 +419,9 @@ pub mod provider_server {
                     impl<
                         T: Provider,
                     > tonic::server::UnaryService<
-                        ::providers::protocol::wire::get_resource_identity_schemas::Request,
+                        ::providers::protocol::tfplugin6::get_resource_identity_schemas::Request,
                     > for GetResourceIdentitySchemasSvc<T> {
-                        type Response = ::providers::protocol::wire::get_resource_identity_schemas::Response;
+                        type Response = ::providers::protocol::tfplugin6::get_resource_identity_schemas::Response;
                         type Future = BoxFuture<
                             tonic::Response<Self::Response>,
                             tonic::Status,
@@ -429,7 +429,7 @@ pub mod provider_server {
                         fn call(
                             &mut self,
                             request: tonic::Request<
-                                ::providers::protocol::wire::get_resource_identity_schemas::Request,
+                                ::providers::protocol::tfplugin6::get_resource_identity_schemas::Request,
                             >,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
@@ -471,9 +471,9 @@ pub mod provider_server {
                     impl<
                         T: Provider,
                     > tonic::server::UnaryService<
-                        ::providers::protocol::wire::validate_provider_config::Request,
+                        ::providers::protocol::tfplugin6::validate_provider_config::Request,
                     > for ValidateProviderConfigSvc<T> {
-                        type Response = ::providers::protocol::wire::validate_provider_config::Response;
+                        type Response = ::providers::protocol::tfplugin6::validate_provider_config::Response;
                         type Future = BoxFuture<
                             tonic::Response<Self::Response>,
                             tonic::Status,
@@ -481,7 +481,7 @@ pub mod provider_server {
                         fn call(
                             &mut self,
                             request: tonic::Request<
-                                ::providers::protocol::wire::validate_provider_config::Request,
+                                ::providers::protocol::tfplugin6::validate_provider_config::Request,
                             >,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
@@ -520,9 +520,9 @@ pub mod provider_server {
                     impl<
                         T: Provider,
                     > tonic::server::UnaryService<
-                        ::providers::protocol::wire::configure_provider::Request,
+                        ::providers::protocol::tfplugin6::configure_provider::Request,
                     > for ConfigureProviderSvc<T> {
-                        type Response = ::providers::protocol::wire::configure_provider::Response;
+                        type Response = ::providers::protocol::tfplugin6::configure_provider::Response;
                         type Future = BoxFuture<
                             tonic::Response<Self::Response>,
                             tonic::Status,
@@ -530,7 +530,7 @@ pub mod provider_server {
                         fn call(
                             &mut self,
                             request: tonic::Request<
-                                ::providers::protocol::wire::configure_provider::Request,
+                                ::providers::protocol::tfplugin6::configure_provider::Request,
                             >,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
@@ -568,9 +568,9 @@ pub mod provider_server {
                     impl<
                         T: Provider,
                     > tonic::server::UnaryService<
-                        ::providers::protocol::wire::stop_provider::Request,
+                        ::providers::protocol::tfplugin6::stop_provider::Request,
                     > for StopProviderSvc<T> {
-                        type Response = ::providers::protocol::wire::stop_provider::Response;
+                        type Response = ::providers::protocol::tfplugin6::stop_provider::Response;
                         type Future = BoxFuture<
                             tonic::Response<Self::Response>,
                             tonic::Status,
@@ -578,7 +578,7 @@ pub mod provider_server {
                         fn call(
                             &mut self,
                             request: tonic::Request<
-                                ::providers::protocol::wire::stop_provider::Request,
+                                ::providers::protocol::tfplugin6::stop_provider::Request,
                             >,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
@@ -616,9 +616,9 @@ pub mod provider_server {
                     impl<
                         T: Provider,
                     > tonic::server::UnaryService<
-                        ::providers::protocol::wire::validate_resource_config::Request,
+                        ::providers::protocol::tfplugin6::validate_resource_config::Request,
                     > for ValidateResourceConfigSvc<T> {
-                        type Response = ::providers::protocol::wire::validate_resource_config::Response;
+                        type Response = ::providers::protocol::tfplugin6::validate_resource_config::Response;
                         type Future = BoxFuture<
                             tonic::Response<Self::Response>,
                             tonic::Status,
@@ -626,7 +626,7 @@ pub mod provider_server {
                         fn call(
                             &mut self,
                             request: tonic::Request<
-                                ::providers::protocol::wire::validate_resource_config::Request,
+                                ::providers::protocol::tfplugin6::validate_resource_config::Request,
                             >,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
@@ -665,9 +665,9 @@ pub mod provider_server {
                     impl<
                         T: Provider,
                     > tonic::server::UnaryService<
-                        ::providers::protocol::wire::upgrade_resource_state::Request,
+                        ::providers::protocol::tfplugin6::upgrade_resource_state::Request,
                     > for UpgradeResourceStateSvc<T> {
-                        type Response = ::providers::protocol::wire::upgrade_resource_state::Response;
+                        type Response = ::providers::protocol::tfplugin6::upgrade_resource_state::Response;
                         type Future = BoxFuture<
                             tonic::Response<Self::Response>,
                             tonic::Status,
@@ -675,7 +675,7 @@ pub mod provider_server {
                         fn call(
                             &mut self,
                             request: tonic::Request<
-                                ::providers::protocol::wire::upgrade_resource_state::Request,
+                                ::providers::protocol::tfplugin6::upgrade_resource_state::Request,
                             >,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
@@ -714,9 +714,9 @@ pub mod provider_server {
                     impl<
                         T: Provider,
                     > tonic::server::UnaryService<
-                        ::providers::protocol::wire::upgrade_resource_identity::Request,
+                        ::providers::protocol::tfplugin6::upgrade_resource_identity::Request,
                     > for UpgradeResourceIdentitySvc<T> {
-                        type Response = ::providers::protocol::wire::upgrade_resource_identity::Response;
+                        type Response = ::providers::protocol::tfplugin6::upgrade_resource_identity::Response;
                         type Future = BoxFuture<
                             tonic::Response<Self::Response>,
                             tonic::Status,
@@ -724,7 +724,7 @@ pub mod provider_server {
                         fn call(
                             &mut self,
                             request: tonic::Request<
-                                ::providers::protocol::wire::upgrade_resource_identity::Request,
+                                ::providers::protocol::tfplugin6::upgrade_resource_identity::Request,
                             >,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
@@ -763,9 +763,9 @@ pub mod provider_server {
                     impl<
                         T: Provider,
                     > tonic::server::UnaryService<
-                        ::providers::protocol::wire::read_resource::Request,
+                        ::providers::protocol::tfplugin6::read_resource::Request,
                     > for ReadResourceSvc<T> {
-                        type Response = ::providers::protocol::wire::read_resource::Response;
+                        type Response = ::providers::protocol::tfplugin6::read_resource::Response;
                         type Future = BoxFuture<
                             tonic::Response<Self::Response>,
                             tonic::Status,
@@ -773,7 +773,7 @@ pub mod provider_server {
                         fn call(
                             &mut self,
                             request: tonic::Request<
-                                ::providers::protocol::wire::read_resource::Request,
+                                ::providers::protocol::tfplugin6::read_resource::Request,
                             >,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
@@ -811,9 +811,9 @@ pub mod provider_server {
                     impl<
                         T: Provider,
                     > tonic::server::UnaryService<
-                        ::providers::protocol::wire::plan_resource_change::Request,
+                        ::providers::protocol::tfplugin6::plan_resource_change::Request,
                     > for PlanResourceChangeSvc<T> {
-                        type Response = ::providers::protocol::wire::plan_resource_change::Response;
+                        type Response = ::providers::protocol::tfplugin6::plan_resource_change::Response;
                         type Future = BoxFuture<
                             tonic::Response<Self::Response>,
                             tonic::Status,
@@ -821,7 +821,7 @@ pub mod provider_server {
                         fn call(
                             &mut self,
                             request: tonic::Request<
-                                ::providers::protocol::wire::plan_resource_change::Request,
+                                ::providers::protocol::tfplugin6::plan_resource_change::Request,
                             >,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
@@ -859,9 +859,9 @@ pub mod provider_server {
                     impl<
                         T: Provider,
                     > tonic::server::UnaryService<
-                        ::providers::protocol::wire::apply_resource_change::Request,
+                        ::providers::protocol::tfplugin6::apply_resource_change::Request,
                     > for ApplyResourceChangeSvc<T> {
-                        type Response = ::providers::protocol::wire::apply_resource_change::Response;
+                        type Response = ::providers::protocol::tfplugin6::apply_resource_change::Response;
                         type Future = BoxFuture<
                             tonic::Response<Self::Response>,
                             tonic::Status,
@@ -869,7 +869,7 @@ pub mod provider_server {
                         fn call(
                             &mut self,
                             request: tonic::Request<
-                                ::providers::protocol::wire::apply_resource_change::Request,
+                                ::providers::protocol::tfplugin6::apply_resource_change::Request,
                             >,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
@@ -908,9 +908,9 @@ pub mod provider_server {
                     impl<
                         T: Provider,
                     > tonic::server::UnaryService<
-                        ::providers::protocol::wire::import_resource_state::Request,
+                        ::providers::protocol::tfplugin6::import_resource_state::Request,
                     > for ImportResourceStateSvc<T> {
-                        type Response = ::providers::protocol::wire::import_resource_state::Response;
+                        type Response = ::providers::protocol::tfplugin6::import_resource_state::Response;
                         type Future = BoxFuture<
                             tonic::Response<Self::Response>,
                             tonic::Status,
@@ -918,7 +918,7 @@ pub mod provider_server {
                         fn call(
                             &mut self,
                             request: tonic::Request<
-                                ::providers::protocol::wire::import_resource_state::Request,
+                                ::providers::protocol::tfplugin6::import_resource_state::Request,
                             >,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
@@ -957,9 +957,9 @@ pub mod provider_server {
                     impl<
                         T: Provider,
                     > tonic::server::UnaryService<
-                        ::providers::protocol::wire::move_resource_state::Request,
+                        ::providers::protocol::tfplugin6::move_resource_state::Request,
                     > for MoveResourceStateSvc<T> {
-                        type Response = ::providers::protocol::wire::move_resource_state::Response;
+                        type Response = ::providers::protocol::tfplugin6::move_resource_state::Response;
                         type Future = BoxFuture<
                             tonic::Response<Self::Response>,
                             tonic::Status,
@@ -967,7 +967,7 @@ pub mod provider_server {
                         fn call(
                             &mut self,
                             request: tonic::Request<
-                                ::providers::protocol::wire::move_resource_state::Request,
+                                ::providers::protocol::tfplugin6::move_resource_state::Request,
                             >,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
@@ -1005,9 +1005,9 @@ pub mod provider_server {
                     impl<
                         T: Provider,
                     > tonic::server::UnaryService<
-                        ::providers::protocol::wire::validate_data_resource_config::Request,
+                        ::providers::protocol::tfplugin6::validate_data_resource_config::Request,
                     > for ValidateDataResourceConfigSvc<T> {
-                        type Response = ::providers::protocol::wire::validate_data_resource_config::Response;
+                        type Response = ::providers::protocol::tfplugin6::validate_data_resource_config::Response;
                         type Future = BoxFuture<
                             tonic::Response<Self::Response>,
                             tonic::Status,
@@ -1015,7 +1015,7 @@ pub mod provider_server {
                         fn call(
                             &mut self,
                             request: tonic::Request<
-                                ::providers::protocol::wire::validate_data_resource_config::Request,
+                                ::providers::protocol::tfplugin6::validate_data_resource_config::Request,
                             >,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
@@ -1057,9 +1057,9 @@ pub mod provider_server {
                     impl<
                         T: Provider,
                     > tonic::server::UnaryService<
-                        ::providers::protocol::wire::read_data_source::Request,
+                        ::providers::protocol::tfplugin6::read_data_source::Request,
                     > for ReadDataSourceSvc<T> {
-                        type Response = ::providers::protocol::wire::read_data_source::Response;
+                        type Response = ::providers::protocol::tfplugin6::read_data_source::Response;
                         type Future = BoxFuture<
                             tonic::Response<Self::Response>,
                             tonic::Status,
@@ -1067,7 +1067,7 @@ pub mod provider_server {
                         fn call(
                             &mut self,
                             request: tonic::Request<
-                                ::providers::protocol::wire::read_data_source::Request,
+                                ::providers::protocol::tfplugin6::read_data_source::Request,
                             >,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
@@ -1105,9 +1105,9 @@ pub mod provider_server {
                     impl<
                         T: Provider,
                     > tonic::server::UnaryService<
-                        ::providers::protocol::wire::validate_ephemeral_resource_config::Request,
+                        ::providers::protocol::tfplugin6::validate_ephemeral_resource_config::Request,
                     > for ValidateEphemeralResourceConfigSvc<T> {
-                        type Response = ::providers::protocol::wire::validate_ephemeral_resource_config::Response;
+                        type Response = ::providers::protocol::tfplugin6::validate_ephemeral_resource_config::Response;
                         type Future = BoxFuture<
                             tonic::Response<Self::Response>,
                             tonic::Status,
@@ -1115,7 +1115,7 @@ pub mod provider_server {
                         fn call(
                             &mut self,
                             request: tonic::Request<
-                                ::providers::protocol::wire::validate_ephemeral_resource_config::Request,
+                                ::providers::protocol::tfplugin6::validate_ephemeral_resource_config::Request,
                             >,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
@@ -1157,9 +1157,9 @@ pub mod provider_server {
                     impl<
                         T: Provider,
                     > tonic::server::UnaryService<
-                        ::providers::protocol::wire::open_ephemeral_resource::Request,
+                        ::providers::protocol::tfplugin6::open_ephemeral_resource::Request,
                     > for OpenEphemeralResourceSvc<T> {
-                        type Response = ::providers::protocol::wire::open_ephemeral_resource::Response;
+                        type Response = ::providers::protocol::tfplugin6::open_ephemeral_resource::Response;
                         type Future = BoxFuture<
                             tonic::Response<Self::Response>,
                             tonic::Status,
@@ -1167,7 +1167,7 @@ pub mod provider_server {
                         fn call(
                             &mut self,
                             request: tonic::Request<
-                                ::providers::protocol::wire::open_ephemeral_resource::Request,
+                                ::providers::protocol::tfplugin6::open_ephemeral_resource::Request,
                             >,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
@@ -1206,9 +1206,9 @@ pub mod provider_server {
                     impl<
                         T: Provider,
                     > tonic::server::UnaryService<
-                        ::providers::protocol::wire::renew_ephemeral_resource::Request,
+                        ::providers::protocol::tfplugin6::renew_ephemeral_resource::Request,
                     > for RenewEphemeralResourceSvc<T> {
-                        type Response = ::providers::protocol::wire::renew_ephemeral_resource::Response;
+                        type Response = ::providers::protocol::tfplugin6::renew_ephemeral_resource::Response;
                         type Future = BoxFuture<
                             tonic::Response<Self::Response>,
                             tonic::Status,
@@ -1216,7 +1216,7 @@ pub mod provider_server {
                         fn call(
                             &mut self,
                             request: tonic::Request<
-                                ::providers::protocol::wire::renew_ephemeral_resource::Request,
+                                ::providers::protocol::tfplugin6::renew_ephemeral_resource::Request,
                             >,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
@@ -1255,9 +1255,9 @@ pub mod provider_server {
                     impl<
                         T: Provider,
                     > tonic::server::UnaryService<
-                        ::providers::protocol::wire::close_ephemeral_resource::Request,
+                        ::providers::protocol::tfplugin6::close_ephemeral_resource::Request,
                     > for CloseEphemeralResourceSvc<T> {
-                        type Response = ::providers::protocol::wire::close_ephemeral_resource::Response;
+                        type Response = ::providers::protocol::tfplugin6::close_ephemeral_resource::Response;
                         type Future = BoxFuture<
                             tonic::Response<Self::Response>,
                             tonic::Status,
@@ -1265,7 +1265,7 @@ pub mod provider_server {
                         fn call(
                             &mut self,
                             request: tonic::Request<
-                                ::providers::protocol::wire::close_ephemeral_resource::Request,
+                                ::providers::protocol::tfplugin6::close_ephemeral_resource::Request,
                             >,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
@@ -1304,9 +1304,9 @@ pub mod provider_server {
                     impl<
                         T: Provider,
                     > tonic::server::UnaryService<
-                        ::providers::protocol::wire::validate_list_resource_config::Request,
+                        ::providers::protocol::tfplugin6::validate_list_resource_config::Request,
                     > for ValidateListResourceConfigSvc<T> {
-                        type Response = ::providers::protocol::wire::validate_list_resource_config::Response;
+                        type Response = ::providers::protocol::tfplugin6::validate_list_resource_config::Response;
                         type Future = BoxFuture<
                             tonic::Response<Self::Response>,
                             tonic::Status,
@@ -1314,7 +1314,7 @@ pub mod provider_server {
                         fn call(
                             &mut self,
                             request: tonic::Request<
-                                ::providers::protocol::wire::validate_list_resource_config::Request,
+                                ::providers::protocol::tfplugin6::validate_list_resource_config::Request,
                             >,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
@@ -1356,9 +1356,9 @@ pub mod provider_server {
                     impl<
                         T: Provider,
                     > tonic::server::ServerStreamingService<
-                        ::providers::protocol::wire::list_resource::Request,
+                        ::providers::protocol::tfplugin6::list_resource::Request,
                     > for ListResourceSvc<T> {
-                        type Response = ::providers::protocol::wire::list_resource::Event;
+                        type Response = ::providers::protocol::tfplugin6::list_resource::Event;
                         type ResponseStream = T::ListResourceStream;
                         type Future = BoxFuture<
                             tonic::Response<Self::ResponseStream>,
@@ -1367,7 +1367,7 @@ pub mod provider_server {
                         fn call(
                             &mut self,
                             request: tonic::Request<
-                                ::providers::protocol::wire::list_resource::Request,
+                                ::providers::protocol::tfplugin6::list_resource::Request,
                             >,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
@@ -1405,9 +1405,9 @@ pub mod provider_server {
                     impl<
                         T: Provider,
                     > tonic::server::UnaryService<
-                        ::providers::protocol::wire::generate_resource_config::Request,
+                        ::providers::protocol::tfplugin6::generate_resource_config::Request,
                     > for GenerateResourceConfigSvc<T> {
-                        type Response = ::providers::protocol::wire::generate_resource_config::Response;
+                        type Response = ::providers::protocol::tfplugin6::generate_resource_config::Response;
                         type Future = BoxFuture<
                             tonic::Response<Self::Response>,
                             tonic::Status,
@@ -1415,7 +1415,7 @@ pub mod provider_server {
                         fn call(
                             &mut self,
                             request: tonic::Request<
-                                ::providers::protocol::wire::generate_resource_config::Request,
+                                ::providers::protocol::tfplugin6::generate_resource_config::Request,
                             >,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
@@ -1454,9 +1454,9 @@ pub mod provider_server {
                     impl<
                         T: Provider,
                     > tonic::server::UnaryService<
-                        ::providers::protocol::wire::get_functions::Request,
+                        ::providers::protocol::tfplugin6::get_functions::Request,
                     > for GetFunctionsSvc<T> {
-                        type Response = ::providers::protocol::wire::get_functions::Response;
+                        type Response = ::providers::protocol::tfplugin6::get_functions::Response;
                         type Future = BoxFuture<
                             tonic::Response<Self::Response>,
                             tonic::Status,
@@ -1464,7 +1464,7 @@ pub mod provider_server {
                         fn call(
                             &mut self,
                             request: tonic::Request<
-                                ::providers::protocol::wire::get_functions::Request,
+                                ::providers::protocol::tfplugin6::get_functions::Request,
                             >,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
@@ -1502,9 +1502,9 @@ pub mod provider_server {
                     impl<
                         T: Provider,
                     > tonic::server::UnaryService<
-                        ::providers::protocol::wire::call_function::Request,
+                        ::providers::protocol::tfplugin6::call_function::Request,
                     > for CallFunctionSvc<T> {
-                        type Response = ::providers::protocol::wire::call_function::Response;
+                        type Response = ::providers::protocol::tfplugin6::call_function::Response;
                         type Future = BoxFuture<
                             tonic::Response<Self::Response>,
                             tonic::Status,
@@ -1512,7 +1512,7 @@ pub mod provider_server {
                         fn call(
                             &mut self,
                             request: tonic::Request<
-                                ::providers::protocol::wire::call_function::Request,
+                                ::providers::protocol::tfplugin6::call_function::Request,
                             >,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
@@ -1550,9 +1550,9 @@ pub mod provider_server {
                     impl<
                         T: Provider,
                     > tonic::server::UnaryService<
-                        ::providers::protocol::wire::validate_action_config::Request,
+                        ::providers::protocol::tfplugin6::validate_action_config::Request,
                     > for ValidateActionConfigSvc<T> {
-                        type Response = ::providers::protocol::wire::validate_action_config::Response;
+                        type Response = ::providers::protocol::tfplugin6::validate_action_config::Response;
                         type Future = BoxFuture<
                             tonic::Response<Self::Response>,
                             tonic::Status,
@@ -1560,7 +1560,7 @@ pub mod provider_server {
                         fn call(
                             &mut self,
                             request: tonic::Request<
-                                ::providers::protocol::wire::validate_action_config::Request,
+                                ::providers::protocol::tfplugin6::validate_action_config::Request,
                             >,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
@@ -1599,9 +1599,9 @@ pub mod provider_server {
                     impl<
                         T: Provider,
                     > tonic::server::UnaryService<
-                        ::providers::protocol::wire::plan_action::Request,
+                        ::providers::protocol::tfplugin6::plan_action::Request,
                     > for PlanActionSvc<T> {
-                        type Response = ::providers::protocol::wire::plan_action::Response;
+                        type Response = ::providers::protocol::tfplugin6::plan_action::Response;
                         type Future = BoxFuture<
                             tonic::Response<Self::Response>,
                             tonic::Status,
@@ -1609,7 +1609,7 @@ pub mod provider_server {
                         fn call(
                             &mut self,
                             request: tonic::Request<
-                                ::providers::protocol::wire::plan_action::Request,
+                                ::providers::protocol::tfplugin6::plan_action::Request,
                             >,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
@@ -1647,9 +1647,9 @@ pub mod provider_server {
                     impl<
                         T: Provider,
                     > tonic::server::ServerStreamingService<
-                        ::providers::protocol::wire::invoke_action::Request,
+                        ::providers::protocol::tfplugin6::invoke_action::Request,
                     > for InvokeActionSvc<T> {
-                        type Response = ::providers::protocol::wire::invoke_action::Event;
+                        type Response = ::providers::protocol::tfplugin6::invoke_action::Event;
                         type ResponseStream = T::InvokeActionStream;
                         type Future = BoxFuture<
                             tonic::Response<Self::ResponseStream>,
@@ -1658,7 +1658,7 @@ pub mod provider_server {
                         fn call(
                             &mut self,
                             request: tonic::Request<
-                                ::providers::protocol::wire::invoke_action::Request,
+                                ::providers::protocol::tfplugin6::invoke_action::Request,
                             >,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);

@@ -15,7 +15,7 @@ use crate::{
     action, computed, ephemeral, functions, group, list, nested, offer, request_tokens, thing,
     unruly,
 };
-use providers::protocol::wire;
+use providers::protocol::tfplugin6;
 use std::pin::Pin;
 use std::sync::{Arc, OnceLock};
 use tokio::sync::watch;
@@ -66,7 +66,7 @@ impl Logged<'_> {
 }
 
 /// The final phase of a call for an ephemeral token, and its diagnostics.
-fn outcome(token: &Token, call: &str) -> (&'static str, Vec<wire::Diagnostic>) {
+fn outcome(token: &Token, call: &str) -> (&'static str, Vec<tfplugin6::Diagnostic>) {
     if token.fails(call) {
         ("failed", vec![error(format!("The world refuses to {call} it"))])
     } else {
@@ -168,35 +168,35 @@ fn answer<T>(value: T) -> Answer<T> {
 impl Provider for Service {
     async fn get_provider_schema(
         &self,
-        _: Request<wire::get_provider_schema::Request>,
-    ) -> Answer<wire::get_provider_schema::Response> {
+        _: Request<tfplugin6::get_provider_schema::Request>,
+    ) -> Answer<tfplugin6::get_provider_schema::Response> {
         answer(offer::schemas(self.protocol))
     }
 
     async fn get_resource_identity_schemas(
         &self,
-        _: Request<wire::get_resource_identity_schemas::Request>,
-    ) -> Answer<wire::get_resource_identity_schemas::Response> {
+        _: Request<tfplugin6::get_resource_identity_schemas::Request>,
+    ) -> Answer<tfplugin6::get_resource_identity_schemas::Response> {
         answer(offer::identities())
     }
 
     async fn validate_provider_config(
         &self,
-        _: Request<wire::validate_provider_config::Request>,
-    ) -> Answer<wire::validate_provider_config::Response> {
+        _: Request<tfplugin6::validate_provider_config::Request>,
+    ) -> Answer<tfplugin6::validate_provider_config::Response> {
         answer(Default::default())
     }
 
     async fn configure_provider(
         &self,
-        request: Request<wire::configure_provider::Request>,
-    ) -> Answer<wire::configure_provider::Response> {
+        request: Request<tfplugin6::configure_provider::Request>,
+    ) -> Answer<tfplugin6::configure_provider::Response> {
         let ty = offer::provider_schema().block.implied_type();
         let config = decode(request.get_ref().config.as_ref(), &ty)?;
         let folder = config.attribute("world");
         let Some(folder) = folder.as_ref().and_then(Value::as_str) else {
             let diagnostics = vec![error("The world is not known")];
-            return answer(wire::configure_provider::Response { diagnostics });
+            return answer(tfplugin6::configure_provider::Response { diagnostics });
         };
         // As with a cloud's API, the error differs each time.
         let with_request = |error| internal(format!("{error}; request {}", std::process::id()));
@@ -213,8 +213,8 @@ impl Provider for Service {
 
     async fn stop_provider(
         &self,
-        _: Request<wire::stop_provider::Request>,
-    ) -> Answer<wire::stop_provider::Response> {
+        _: Request<tfplugin6::stop_provider::Request>,
+    ) -> Answer<tfplugin6::stop_provider::Response> {
         self.stop.send_replace(true);
         if self.world.get().is_some() {
             self.begin("stop", "", None)?.end("finished")?;
@@ -224,25 +224,25 @@ impl Provider for Service {
 
     async fn validate_resource_config(
         &self,
-        request: Request<wire::validate_resource_config::Request>,
-    ) -> Answer<wire::validate_resource_config::Response> {
+        request: Request<tfplugin6::validate_resource_config::Request>,
+    ) -> Answer<tfplugin6::validate_resource_config::Response> {
         let request = request.get_ref();
         let config = decode(request.config.as_ref(), self.resource_type(&request.type_name)?)?;
         let mut diagnostics = Vec::from_iter(computed::refusal(request));
         if config.attribute("name").is_some_and(|name| name.as_str() == Some("")) {
-            diagnostics.push(wire::Diagnostic {
+            diagnostics.push(tfplugin6::Diagnostic {
                 detail: "A thing without a name cannot be told from others.".into(),
                 attribute: Some(path_to_wire(&Path::attribute("name"))),
                 ..error("Empty name")
             });
         }
-        answer(wire::validate_resource_config::Response { diagnostics })
+        answer(tfplugin6::validate_resource_config::Response { diagnostics })
     }
 
     async fn upgrade_resource_state(
         &self,
-        request: Request<wire::upgrade_resource_state::Request>,
-    ) -> Answer<wire::upgrade_resource_state::Response> {
+        request: Request<tfplugin6::upgrade_resource_state::Request>,
+    ) -> Answer<tfplugin6::upgrade_resource_state::Response> {
         let request = request.get_ref();
         let ty = self.resource_type(&request.type_name)?;
         let json = request.raw_state.as_ref().map(|raw| &*raw.json).unwrap_or_default();
@@ -255,21 +255,21 @@ impl Provider for Service {
             Ok(state) => (encode(&state, ty)?, Vec::new()),
             Err(e) => (None, vec![error(e)]),
         };
-        answer(wire::upgrade_resource_state::Response { upgraded_state: state, diagnostics })
+        answer(tfplugin6::upgrade_resource_state::Response { upgraded_state: state, diagnostics })
     }
 
     async fn upgrade_resource_identity(
         &self,
-        request: Request<wire::upgrade_resource_identity::Request>,
-    ) -> Answer<wire::upgrade_resource_identity::Response> {
+        request: Request<tfplugin6::upgrade_resource_identity::Request>,
+    ) -> Answer<tfplugin6::upgrade_resource_identity::Response> {
         if request.get_ref().type_name == unruly::TYPE {
             return answer(unruly::upgrade_identity(request.into_inner())?);
         }
         let ty = thing::identity_type();
         let json = request.into_inner().raw_identity.unwrap_or_default().json;
         let identity = values::json::from_json(&json, &ty).map_err(internal)?;
-        answer(wire::upgrade_resource_identity::Response {
-            upgraded_identity: Some(wire::ResourceIdentityData {
+        answer(tfplugin6::upgrade_resource_identity::Response {
+            upgraded_identity: Some(tfplugin6::ResourceIdentityData {
                 identity_data: encode(&identity, &ty)?,
             }),
             diagnostics: Vec::new(),
@@ -278,8 +278,8 @@ impl Provider for Service {
 
     async fn read_resource(
         &self,
-        request: Request<wire::read_resource::Request>,
-    ) -> Answer<wire::read_resource::Response> {
+        request: Request<tfplugin6::read_resource::Request>,
+    ) -> Answer<tfplugin6::read_resource::Response> {
         let request = request.into_inner();
         if request.type_name == unruly::TYPE {
             return answer(unruly::read(request)?);
@@ -308,7 +308,7 @@ impl Provider for Service {
             Err(e) => (current, vec![error(e.message)], "failed"),
         };
         logged.end(phase)?;
-        answer(wire::read_resource::Response {
+        answer(tfplugin6::read_resource::Response {
             new_state: encode(&state, ty)?,
             diagnostics,
             private: request.private,
@@ -322,8 +322,8 @@ impl Provider for Service {
 
     async fn plan_resource_change(
         &self,
-        request: Request<wire::plan_resource_change::Request>,
-    ) -> Answer<wire::plan_resource_change::Response> {
+        request: Request<tfplugin6::plan_resource_change::Request>,
+    ) -> Answer<tfplugin6::plan_resource_change::Response> {
         let request = request.into_inner();
         if request.type_name == unruly::TYPE {
             return answer(unruly::plan(request)?);
@@ -348,7 +348,7 @@ impl Provider for Service {
             _ => (nested::plan(&prior, &proposed), Vec::new()),
         };
         logged.end("finished")?;
-        answer(wire::plan_resource_change::Response {
+        answer(tfplugin6::plan_resource_change::Response {
             planned_identity: match &*request.type_name {
                 thing::TYPE if !planned.is_null() => encode_identity(&planned)?,
                 _ => None,
@@ -362,8 +362,8 @@ impl Provider for Service {
 
     async fn apply_resource_change(
         &self,
-        request: Request<wire::apply_resource_change::Request>,
-    ) -> Answer<wire::apply_resource_change::Response> {
+        request: Request<tfplugin6::apply_resource_change::Request>,
+    ) -> Answer<tfplugin6::apply_resource_change::Response> {
         let request = request.into_inner();
         if request.type_name == unruly::TYPE {
             return answer(unruly::apply(request)?);
@@ -397,7 +397,7 @@ impl Provider for Service {
             }
         };
         logged.end(phase)?;
-        answer(wire::apply_resource_change::Response {
+        answer(tfplugin6::apply_resource_change::Response {
             new_identity: match &*request.type_name {
                 thing::TYPE => encode_identity(&state)?,
                 _ => None,
@@ -411,8 +411,8 @@ impl Provider for Service {
 
     async fn import_resource_state(
         &self,
-        request: Request<wire::import_resource_state::Request>,
-    ) -> Answer<wire::import_resource_state::Response> {
+        request: Request<tfplugin6::import_resource_state::Request>,
+    ) -> Answer<tfplugin6::import_resource_state::Response> {
         let request = request.into_inner();
         let ty = self.resource_type(&request.type_name)?;
         let mut id = request.id;
@@ -431,11 +431,11 @@ impl Provider for Service {
                 // If no object was created with a request token, the result must be empty and not
                 // an error.
                 logged.end("finished")?;
-                return answer(wire::import_resource_state::Response::default());
+                return answer(tfplugin6::import_resource_state::Response::default());
             }
             logged.end("failed")?;
             let message = format!("There is no {} with id {id:?}", request.type_name);
-            return answer(wire::import_resource_state::Response {
+            return answer(tfplugin6::import_resource_state::Response {
                 diagnostics: vec![error(message)],
                 ..Default::default()
             });
@@ -445,13 +445,13 @@ impl Provider for Service {
             thing::TYPE => encode_identity(&object)?,
             _ => None,
         };
-        let imported = wire::import_resource_state::ImportedResource {
+        let imported = tfplugin6::import_resource_state::ImportedResource {
             state: encode(&thing::as_readable(&object, None), ty)?,
             type_name: request.type_name,
             private: Vec::new(),
             identity,
         };
-        answer(wire::import_resource_state::Response {
+        answer(tfplugin6::import_resource_state::Response {
             imported_resources: vec![imported],
             ..Default::default()
         })
@@ -459,8 +459,8 @@ impl Provider for Service {
 
     async fn move_resource_state(
         &self,
-        request: Request<wire::move_resource_state::Request>,
-    ) -> Answer<wire::move_resource_state::Response> {
+        request: Request<tfplugin6::move_resource_state::Request>,
+    ) -> Answer<tfplugin6::move_resource_state::Response> {
         match &*request.get_ref().target_type_name {
             unruly::TYPE => answer(unruly::take_over(request.into_inner())?),
             _ => Err(Status::unimplemented("MoveResourceState")),
@@ -469,8 +469,8 @@ impl Provider for Service {
 
     async fn validate_data_resource_config(
         &self,
-        request: Request<wire::validate_data_resource_config::Request>,
-    ) -> Answer<wire::validate_data_resource_config::Response> {
+        request: Request<tfplugin6::validate_data_resource_config::Request>,
+    ) -> Answer<tfplugin6::validate_data_resource_config::Response> {
         if cloud::data_sources().any(|name| name == request.get_ref().type_name) {
             return answer(Default::default());
         }
@@ -478,13 +478,13 @@ impl Provider for Service {
             decode(request.get_ref().config.as_ref(), &thing::data_schema().block.implied_type())?;
         let empty = Service::name_of(&config).filter(String::is_empty);
         let diagnostics = empty.map(|_| error("A name cannot be empty")).into_iter().collect();
-        answer(wire::validate_data_resource_config::Response { diagnostics })
+        answer(tfplugin6::validate_data_resource_config::Response { diagnostics })
     }
 
     async fn read_data_source(
         &self,
-        request: Request<wire::read_data_source::Request>,
-    ) -> Answer<wire::read_data_source::Response> {
+        request: Request<tfplugin6::read_data_source::Request>,
+    ) -> Answer<tfplugin6::read_data_source::Response> {
         let request = request.into_inner();
         if cloud::data_sources().any(|name| name == request.type_name) {
             self.begin("data", &request.type_name, None)?.end("finished")?;
@@ -498,27 +498,27 @@ impl Provider for Service {
             Ok(state) => {
                 logged.end("finished")?;
                 let state = encode(&state, &ty)?;
-                answer(wire::read_data_source::Response { state, ..Default::default() })
+                answer(tfplugin6::read_data_source::Response { state, ..Default::default() })
             }
             Err(e) => {
                 logged.end("failed")?;
                 let diagnostics = vec![error(e.message)];
-                answer(wire::read_data_source::Response { diagnostics, ..Default::default() })
+                answer(tfplugin6::read_data_source::Response { diagnostics, ..Default::default() })
             }
         }
     }
 
     async fn validate_ephemeral_resource_config(
         &self,
-        _: Request<wire::validate_ephemeral_resource_config::Request>,
-    ) -> Answer<wire::validate_ephemeral_resource_config::Response> {
+        _: Request<tfplugin6::validate_ephemeral_resource_config::Request>,
+    ) -> Answer<tfplugin6::validate_ephemeral_resource_config::Response> {
         answer(Default::default())
     }
 
     async fn open_ephemeral_resource(
         &self,
-        request: Request<wire::open_ephemeral_resource::Request>,
-    ) -> Answer<wire::open_ephemeral_resource::Response> {
+        request: Request<tfplugin6::open_ephemeral_resource::Request>,
+    ) -> Answer<tfplugin6::open_ephemeral_resource::Response> {
         let request = request.into_inner();
         let ty = ephemeral::schema().block.implied_type();
         let config = decode(request.config.as_ref(), &ty)?;
@@ -526,7 +526,7 @@ impl Provider for Service {
         let logged = self.begin("open", &request.type_name, token.name.clone())?;
         let (phase, diagnostics) = outcome(&token, "open");
         logged.end(phase)?;
-        answer(wire::open_ephemeral_resource::Response {
+        answer(tfplugin6::open_ephemeral_resource::Response {
             result: encode(&token.result(&config), &ty)?,
             private: token.to_private(),
             renew_at: token.renew_at(),
@@ -537,14 +537,14 @@ impl Provider for Service {
 
     async fn renew_ephemeral_resource(
         &self,
-        request: Request<wire::renew_ephemeral_resource::Request>,
-    ) -> Answer<wire::renew_ephemeral_resource::Response> {
+        request: Request<tfplugin6::renew_ephemeral_resource::Request>,
+    ) -> Answer<tfplugin6::renew_ephemeral_resource::Response> {
         let request = request.into_inner();
         let token = Token::from_private(request.private.as_deref());
         let logged = self.begin("renew", &request.type_name, token.name.clone())?;
         let (phase, diagnostics) = outcome(&token, "renew");
         logged.end(phase)?;
-        answer(wire::renew_ephemeral_resource::Response {
+        answer(tfplugin6::renew_ephemeral_resource::Response {
             private: request.private,
             renew_at: token.renew_at(),
             diagnostics,
@@ -553,33 +553,35 @@ impl Provider for Service {
 
     async fn close_ephemeral_resource(
         &self,
-        request: Request<wire::close_ephemeral_resource::Request>,
-    ) -> Answer<wire::close_ephemeral_resource::Response> {
+        request: Request<tfplugin6::close_ephemeral_resource::Request>,
+    ) -> Answer<tfplugin6::close_ephemeral_resource::Response> {
         let request = request.into_inner();
         let token = Token::from_private(request.private.as_deref());
         let logged = self.begin("close", &request.type_name, token.name.clone())?;
         let (phase, diagnostics) = outcome(&token, "close");
         logged.end(phase)?;
-        answer(wire::close_ephemeral_resource::Response { diagnostics })
+        answer(tfplugin6::close_ephemeral_resource::Response { diagnostics })
     }
 
     async fn validate_list_resource_config(
         &self,
-        request: Request<wire::validate_list_resource_config::Request>,
-    ) -> Answer<wire::validate_list_resource_config::Response> {
+        request: Request<tfplugin6::validate_list_resource_config::Request>,
+    ) -> Answer<tfplugin6::validate_list_resource_config::Response> {
         let config =
             decode(request.get_ref().config.as_ref(), &list::schema().block.implied_type())?;
         let diagnostics = list::validate(&config);
-        answer(wire::validate_list_resource_config::Response { diagnostics })
+        answer(tfplugin6::validate_list_resource_config::Response { diagnostics })
     }
 
     type ListResourceStream = Pin<
-        Box<dyn tokio_stream::Stream<Item = Result<wire::list_resource::Event, Status>> + Send>,
+        Box<
+            dyn tokio_stream::Stream<Item = Result<tfplugin6::list_resource::Event, Status>> + Send,
+        >,
     >;
 
     async fn list_resource(
         &self,
-        request: Request<wire::list_resource::Request>,
+        request: Request<tfplugin6::list_resource::Request>,
     ) -> Answer<Self::ListResourceStream> {
         let request = request.into_inner();
         let config = decode(request.config.as_ref(), &list::schema().block.implied_type())?;
@@ -592,26 +594,26 @@ impl Provider for Service {
 
     async fn generate_resource_config(
         &self,
-        request: Request<wire::generate_resource_config::Request>,
-    ) -> Answer<wire::generate_resource_config::Response> {
+        request: Request<tfplugin6::generate_resource_config::Request>,
+    ) -> Answer<tfplugin6::generate_resource_config::Response> {
         let request = request.get_ref();
         let object = decode(request.state.as_ref(), self.resource_type(&request.type_name)?)?;
         let config = encode(&list::configurable(&object), &self.thing)?;
-        answer(wire::generate_resource_config::Response { config, diagnostics: Vec::new() })
+        answer(tfplugin6::generate_resource_config::Response { config, diagnostics: Vec::new() })
     }
 
     async fn get_functions(
         &self,
-        _: Request<wire::get_functions::Request>,
-    ) -> Answer<wire::get_functions::Response> {
+        _: Request<tfplugin6::get_functions::Request>,
+    ) -> Answer<tfplugin6::get_functions::Response> {
         let functions = functions::signatures();
-        answer(wire::get_functions::Response { functions, diagnostics: Vec::new() })
+        answer(tfplugin6::get_functions::Response { functions, diagnostics: Vec::new() })
     }
 
     async fn call_function(
         &self,
-        request: Request<wire::call_function::Request>,
-    ) -> Answer<wire::call_function::Response> {
+        request: Request<tfplugin6::call_function::Request>,
+    ) -> Answer<tfplugin6::call_function::Response> {
         // Functions can be called on an unconfigured provider, which has no log.
         let logged = match self.world.get() {
             Some(_) => Some(self.begin("function", "", Some(request.get_ref().name.clone()))?),
@@ -626,24 +628,24 @@ impl Provider for Service {
 
     async fn validate_action_config(
         &self,
-        request: Request<wire::validate_action_config::Request>,
-    ) -> Answer<wire::validate_action_config::Response> {
+        request: Request<tfplugin6::validate_action_config::Request>,
+    ) -> Answer<tfplugin6::validate_action_config::Response> {
         let ty = action::schema().block.implied_type();
         let config = decode(request.get_ref().config.as_ref(), &ty)?;
         let mut diagnostics = Vec::new();
         if config.attribute("name").is_some_and(|name| name.as_str() == Some("")) {
-            diagnostics.push(wire::Diagnostic {
+            diagnostics.push(tfplugin6::Diagnostic {
                 attribute: Some(path_to_wire(&Path::attribute("name"))),
                 ..error("Empty name")
             });
         }
-        answer(wire::validate_action_config::Response { diagnostics })
+        answer(tfplugin6::validate_action_config::Response { diagnostics })
     }
 
     async fn plan_action(
         &self,
-        request: Request<wire::plan_action::Request>,
-    ) -> Answer<wire::plan_action::Response> {
+        request: Request<tfplugin6::plan_action::Request>,
+    ) -> Answer<tfplugin6::plan_action::Response> {
         let request = request.into_inner();
         let config = decode(request.config.as_ref(), &action::schema().block.implied_type())?;
         let act = Act::from_config(&config);
@@ -655,20 +657,23 @@ impl Provider for Service {
         };
         logged.end(phase)?;
         let may_defer = request.client_capabilities.is_some_and(|c| c.deferral_allowed);
-        let deferred = (act.defer && may_defer)
-            .then(|| wire::Deferred { reason: wire::deferred::Reason::AbsentPrereq.into() });
-        answer(wire::plan_action::Response { diagnostics, deferred })
+        let deferred = (act.defer && may_defer).then(|| tfplugin6::Deferred {
+            reason: tfplugin6::deferred::Reason::AbsentPrereq.into(),
+        });
+        answer(tfplugin6::plan_action::Response { diagnostics, deferred })
     }
 
     type InvokeActionStream = Pin<
-        Box<dyn tokio_stream::Stream<Item = Result<wire::invoke_action::Event, Status>> + Send>,
+        Box<
+            dyn tokio_stream::Stream<Item = Result<tfplugin6::invoke_action::Event, Status>> + Send,
+        >,
     >;
 
     async fn invoke_action(
         &self,
-        request: Request<wire::invoke_action::Request>,
+        request: Request<tfplugin6::invoke_action::Request>,
     ) -> Answer<Self::InvokeActionStream> {
-        use wire::invoke_action::event::{Completed, Progress, Type};
+        use tfplugin6::invoke_action::event::{Completed, Progress, Type};
         let request = request.into_inner();
         let config = decode(request.config.as_ref(), &action::schema().block.implied_type())?;
         let act = Act::from_config(&config);
@@ -682,7 +687,7 @@ impl Provider for Service {
         let stop = self.stop();
         let (say, events) = tokio::sync::mpsc::channel(16);
         tokio::spawn(async move {
-            let event = |ty| Ok(wire::invoke_action::Event { r#type: Some(ty) });
+            let event = |ty| Ok(tfplugin6::invoke_action::Event { r#type: Some(ty) });
             for message in act.messages.clone() {
                 let _ = say.send(event(Type::Progress(Progress { message }))).await;
             }

@@ -3,15 +3,7 @@
 
 use std::path::{Path, PathBuf};
 
-const MESSAGES: &str = "::providers::protocol::wire";
-
-/// The fields that protocol 6.11 adds, by message and number.
-const ADDED_IN_6_11: [(&str, i32); 4] = [
-    ("ClientCapabilities", 3),
-    ("ClientCapabilities", 4),
-    ("Schema.Block", 8),
-    ("PlanResourceChange.Request", 9),
-];
+const MESSAGES: &str = "::providers::protocol::tfplugin6";
 
 fn repository() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../../..")
@@ -19,22 +11,6 @@ fn repository() -> PathBuf {
 
 fn descriptors(proto: &str) -> prost_types::FileDescriptorSet {
     protox::compile([proto], [repository().join("shared/providers/proto")]).unwrap()
-}
-
-/// The definition of protocol 6.10 or 5.10.
-fn released_descriptors(proto: &str) -> prost_types::FileDescriptorSet {
-    fn remove_added(prefix: &str, messages: &mut [prost_types::DescriptorProto]) {
-        for message in messages {
-            let name = format!("{prefix}{}", message.name());
-            message.field.retain(|field| !ADDED_IN_6_11.contains(&(name.as_str(), field.number())));
-            remove_added(&format!("{name}."), &mut message.nested_type);
-        }
-    }
-    let mut set = descriptors(proto);
-    for file in &mut set.file {
-        remove_added("", &mut file.message_type);
-    }
-    set
 }
 
 fn check(kept: &str, made: &Path) {
@@ -54,47 +30,23 @@ fn messages_of_protocol_6() {
         .build_client(false)
         .build_server(false)
         .out_dir(out.path())
-        .compile_fds(released_descriptors("tfplugin6.proto"))
+        .compile_fds(descriptors("tfplugin6.proto"))
         .unwrap();
     check("shared/providers/src/protocol/tfplugin6.rs", &out.path().join("tfplugin6.rs"));
 }
 
+/// Generates only the messages that differ from those of protocol 6.
 #[test]
 fn messages_of_protocol_5() {
     let own = ["Schema", "ActionSchema", "GetProviderSchema", "PrepareProviderConfig"];
-    check_own_messages("tfplugin5", &own, "tfplugin5.rs");
-}
-
-#[test]
-fn messages_of_protocol_6_11() {
-    let own = [
-        "ClientCapabilities",
-        "Schema",
-        "ActionSchema",
-        "GetProviderSchema",
-        "ConfigureProvider",
-        "ValidateResourceConfig",
-        "ReadResource",
-        "PlanResourceChange",
-        "ImportResourceState",
-        "ReadDataSource",
-        "OpenEphemeralResource",
-        "PlanAction",
-        "InvokeAction",
-    ];
-    check_own_messages("tfplugin6", &own, "tfplugin6_11.rs");
-}
-
-/// Generates only the `own` messages, which differ from those of protocol 6.10.
-fn check_own_messages(package: &str, own: &[&str], kept: &str) {
-    let mut set = descriptors(&format!("{package}.proto"));
+    let mut set = descriptors("tfplugin5.proto");
     let mut config = tonic_prost_build::configure().build_client(false).build_server(false);
-    for file in set.file.iter_mut().filter(|f| f.package() == package) {
+    for file in set.file.iter_mut().filter(|f| f.package() == "tfplugin5") {
         file.service.clear();
         for name in file.message_type.iter().map(|message| message.name()).chain(["StringKind"]) {
             if !own.contains(&name) {
                 config = config.extern_path(
-                    format!(".{package}.{name}"),
+                    format!(".tfplugin5.{name}"),
                     format!("crate::protocol::tfplugin6::{name}"),
                 );
             }
@@ -102,8 +54,7 @@ fn check_own_messages(package: &str, own: &[&str], kept: &str) {
     }
     let out = tempfile::tempdir().unwrap();
     config.out_dir(out.path()).compile_fds(set).unwrap();
-    let made = out.path().join(format!("{package}.rs"));
-    check(&format!("shared/providers/src/protocol/{kept}"), &made);
+    check("shared/providers/src/protocol/tfplugin5.rs", &out.path().join("tfplugin5.rs"));
 }
 
 #[test]
@@ -155,7 +106,7 @@ fn both_protocols_are_the_same_on_the_wire() {
         ("Stop", "StopProvider"),
     ];
     let [mut v5, mut v6] = ["tfplugin5", "tfplugin6"].map(|package| {
-        let mut set = released_descriptors(&format!("{package}.proto"));
+        let mut set = descriptors(&format!("{package}.proto"));
         let mut out = Default::default();
         for file in set.file.iter_mut().filter(|f| f.package() == package) {
             for m in &mut file.message_type {
@@ -171,6 +122,10 @@ fn both_protocols_are_the_same_on_the_wire() {
         out
     });
     for different in [
+        "ClientCapabilities 3",
+        "ClientCapabilities 4",
+        "PlanResourceChange.Request 9",
+        "Schema.Block 8",
         "Schema.Attribute 10",
         "Schema.Attribute 11",
         "Schema.Object 1",

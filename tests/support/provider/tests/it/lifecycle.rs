@@ -264,6 +264,7 @@ async fn every_nesting_survives_the_way_there_and_back() {
         proposed_new_state: config.clone(),
         config: config.clone(),
         prior_private: Arc::from([]),
+        planned_private: Arc::from([]),
         provider_meta: None,
         prior_identity: None,
         deferral_allowed: false,

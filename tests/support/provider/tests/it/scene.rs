@@ -123,6 +123,7 @@ impl Scene {
             proposed_new_state: proposed,
             config: config.clone(),
             prior_private: Arc::from(*b"private"),
+            planned_private: Arc::from([]),
             provider_meta: None,
             prior_identity: None,
             deferral_allowed: false,
