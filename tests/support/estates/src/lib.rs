@@ -1,4 +1,10 @@
-//! Fixtures: a manual clock, deterministic randomness, and a small estate.
+//! Fixtures for the tests of the engine's lower crates: a manual clock, deterministic randomness,
+//! and a small estate.
+
+#![expect(clippy::unwrap_used, reason = "a test fails where something is missing")]
+
+pub mod counted;
+pub mod plans;
 
 use engine_model::environment::clock::Clock;
 use engine_model::environment::identifiers::{PlanId, Principal, RunId};
@@ -17,10 +23,10 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
 use values::address::{ProviderAddress, ProviderConfigAddress, ResourceInstance};
 
-pub(crate) const NOW: i64 = 1_700_000_000;
-pub(crate) const DAY: i64 = 24 * 60 * 60;
+pub const NOW: i64 = 1_700_000_000;
+pub const DAY: i64 = 24 * 60 * 60;
 
-pub(crate) struct TestClock(pub(crate) AtomicI64);
+pub struct TestClock(pub AtomicI64);
 
 impl Clock for TestClock {
     fn now(&self) -> jiff::Timestamp {
@@ -32,7 +38,7 @@ impl Clock for TestClock {
 }
 
 /// A source of randomness that never repeats its bytes within a test.
-pub(crate) struct Counter(pub(crate) AtomicU64);
+pub struct Counter(pub AtomicU64);
 
 impl Random for Counter {
     fn fill(&self, bytes: &mut [u8]) {
@@ -43,25 +49,25 @@ impl Random for Counter {
     }
 }
 
-pub(crate) fn clock() -> Arc<TestClock> {
+pub fn clock() -> Arc<TestClock> {
     Arc::new(TestClock(AtomicI64::new(NOW)))
 }
 
 /// Opens an estate. Clients with different values of `seed` generate different ids.
-pub(crate) fn estate_with(store: Arc<dyn RecordStore>, clock: Arc<TestClock>, seed: u64) -> Estate {
+pub fn estate_with(store: Arc<dyn RecordStore>, clock: Arc<TestClock>, seed: u64) -> Estate {
     let random = Arc::new(Counter(AtomicU64::new(seed << 32)));
     Estate::open(store, "state", EstateName::new("prod").unwrap(), clock, random).unwrap()
 }
 
-pub(crate) fn estate(store: Arc<dyn RecordStore>) -> Estate {
+pub fn estate(store: Arc<dyn RecordStore>) -> Estate {
     estate_with(store, clock(), 1)
 }
 
-pub(crate) fn address(text: &str) -> ResourceInstance {
+pub fn address(text: &str) -> ResourceInstance {
     text.parse().unwrap()
 }
 
-pub(crate) fn provider() -> ProviderConfigAddress {
+pub fn provider() -> ProviderConfigAddress {
     ProviderConfigAddress {
         module: values::address::ModulePath::root(),
         provider: ProviderAddress::implied("test"),
@@ -69,7 +75,7 @@ pub(crate) fn provider() -> ProviderConfigAddress {
     }
 }
 
-pub(crate) fn object(id: &str) -> StoredObject {
+pub fn object(id: &str) -> StoredObject {
     StoredObject {
         provider: provider(),
         schema_version: 3,
@@ -84,11 +90,11 @@ pub(crate) fn object(id: &str) -> StoredObject {
     }
 }
 
-pub(crate) fn instance(id: &str) -> InstanceState {
+pub fn instance(id: &str) -> InstanceState {
     InstanceState { current: Some(object(id)), ..InstanceState::default() }
 }
 
-pub(crate) fn request(plan: &str, run: &str) -> TransactionRequest {
+pub fn request(plan: &str, run: &str) -> TransactionRequest {
     TransactionRequest {
         self_referring_modules: Default::default(),
         plan: PlanId::from_stored(plan),
@@ -103,7 +109,7 @@ pub(crate) fn request(plan: &str, run: &str) -> TransactionRequest {
 }
 
 /// A transaction that holds its plan's lease, and has not yet decided to apply.
-pub(crate) async fn undecided(estate: &Estate, request: TransactionRequest) -> Transaction {
+pub async fn undecided(estate: &Estate, request: TransactionRequest) -> Transaction {
     match Transaction::begin(estate, request).await.unwrap() {
         Begun::Undecided(transaction) => *transaction,
         Begun::Decided(_) => panic!("an earlier invocation has decided"),
@@ -111,22 +117,18 @@ pub(crate) async fn undecided(estate: &Estate, request: TransactionRequest) -> T
 }
 
 /// A transaction that has decided to apply, from a fresh reading and without claims.
-pub(crate) async fn executing(estate: &Estate, plan: &str) -> Executing {
+pub async fn executing(estate: &Estate, plan: &str) -> Executing {
     let reading = estate.read().await.unwrap();
     executing_from(estate, plan, reading).await
 }
 
-pub(crate) async fn executing_from(
-    estate: &Estate,
-    plan: &str,
-    reading: EstateReading,
-) -> Executing {
+pub async fn executing_from(estate: &Estate, plan: &str, reading: EstateReading) -> Executing {
     let begun = undecided(estate, request(plan, &format!("run-{plan}"))).await;
     begun.execute(reading, None).await.unwrap()
 }
 
 /// A write set of these instances, at the current revisions of their records.
-pub(crate) async fn members_now(
+pub async fn members_now(
     estate: &Estate,
     actions: &[(&str, ClaimedAction)],
 ) -> BTreeMap<ResourceInstance, Member> {
@@ -140,11 +142,7 @@ pub(crate) async fn members_now(
 }
 
 /// A transaction that has claimed its write set and decided to apply.
-pub(crate) async fn claiming(
-    estate: &Estate,
-    plan: &str,
-    actions: &[(&str, ClaimedAction)],
-) -> Executing {
+pub async fn claiming(estate: &Estate, plan: &str, actions: &[(&str, ClaimedAction)]) -> Executing {
     let members = members_now(estate, actions).await;
     let mut request = request(plan, &format!("run-{plan}"));
     // Without a margin, the commit does not wait for calls that are left in flight.
@@ -156,6 +154,6 @@ pub(crate) async fn claiming(
 }
 
 /// The call that creates, changes or deletes the current object.
-pub(crate) fn call(action: ClaimedAction) -> Call {
+pub fn call(action: ClaimedAction) -> Call {
     Call::new(ClaimedObject::Current, action)
 }

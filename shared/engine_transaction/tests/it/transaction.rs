@@ -1,7 +1,3 @@
-use crate::support::{
-    Counter, NOW, address, call, claiming, clock, estate_with, executing, instance, members_now,
-    request, undecided,
-};
 use engine_model::environment::clock::Clock;
 use engine_model::environment::identifiers::PlanId;
 use engine_model::record_format::body::{ClaimState, ClaimedAction, Phase};
@@ -19,6 +15,10 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering};
 use std::time::Duration;
+use test_estates::{
+    Counter, NOW, address, call, claiming, clock, estate_with, executing, instance, members_now,
+    request, undecided,
+};
 use tokio::sync::Semaphore;
 
 #[tokio::test]

@@ -1,8 +1,6 @@
 //! The stage that compares remote objects with the values that a plan read, and its waivers.
 
-use crate::saved_plan::{change, looked_at, plan, refreshed, rule, thing};
 use crate::stages::{one, rejects};
-use crate::support::address;
 use engine_model::object::DeposedKey;
 use engine_model::plan::RefreshedInstance;
 use engine_model::plan::changes::Action;
@@ -11,6 +9,8 @@ use engine_model::verdict::{Outcome, RejectCode, Verdict};
 use engine_model::waiver::Waiver;
 use engine_plan::validation::{RemoteObjects, check_resources};
 use std::collections::BTreeMap;
+use test_estates::address;
+use test_estates::plans::{change, looked_at, plan, refreshed, rule, thing};
 use values::address::ResourceInstance;
 use values::{Type, Value};
 

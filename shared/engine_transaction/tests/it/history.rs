@@ -1,8 +1,5 @@
 //! The history under crashes, concurrent runs and expiry.
 
-use crate::support::{
-    DAY, NOW, address, clock, estate_with, instance, members_now, request, undecided,
-};
 use engine_model::record_format::body::ClaimedAction;
 use engine_transaction::estate::Estate;
 use engine_transaction::estate::history::{HistoryError, Selection};
@@ -12,6 +9,9 @@ use records::testing::{Answer, ObservedStore, Write};
 use records::{CountingStore, MemoryStore, Method, RecordStore};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
+use test_estates::{
+    DAY, NOW, address, clock, estate_with, instance, members_now, request, undecided,
+};
 use tokio::sync::Notify;
 
 /// A run that has given each named instance its own name as an id, and has not committed.

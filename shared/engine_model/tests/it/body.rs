@@ -1,4 +1,3 @@
-use crate::support::{address, object};
 use engine_model::object::{ObjectStatus, StoredObject};
 use engine_model::record_format::body::{
     BodyError, EstateBody, InstanceBody, ObjectBody, OutputBody, RecordKind, TransactionBody,
@@ -6,6 +5,7 @@ use engine_model::record_format::body::{
 };
 use proptest::prelude::*;
 use records::Key;
+use test_estates::{address, object};
 use values::{PathStep, Type, Value};
 
 fn key() -> Key {

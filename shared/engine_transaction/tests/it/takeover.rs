@@ -1,9 +1,5 @@
 //! Taking over dead transactions.
 
-use crate::support::{
-    NOW, TestClock, address, call, claiming, clock, estate_with, executing, instance, members_now,
-    object, request, undecided,
-};
 use async_trait::async_trait;
 use engine_model::environment::identifiers::PlanId;
 use engine_model::record_format::body::{ClaimState, ClaimedAction, Phase, RecordKind};
@@ -20,6 +16,10 @@ use records::MemoryStore;
 use records::testing::{Answer, ObservedStore, Write};
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex};
+use test_estates::{
+    NOW, TestClock, address, call, claiming, clock, estate_with, executing, instance, members_now,
+    object, request, undecided,
+};
 use tokio::sync::Notify;
 
 const CREATED: (&str, ClaimedAction) = ("test_thing.created", ClaimedAction::Create);

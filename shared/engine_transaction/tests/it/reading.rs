@@ -1,4 +1,3 @@
-use crate::support::{DAY, NOW, address, clock, estate, estate_with, executing, instance};
 use engine_model::record_format::body::{BodyError, RecordKind};
 use engine_model::state::InstanceState;
 use engine_transaction::estate::EstateError;
@@ -7,6 +6,7 @@ use records::{CountingStore, Key, MemoryStore, Method, RecordStore};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
+use test_estates::{DAY, NOW, address, clock, estate, estate_with, executing, instance};
 use values::Value;
 
 #[tokio::test]

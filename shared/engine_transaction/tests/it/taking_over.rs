@@ -1,6 +1,5 @@
 //! Migrating a Terraform state into records.
 
-use crate::support::{clock, estate_with};
 use engine_model::environment::identifiers::Principal;
 use engine_model::state::State;
 use engine_model::state_file;
@@ -8,6 +7,7 @@ use engine_transaction::estate::{EstateError, TakeOverError};
 use records::testing::{Answer, ObservedStore};
 use records::{MemoryStore, RecordStore};
 use std::sync::Arc;
+use test_estates::{clock, estate_with};
 use tokio::sync::Notify;
 
 const FILE: &str = r#"{

@@ -1,7 +1,3 @@
-use crate::support::{
-    address, call, claiming, clock, estate, estate_with, executing, executing_from, instance,
-    object, request, undecided,
-};
 use engine_model::object::{DeposedKey, ObjectStatus};
 use engine_model::record_format::body::{
     ClaimedAction, JournalBody, JournalOutcome, ProvisionersStanding, decode,
@@ -15,6 +11,10 @@ use std::collections::BTreeMap;
 use std::future::ready;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
+use test_estates::{
+    address, call, claiming, clock, estate, estate_with, executing, executing_from, instance,
+    object, request, undecided,
+};
 use test_kit::HookedStore;
 use values::Value;
 

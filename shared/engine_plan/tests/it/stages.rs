@@ -1,7 +1,3 @@
-use crate::saved_plan::{change, file, key, plan};
-use crate::support::{
-    DAY, NOW, address, clock, estate, estate_with, executing, instance, request, undecided,
-};
 use engine_model::environment::identifiers::{PlanId, RunId};
 use engine_model::plan::changes::Action;
 use engine_model::record_format::body::{ClaimedAction, Phase, TransactionBody};
@@ -23,6 +19,10 @@ use engine_transaction::transaction::{Member, Others, Transaction, members};
 use records::{CountingStore, MemoryStore, RecordStore};
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use test_estates::plans::{change, file, key, plan};
+use test_estates::{
+    DAY, NOW, address, clock, estate, estate_with, executing, instance, request, undecided,
+};
 use values::Value;
 use values::address::{ProviderAddress, ResourceInstance};
 

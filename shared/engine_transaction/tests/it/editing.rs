@@ -1,6 +1,5 @@
 //! State edits: the records that they claim, and completing an interrupted move.
 
-use crate::support::{address, claiming, estate, executing, instance, object, request, undecided};
 use engine_model::environment::identifiers::PlanId;
 use engine_model::record_format::body::ClaimedAction;
 use engine_model::state::InstanceState;
@@ -11,6 +10,7 @@ use engine_transaction::estate::Estate;
 use engine_transaction::recorder::{Recorder, Step};
 use records::MemoryStore;
 use std::sync::Arc;
+use test_estates::{address, claiming, estate, executing, instance, object, request, undecided};
 
 fn target(text: &str) -> Target {
     text.parse().unwrap()

@@ -1,8 +1,5 @@
 //! Kills a transaction after each of its writes in turn, and checks that the next one recovers.
 
-use crate::support::{
-    NOW, TestClock, address, call, clock, estate_with, instance, members_now, request, undecided,
-};
 use engine_model::record_format::body::{ClaimState, ClaimedAction};
 use engine_model::verdict::RejectCode;
 use engine_transaction::estate::Estate;
@@ -12,6 +9,9 @@ use records::testing::{Answer, ObservedStore, Write};
 use records::{MemoryStore, RecordStore};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use test_estates::{
+    NOW, TestClock, address, call, clock, estate_with, instance, members_now, request, undecided,
+};
 use tokio::sync::Notify;
 
 const CREATE: (&str, ClaimedAction) = ("test_thing.a", ClaimedAction::Create);

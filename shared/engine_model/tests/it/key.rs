@@ -35,7 +35,7 @@ fn only_the_spelling_of_the_encoder_is_read() {
 #[test]
 fn keys_are_laid_out_below_prefix_and_estate() {
     let keys = EstateKeys::new("a/b", &EstateName::new("Prod").unwrap()).unwrap();
-    let address = crate::support::address("module.m[\"k\"].aws_vpc.main[1]");
+    let address = test_estates::address("module.m[\"k\"].aws_vpc.main[1]");
     let instance = keys.instance(&address).unwrap();
     assert_eq!(instance.as_str(), "a/b/_50rod/r/i/module.m_5b_22k_22_5d.aws_5fvpc.main_5b1_5d");
     assert_eq!(keys.kind(&instance), Some(KeyKind::Instance));

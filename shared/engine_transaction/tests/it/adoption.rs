@@ -1,7 +1,6 @@
 //! Adopting and dismissing creates in doubt, and results that were stored separately after a write
 //! conflict.
 
-use crate::support::{NOW, TestClock, address, clock, estate_with, object};
 use engine_model::environment::identifiers::{Principal, RunId};
 use engine_model::record_format::body::{Candidate, Decided};
 use engine_model::state::recorded_objects::ObjectId;
@@ -11,6 +10,7 @@ use records::{Key, MemoryStore, RecordStore};
 use serde_json::{Value, json};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
+use test_estates::{NOW, TestClock, address, clock, estate_with, object};
 use values::address::ResourceInstance;
 
 struct Fixture {

@@ -1,9 +1,5 @@
 //! Concurrent transactions that claim the same records.
 
-use crate::support::{
-    address, call, claiming, clock, estate, estate_with, executing, instance, members_now, request,
-    undecided,
-};
 use engine_model::record_format::body::{ClaimedAction, RecordKind};
 use engine_model::transaction_config::TransactionConfig;
 use engine_model::verdict::RejectCode;
@@ -13,6 +9,10 @@ use engine_transaction::transaction::{Executing, is_only_busy};
 use records::{CountingStore, MemoryStore, RecordStore};
 use std::sync::Arc;
 use std::time::Duration;
+use test_estates::{
+    address, call, claiming, clock, estate, estate_with, executing, instance, members_now, request,
+    undecided,
+};
 
 const A: (&str, ClaimedAction) = ("test_thing.a", ClaimedAction::Update);
 const B: (&str, ClaimedAction) = ("test_thing.b", ClaimedAction::Update);

@@ -1,12 +1,12 @@
 //! Copying an estate to another store.
 
-use crate::support::{clock, estate_with};
 use engine_transaction::estate::{CopyError, EstateError};
 use futures::FutureExt;
 use records::testing::{Answer, ObservedStore};
 use records::{Key, MemoryStore, Record, RecordStore};
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use test_estates::{clock, estate_with};
 use tokio::sync::Notify;
 
 const RECORDS: [&str; 4] = ["r/i/a", "r/i/b", "r/o/out", "t/plan"];

@@ -1,9 +1,5 @@
 //! The records while provisioners run, and after a crash during them.
 
-use crate::support::{
-    NOW, address, call, claiming, clock, estate_with, instance, members_now, object, request,
-    undecided,
-};
 use engine_model::environment::identifiers::Principal;
 use engine_model::object::ObjectStatus;
 use engine_model::record_format::body::{ClaimState, ClaimedAction, ProvisionersStanding};
@@ -14,6 +10,10 @@ use engine_transaction::transaction::{Begun, ClaimStatus, Executing, Transaction
 use records::{CountingStore, MemoryStore};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
+use test_estates::{
+    NOW, address, call, claiming, clock, estate_with, instance, members_now, object, request,
+    undecided,
+};
 
 const A: &str = "test_thing.a";
 const CREATE: (&str, ClaimedAction) = (A, ClaimedAction::Create);
@@ -34,7 +34,7 @@ fn status(reading: &EstateReading) -> Option<ObjectStatus> {
 
 struct Fixture {
     store: Arc<CountingStore<MemoryStore>>,
-    clock: Arc<crate::support::TestClock>,
+    clock: Arc<test_estates::TestClock>,
     estate: Estate,
     run: Executing,
 }
