@@ -6,3 +6,4 @@ mod body;
 mod existing_state;
 mod key;
 mod saved_plan;
+mod stored_bytes;
