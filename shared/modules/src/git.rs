@@ -3,16 +3,17 @@
 use super::address::PackageUrl;
 use super::error::PackageError;
 use super::reach::Reach;
+use backends::git::{self, Git, GitError};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use project_settings::secrets::Secret;
 use std::ffi::{OsStr, OsString};
 use std::fs::{self, OpenOptions};
 use std::io::Write;
-use std::os::unix::fs::{OpenOptionsExt, PermissionsExt};
+use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
-use std::process::Stdio;
-use tokio::process::Command;
+use std::process::Command;
+use values::quote::shell_quoted;
 
 /// The transports allowed for submodules. `file` is excluded, so that a remote repository cannot
 /// choose a path on this machine.
@@ -24,8 +25,7 @@ const TRANSPORTS: &str = "GIT_ALLOW_PROTOCOL";
 /// The git program, with the environment and credentials that it runs with.
 #[derive(Clone, Debug)]
 pub struct GitProgram {
-    program: PathBuf,
-    environment: Vec<(OsString, OsString)>,
+    git: Git,
     questions: bool,
     logins: Vec<GitLogin>,
 }
@@ -48,13 +48,8 @@ impl GitProgram {
     /// Finds git in the environment's `PATH`, or returns `None`. Git inherits that environment, and
     /// prompts for credentials only if `questions` is set.
     pub fn find(environment: Vec<(OsString, OsString)>, questions: bool) -> Option<GitProgram> {
-        let path = environment.iter().find(|(name, _)| name == "PATH").map(|(_, value)| value);
-        let program =
-            std::env::split_paths(path?).map(|folder| folder.join("git")).find(|git| {
-                fs::metadata(git)
-                    .is_ok_and(|git| git.is_file() && git.permissions().mode() & 0o111 != 0)
-            })?;
-        Some(GitProgram { program, environment, questions, logins: Vec::new() })
+        let git = Git::new(environment);
+        git.is_installed().then_some(GitProgram { git, questions, logins: Vec::new() })
     }
 
     /// Sets the credentials that git uses for these hosts.
@@ -79,43 +74,28 @@ impl GitProgram {
     }
 
     fn command(&self, key: Option<&Path>) -> Command {
-        let mut command = Command::new(&self.program);
-        command.env_clear().envs(self.environment.iter().map(|(name, value)| (name, value)));
-        // If inherited from an enclosing repository, these variables would point git at that
-        // repository.
-        for name in ["GIT_DIR", "GIT_WORK_TREE", "GIT_INDEX_FILE", "GIT_OBJECT_DIRECTORY"] {
-            command.env_remove(name);
-        }
+        let mut command = self.git.command();
         self.configure_credentials(&mut command);
         if !self.questions {
             command.env("GIT_TERMINAL_PROMPT", "0");
         }
         if let Some(key) = key {
-            let mut ssh = self
-                .environment
-                .iter()
-                .find(|(name, _)| name == "GIT_SSH_COMMAND")
-                .map_or_else(|| OsString::from("ssh"), |(_, value)| value.clone());
-            ssh.push(format!(" -i '{}'", key.display().to_string().replace('\'', "'\\''")));
+            let mut ssh = self.git.variable("GIT_SSH_COMMAND").unwrap_or("ssh".as_ref()).to_owned();
+            ssh.push(format!(" -i {}", shell_quoted(&key.display())));
             command.env("GIT_SSH_COMMAND", ssh);
         }
-        command.stdin(Stdio::null()).kill_on_drop(true);
         command
     }
 
-    async fn run(&self, mut command: Command, url: &PackageUrl) -> Result<(), PackageError> {
-        let failed = |code: String, output: String| PackageError::Git {
-            program: self.program.display().to_string(),
-            code,
-            output,
+    async fn run(&self, command: Command, url: &PackageUrl) -> Result<(), PackageError> {
+        let (code, mut text) = match git::output(command, u64::MAX).await {
+            Ok(_) => return Ok(()),
+            Err(GitError::Failed { status, message }) => (
+                status.code().map_or_else(|| "a signal".to_owned(), |code| code.to_string()),
+                message,
+            ),
+            Err(error) => ("an error".to_owned(), error.to_string()),
         };
-        let output =
-            command.output().await.map_err(|e| failed("an error".into(), e.to_string()))?;
-        if output.status.success() {
-            return Ok(());
-        }
-        let code = output.status.code().map_or_else(|| "a signal".to_owned(), |c| c.to_string());
-        let mut text = String::from_utf8_lossy(&output.stderr).into_owned();
         // Git hides most credentials itself, but not in every message.
         if let Some(user) = &url.user {
             text = text.replace(&format!("{user}@"), "***@");
@@ -130,7 +110,11 @@ impl GitProgram {
                 text = text.replace(secret.as_str(), "***");
             }
         }
-        Err(failed(code, text))
+        Err(PackageError::Git {
+            program: self.git.program().display().to_string(),
+            code,
+            output: text,
+        })
     }
 
     /// Clones a repository with its submodules, and checks out the address's ref. `to` must be an

@@ -3,22 +3,22 @@
 use crate::commits::{Description, HistoryCommit};
 use crate::repository::{Additions, Comparison, RefKind, Repositories, Repository};
 use async_trait::async_trait;
+use backends::git::{self, Git};
 use bytes::Bytes;
 use modules::bundle::{TreeEntry, TreeMode};
 use run_model::deployment::Deployment;
 use run_model::host_error::{HostError, HostErrorKind, RepositoryError};
 use std::ffi::OsString;
 use std::os::unix::fs::MetadataExt;
-use std::path::{Path, PathBuf};
-use std::process::Stdio;
+use std::path::Path;
 use std::sync::Arc;
-use tokio::io::AsyncReadExt;
-use tokio::process::Command;
 
 /// The prefix of a repository's `api` setting that marks it as a local clone.
 pub(crate) const SCHEME: &str = "file://";
-/// The size limit of git's error messages and short outputs, in bytes.
-const MAX_MESSAGE_BYTES: u64 = 4 << 10;
+/// The most characters of an error message of git that are shown.
+const MAX_ERROR_LENGTH: usize = 4 << 10;
+/// The size limit of a hash or a name, in bytes.
+const SHORT_OUTPUT: u64 = 4 << 10;
 /// The size limit of a list of files, in bytes.
 const LISTING: u64 = 128 << 20;
 
@@ -43,7 +43,7 @@ impl Repositories for Clones<'_> {
         };
         Ok(Arc::new(LocalClone {
             folder: folder.to_owned(),
-            environment: self.environment.clone(),
+            git: Git::new(self.environment.clone()),
         }))
     }
 }
@@ -59,12 +59,14 @@ pub async fn describe(
 ) -> Result<Description, HostError> {
     // A partial clone would ask its remote for a commit that it lacks.
     environment.push(("GIT_NO_LAZY_FETCH".into(), "1".into()));
-    LocalClone { folder: folder.to_string_lossy().into_owned(), environment }.describe(sha).await
+    LocalClone { folder: folder.to_string_lossy().into_owned(), git: Git::new(environment) }
+        .describe(sha)
+        .await
 }
 
 struct LocalClone {
     folder: String,
-    environment: Vec<(OsString, OsString)>,
+    git: Git,
 }
 
 #[async_trait]
@@ -81,15 +83,12 @@ impl Repository for LocalClone {
         // Check that the ref exists first, because git would resolve a name that ends in `-gHASH`
         // to that commit.
         let listed = self
-            .git(
-                &["for-each-ref", "--count=1", "--format=%(refname)", &reference],
-                MAX_MESSAGE_BYTES,
-            )
+            .git(&["for-each-ref", "--count=1", "--format=%(refname)", &reference], SHORT_OUTPUT)
             .await?;
         if listed.trim_ascii() != reference.as_bytes() {
             return Err(self.failed(format!("has no {reference}"), HostErrorKind::Absent));
         }
-        let sha = self.git(&["rev-list", "-1", &reference, "--"], MAX_MESSAGE_BYTES).await?;
+        let sha = self.git(&["rev-list", "-1", &reference, "--"], SHORT_OUTPUT).await?;
         Ok(String::from_utf8_lossy(sha.trim_ascii()).into_owned())
     }
 
@@ -98,10 +97,7 @@ impl Repository for LocalClone {
             return Err(self.failed(format!("has no commit {sha}"), HostErrorKind::Absent));
         }
         let ahead = self
-            .git(
-                &["rev-list", "-1", &format!("{base}..{head}^{{commit}}"), "--"],
-                MAX_MESSAGE_BYTES,
-            )
+            .git(&["rev-list", "-1", &format!("{base}..{head}^{{commit}}"), "--"], SHORT_OUTPUT)
             .await?;
         if ahead.is_empty() {
             return Ok(Comparison::Contained);
@@ -189,58 +185,15 @@ impl LocalClone {
         HostError { host: format!("the clone {}", self.folder), problem, kind }
     }
 
-    /// The path of git. Given only its name and another `PATH`, the standard library forks, at a
-    /// cost that grows with this process's memory.
-    fn program(&self) -> PathBuf {
-        let path = self.environment.iter().rfind(|(name, _)| name == "PATH");
-        let folders = path.into_iter().flat_map(|(_, value)| std::env::split_paths(value));
-        let is_executable = |git: &PathBuf| {
-            git.metadata().is_ok_and(|metadata| metadata.is_file() && metadata.mode() & 0o111 != 0)
-        };
-        folders.map(|folder| folder.join("git")).find(is_executable).unwrap_or_else(|| "git".into())
-    }
-
     /// Runs git and returns its output. It is an error if that exceeds `limit` bytes.
     async fn git(&self, arguments: &[&str], limit: u64) -> Result<Bytes, HostError> {
-        let failed = |reason: String| {
-            self.failed(format!("cannot be read: {reason}"), HostErrorKind::Permanent)
-        };
-        let io = |error: std::io::Error| failed(format!("cannot run git: {error}"));
-        let mut git = Command::new(self.program())
-            .args(["-C", &self.folder])
-            .args(arguments)
-            .env_clear()
-            .envs(self.environment.iter().map(|(name, value)| (name, value)))
-            .env_remove("GIT_DIR")
-            .env_remove("GIT_WORK_TREE")
-            .stdin(Stdio::null())
-            .stdout(Stdio::piped())
-            .stderr(Stdio::piped())
-            .kill_on_drop(true)
-            .spawn()
-            .map_err(io)?;
-        let (Some(output), Some(error_pipe)) = (git.stdout.take(), git.stderr.take()) else {
-            return Err(failed("cannot capture git's output".to_owned()));
-        };
-        // Each pipe is closed at its limit, so that git exits instead of blocking.
-        let mut output = output.take(limit + 1);
-        let mut error_pipe = error_pipe.take(MAX_MESSAGE_BYTES);
-        let output = async move {
-            let mut content = Vec::new();
-            output.read_to_end(&mut content).await.map(|_| content)
-        };
-        let error_pipe = async move {
-            let mut error_bytes = Vec::new();
-            error_pipe.read_to_end(&mut error_bytes).await.map(|_| error_bytes)
-        };
-        let (content, error_bytes) = tokio::try_join!(output, error_pipe).map_err(io)?;
-        if content.len() as u64 > limit {
-            return Err(failed(format!("git's output exceeds the limit of {limit} bytes")));
-        }
-        match git.wait().await.map_err(io)? {
-            ended if ended.success() => Ok(content.into()),
-            _ => {
-                Err(failed(format!("git failed: {}", String::from_utf8_lossy(&error_bytes).trim())))
+        let mut command = self.git.command();
+        command.args(["-C", &self.folder]).args(arguments);
+        match git::output(command, limit).await {
+            Ok(content) => Ok(content.into()),
+            Err(error) => {
+                let problem = format!("cannot be read: {:.MAX_ERROR_LENGTH$}", error.to_string());
+                Err(self.failed(problem, HostErrorKind::Permanent))
             }
         }
     }

@@ -1,42 +1,13 @@
-//! Runs git in a clone.
+//! Runs git, and reads the commit, the remotes and the history of a clone.
+
+mod program;
+
+pub use program::{Git, GitError, output, run};
 
 use crate::repository::{Relation, Repository, relation};
 use engine_transaction::estate::history::CommitSource;
 use std::path::Path;
-use std::process::{Command, Stdio};
 use std::sync::Arc;
-
-/// Git failed or could not be started.
-#[derive(Debug)]
-pub struct GitError(String);
-
-impl std::fmt::Display for GitError {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str(&self.0)
-    }
-}
-
-impl std::error::Error for GitError {}
-
-/// Runs a git command and returns its output, without the final newline.
-///
-/// # Errors
-/// If git cannot be started or fails.
-pub fn run(directory: &Path, arguments: &[&str]) -> Result<String, GitError> {
-    let output = Command::new("git")
-        .arg("-C")
-        .arg(directory)
-        .args(arguments)
-        .stdin(Stdio::null())
-        .output()
-        .map_err(|error| GitError(format!("cannot run git: {error}")))?;
-    let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).trim_end_matches('\n').to_owned();
-    if output.status.success() {
-        Ok(text(&output.stdout))
-    } else {
-        Err(GitError(format!("git failed: {}", text(&output.stderr))))
-    }
-}
 
 /// A function that finds the commit checked out in a directory, for the state history.
 pub fn checked_out_commit(directory: &Path) -> CommitSource {
