@@ -45,7 +45,7 @@ async fn mirrored(session: &Session, command: &str) -> Option<(Estate, MirrorTab
     Some((estate, table))
 }
 
-/// Recognizes a mirror that an earlier version wrote, while it still matches the records.
+/// Recognizes a mirror whose fingerprint the estate lacks, while it still matches the records.
 /// [`keep_after`] reports failures.
 pub(crate) async fn recognize_before(session: &Session, command: &str) {
     if let Some((estate, table)) = mirrored(session, command).await

@@ -23,7 +23,7 @@ pub(super) struct Answer {
     pub(super) store: String,
     /// The estate's name in the store.
     pub(super) stored_as: String,
-    /// `None` if an earlier version saved the answer.
+    /// `None` if the saved answer does not name it.
     #[serde(default)]
     pub(super) backend: Option<BackendLocation>,
 }

@@ -11,11 +11,11 @@ mod definition;
 mod facts;
 mod first_store;
 pub(crate) mod former_name;
-mod inherited;
 mod owner;
 pub(crate) mod rivals;
 pub(crate) mod saved_answer;
 mod selection;
+mod upgrade;
 
 pub(crate) use facts::CommandFacts;
 pub(crate) use selection::{PreparedEstate, Purpose, report_read_only};

@@ -62,7 +62,7 @@ impl Entry {
             return Ok(Some(location));
         }
         let path = module.checkout.join(store);
-        // Earlier versions did not save whether it is a directory.
+        // A saved answer may not say whether it is a directory.
         if !self.directory && !path.is_dir() {
             return Ok(None);
         }

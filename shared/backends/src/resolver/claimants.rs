@@ -2,13 +2,14 @@
 
 use super::Lookup;
 use super::entry::{Entry, Sought};
-use super::owners::{RecordedEstate, Unregistered, unreadable};
+use super::owners::{RecordedEstate, unreadable};
 use super::unpublished::Unpublished;
 use crate::RunError;
 use crate::decision::{Claimant, Tie};
 use crate::error::StateSourceError;
 use crate::pointer::Pointer;
 use crate::repository::{Relation, Repository, relation};
+use crate::resolver::upgrade::Unregistered;
 use crate::state_content::{has_content, parse};
 use engine_transaction::estate::Estate;
 use project_settings::paths::normalize;

@@ -2,6 +2,7 @@
 
 use super::index::Summary;
 use super::root_module::{RootModule, has_root_module};
+use super::upgrade;
 use crate::decision::Tie;
 use crate::pointer::Pointer;
 use crate::state_content::StateVersion;
@@ -101,12 +102,11 @@ impl Entry {
 
     /// Whether its workspace, environment and backend fit the module.
     fn has_settings(&self, module: &RootModule) -> bool {
-        let Summary { backend, server, environment, .. } = &self.summary;
-        // An estate without an environment may replace any. Earlier releases recorded neither the
-        // server nor the environment, but the environment is part of the name.
+        let Summary { backend, environment, .. } = &self.summary;
+        // An estate without an environment may replace any.
         let may_be_same_environment = module.environment().is_none_or(|own_environment| {
             environment.as_deref() == Some(own_environment)
-                || server.is_none() && self.name.as_str().contains(own_environment)
+                || upgrade::is_named_after(&self.name, &self.summary, own_environment)
         });
         self.workspace == module.workspace
             && may_be_same_environment

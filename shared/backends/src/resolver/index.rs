@@ -1,7 +1,7 @@
 //! The stored index of owners: one record that summarizes the header of each estate in a store.
 //!
 //! It is only a cache. A reader adds the estates that the store lists and the index lacks, so it
-//! is complete even if earlier releases write to the store, and it can be deleted at any time.
+//! is complete even if an estate has not registered itself, and it can be deleted at any time.
 
 use crate::repository::Repository;
 use crate::stores::WholeStore;
@@ -22,7 +22,7 @@ const LABEL: &str = "plumbline-owners";
 #[derive(Clone, Default, PartialEq, Serialize, Deserialize)]
 pub(super) struct Summary {
     pub(super) backend: Option<BackendLocation>,
-    /// `None` if an earlier release stored the records.
+    /// `None` if the estate is [unregistered](super::upgrade).
     pub(super) server: Option<String>,
     /// From the top of the repository.
     pub(super) directory: Option<String>,
@@ -35,11 +35,6 @@ pub(super) struct Summary {
 }
 
 impl Summary {
-    /// Whether the estate has a header that only earlier releases have written.
-    pub(super) fn is_unregistered(&self) -> bool {
-        self.server.is_none() && self.has_header()
-    }
-
     pub(super) fn has_header(&self) -> bool {
         !self.lineage.is_empty()
     }

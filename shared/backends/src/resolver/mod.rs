@@ -26,6 +26,7 @@ mod registration;
 mod root_module;
 mod selection;
 mod unpublished;
+mod upgrade;
 
 pub use crate::decision::Intent;
 pub use crate::stores::estates_in;

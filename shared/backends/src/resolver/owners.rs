@@ -3,10 +3,10 @@
 use super::access::{Boundary, OutputAccess};
 use super::entry::Entry;
 use super::index::{Index, Summary};
+use super::upgrade::{Unregistered, is_unregistered};
 use super::{EstatesRead, KnownEstates};
 use crate::error::StateSourceError;
 use crate::pointer::Pointer;
-use crate::state_content::is_empty;
 use crate::stores::{StoreDirectories, WholeStore, name_of_folder};
 use engine_model::record_format::key::{EstateName, encode};
 use engine_transaction::estate::{Estate, EstateError, EstateOrigin, Excerpt};
@@ -41,26 +41,6 @@ pub struct Owners {
     shared: OnceCell<Option<Arc<WholeStore>>>,
     indexed: OnceCell<Entries>,
     reread: OnceCell<Entries>,
-}
-
-/// The source for estates that have not registered themselves. An earlier release may have changed
-/// them since they were indexed.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Unregistered {
-    Indexed,
-    Reread,
-}
-
-impl Unregistered {
-    /// Earlier releases leave a pointer only in a state that they migrate. Without a state, only
-    /// the headers show their records.
-    pub(super) fn for_state(file: Option<&[u8]>) -> Unregistered {
-        if file.is_none_or(|file| is_empty(file) && Pointer::find(file).is_none()) {
-            Unregistered::Reread
-        } else {
-            Unregistered::Indexed
-        }
-    }
 }
 
 /// An estate with records, as its own header describes it.
@@ -209,7 +189,7 @@ impl Owners {
                 indexed.retain(|name, _| !self.is_closed(name));
                 let (mut current, mut estates): (BTreeMap<_, _>, BTreeMap<_, _>) =
                     indexed.into_iter().partition(|(_, summary)| {
-                        unregistered == Unregistered::Indexed || !summary.is_unregistered()
+                        unregistered == Unregistered::Indexed || !is_unregistered(summary)
                     });
                 self.complete(&store, &mut current).await?;
                 // If the store cannot be listed, only the index knows the names of former estates.

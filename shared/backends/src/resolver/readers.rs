@@ -4,10 +4,11 @@
 mod admission;
 
 use super::entry::Entry;
-use super::owners::{Failure, Owners, Unregistered};
+use super::owners::{Failure, Owners};
 use super::{Location, Resolver, is_denial};
 use crate::pointer::Pointer;
 use crate::resolver::EstatesRead;
+use crate::resolver::upgrade::Unregistered;
 use crate::state_comparison::has_lineage_of;
 use crate::state_content::{StateVersion, parse};
 use crate::terraform::{BackendError, BackendSettings, NEXT_TO_STATE};

@@ -4,7 +4,8 @@
 use super::access::Boundary;
 use super::entry::Entry;
 use super::index::Index;
-use super::owners::{Failure, Owners, Unregistered};
+use super::owners::{Failure, Owners};
+use crate::resolver::upgrade::Unregistered;
 
 /// A protected estate whose current header is in no excerpt.
 pub(super) enum Unpublished {

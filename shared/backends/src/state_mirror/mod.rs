@@ -1,6 +1,10 @@
 //! The state mirror: a copy of the records as a Terraform state file, for tools that read state
 //! files.
 
+mod upgrade;
+
+pub use upgrade::recognize;
+
 use crate::aws::retrying::{self, SdkFailure};
 use crate::pointer::Pointer;
 use crate::state_comparison::{Comparison, compare, state_as_file};
@@ -75,23 +79,6 @@ pub trait MirrorPlace: Send + Sync {
     async fn release(&self) -> Result<(), MirrorError> {
         Ok(())
     }
-}
-
-/// Recognizes a mirror from a release that did not record mirrors' fingerprints, by comparing it
-/// with the records. Call it before the records change: afterwards [`keep`] could not distinguish
-/// such a mirror from a state that Terraform has written.
-///
-/// # Errors
-/// If the mirror or the records cannot be read.
-pub async fn recognize(estate: &Estate, place: &dyn MirrorPlace) -> Result<(), MirrorError> {
-    let header = estate.read_header().await.map_err(RunError::from)?;
-    if let Some(header) =
-        header.filter(|header| header.known_states(KnownState::Mirrored).is_empty())
-        && let Some(held) = place.read().await?
-    {
-        compare(estate, &header, &held.content).await?;
-    }
-    Ok(())
 }
 
 /// Updates the mirror from the records. It replaces only a state that was migrated or written from

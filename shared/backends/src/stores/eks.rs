@@ -42,7 +42,7 @@ pub(super) async fn connect(
     let region = region.to_owned();
     let cluster = name.to_owned();
     let tokens = EksTokens { sdk, region, cluster, latest: Mutex::new((token, Instant::now())) };
-    Ok(Cluster::with_token_source(server, authority, Arc::new(tokens)).await?)
+    Ok(Cluster::with_token_source(server, authority, Arc::new(tokens))?)
 }
 
 struct EksTokens {

@@ -1,8 +1,7 @@
 //! Gives the records next to a state the encryption and the ACL of that state.
 //!
-//! A store that an earlier release created has the bucket's defaults, and its readers may lack the
-//! backend's key. It therefore keeps those defaults until `plumb.toml` says otherwise. The estate's
-//! header tells the two kinds of store apart.
+//! A store whose header lacks `WRITES_LIKE_STATE` has the bucket's defaults, and its readers may
+//! lack the backend's key. It therefore keeps those defaults until `plumb.toml` says otherwise.
 
 use async_trait::async_trait;
 use engine_model::record_format::body::fields::{UNTAGGED_WRITES, WRITES_LIKE_STATE};
@@ -55,7 +54,8 @@ impl LikeState {
         })
     }
 
-    /// Whether the store is known to have objects without a tag. Earlier releases wrote none.
+    /// Whether the store is known to have objects without a tag, as every store does whose header
+    /// lacks `WRITES_LIKE_STATE`.
     async fn has_untagged_objects(&self) -> bool {
         let record = self.records.get(&self.header_key).await.unwrap_or_else(|error| {
             tracing::warn!(%error, "cannot read the header, so all objects count as tagged");
