@@ -60,9 +60,8 @@ impl Invocation {
         if is_group {
             invocation.command.extend(arguments.next_if(|argument| !argument.starts_with('-')));
         }
-        let released = format!("TF_CLI_ARGS_{}", invocation.command.join("_"));
-        let specific = environment.get(&released.replace('-', "_")).or(environment.get(&released));
-        for text in [environment.get("TF_CLI_ARGS"), specific] {
+        let specific = format!("TF_CLI_ARGS_{}", invocation.command.join("_").replace('-', "_"));
+        for text in [environment.get("TF_CLI_ARGS"), environment.get(&specific)] {
             invocation.arguments.extend(words(text.unwrap_or_default()));
         }
         let is_help = |a: &str| matches!(a, "-help" | "--help" | "-h");
@@ -82,7 +81,8 @@ impl Invocation {
     }
 }
 
-/// Splits text into words as a shell does, honouring quotes and backslashes.
+/// Splits text into words as Terraform splits `TF_CLI_ARGS`. Unlike in a shell, `#` starts no
+/// comment, and a backslash within double quotes escapes any character.
 pub(crate) fn words(text: &str) -> Vec<String> {
     let mut words = Vec::new();
     let mut word: Option<String> = None;

@@ -17,7 +17,7 @@ pub(crate) struct LockTimeout {
 }
 
 impl LockTimeout {
-    /// Reads the flags. An invalid duration gets only a note, because releases have accepted it.
+    /// Reads the flags. An invalid duration gets only a note, because the wait is optional.
     pub(crate) fn from_flags(flags: &Flags, now: Timestamp) -> LockTimeout {
         let Some(text) = flags.value(FLAG) else { return LockTimeout::default() };
         if text == "0" || !flags.switch("lock", true) {

@@ -52,6 +52,20 @@ fn arguments_of_the_environment_come_before_those_of_the_command_line() {
     assert_eq!(scene.succeed(&["output", "-raw", "a"]).stdout, "given");
 }
 
+/// Terraform 1.15.5 gives these values. A shell would keep the backslash in the first, and take the
+/// last for a comment.
+#[test]
+fn arguments_of_the_environment_are_split_as_in_terraform() {
+    let scene =
+        Scene::new(&[("main.tf", "variable \"a\" {}\noutput \"a\" {\n  value = var.a\n}\n")]);
+    for (argument, value) in [(r#""a=x\y""#, "xy"), (r"'a=x\y'", r"x\y"), (r"a=x\ #y", "x #y")] {
+        let arguments = format!("-auto-approve -var {argument}");
+        assert_eq!(scene.run_with(&["apply"], &[("TF_CLI_ARGS_apply", &arguments)], "").code, 0);
+        assert_eq!(scene.succeed(&["output", "-raw", "a"]).stdout, value);
+    }
+    assert_eq!(scene.run_with(&["plan"], &[("TF_CLI_ARGS_plan", "-var a=x #y")], "").code, 1);
+}
+
 #[test]
 fn errors_of_a_configuration_exit_with_1_also_with_detailed_exit_codes() {
     let scene = Scene::new(&[("main.tf", "output \"x\" {\n  value = local.nothing\n}\n")]);

@@ -34,6 +34,8 @@ pub struct Visit {
     pub path: String,
     /// The `Authorization` header.
     pub authorization: Option<String>,
+    /// The `Plumb-Request` header.
+    pub request_key: Option<String>,
     /// The names of all headers, in lower case.
     pub headers: Vec<String>,
     pub body: Bytes,
@@ -169,11 +171,19 @@ pub(crate) fn self_signed<const N: usize>(names: [&str; N]) -> (TlsAcceptor, Str
 fn answer(state: &Mutex<State>, head: &Parts, body: Bytes) -> Outcome {
     let mut state = state.lock().unwrap();
     let path = head.uri.path_and_query().map(ToString::to_string).unwrap_or_default();
-    let authorization =
-        head.headers.get("authorization").map(|value| value.to_str().unwrap().to_owned());
+    let header = |name| head.headers.get(name).map(|value| value.to_str().unwrap().to_owned());
+    let authorization = header("authorization");
+    let request_key = header("plumb-request");
     let headers = head.headers.keys().map(ToString::to_string).collect();
     let method = head.method.to_string();
-    state.visits.push(Visit { method, path: path.clone(), authorization, headers, body });
+    state.visits.push(Visit {
+        method,
+        path: path.clone(),
+        authorization,
+        request_key,
+        headers,
+        body,
+    });
     let page = state
         .pages
         .get(&path)

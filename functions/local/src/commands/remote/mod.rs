@@ -128,13 +128,9 @@ async fn decided(
     Ok(0)
 }
 
-/// The field `override` is sent only if it is set, because earlier releases refuse it.
 fn decision_body(flags: &Flags, run: &RemoteRun, digest: &str) -> Value {
-    let mut body = json!({"estate": run.estate, "plan_digest": digest});
-    if flags.switch("override", false) {
-        body["override"] = true.into();
-    }
-    body
+    let overrides = flags.switch("override", false);
+    json!({"estate": run.estate, "plan_digest": digest, "override": overrides})
 }
 
 /// Shows a run's plan and asks for confirmation. Returns the digest of the plan that was shown.

@@ -117,7 +117,7 @@ impl RemoteRun {
                 Some(estate) => estate.to_owned(),
                 None => super::estate(session)?.to_string(),
             },
-            // The look-up needs the action `read`, and may miss the runs of earlier releases.
+            // The look-up needs the action `read`, and finds only runs that are indexed.
             Err(error @ RemoteApiError::Refused { status, .. }) if status.is_client_error() => {
                 let project = session.project().ok().filter(|project| {
                     project.estate.settings.is_some() || session.directory.has_configuration()

@@ -3,10 +3,8 @@
 use super::post;
 use crate::failure::Failure;
 use crate::flags::{Flags, UsageError};
-use crate::session::Session;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use engine_model::environment::identifiers::RunId;
 use run_api::client::RemoteApi;
 use run_api::{ApiError, LARGEST_UPLOAD};
 use run_model::source::RevisionName;
@@ -25,18 +23,15 @@ pub(super) struct RunRequest {
 impl RunRequest {
     /// `revision` is the full hash, branch or tag to plan.
     pub(super) fn new(
-        session: &Session,
         flags: &Flags,
         estate: &str,
         revision: Option<&str>,
     ) -> Result<RunRequest, Failure> {
-        let (path, mut body) = if flags.switch("drift", false) {
+        let (path, body) = if flags.switch("drift", false) {
             (drift_path(flags, estate)?, json!({}))
         } else {
             ("/runs".to_owned(), run_body(flags, estate, revision)?)
         };
-        // Deployments of earlier releases know only this idempotency key, and not the header's.
-        body["request"] = json!(RunId::new(&*session.random).as_str());
         Ok(RunRequest { path, body })
     }
 
@@ -86,8 +81,7 @@ fn run_body(flags: &Flags, estate: &str, revision: Option<&str>) -> Result<Value
     Ok(body)
 }
 
-/// The run's options. Those that are not set are left out, because an older deployment refuses
-/// fields that it does not know.
+/// The run's options that are set.
 fn options(flags: &Flags) -> Result<Map<String, Value>, UsageError> {
     let mut options = Map::new();
     for switch in ["destroy", "refresh-only", "new-estate", "at-applied-commit"] {

@@ -26,7 +26,7 @@ async fn begin_run(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     }
     let estate = super::estate(session)?.to_string();
     let revision = submitted_revision(session, flags).await?;
-    let request = RunRequest::new(session, flags, &estate, revision.as_deref())?;
+    let request = RunRequest::new(flags, &estate, revision.as_deref())?;
     let api = api(session, flags).await?;
     let begun = request.send(&api).await?;
     let Started { run } = parse(&begun)?;

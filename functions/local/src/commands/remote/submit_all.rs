@@ -62,12 +62,7 @@ pub(super) async fn submit(session: &Session, flags: &Flags) -> Result<u8, Failu
     estates.sort_by_cached_key(|estate| depth(&estate.name, &upstream, &mut depths));
     let revision = submitted_revision(session, flags).await?;
     let request = |estate: &EstateView| {
-        RunRequest::new(
-            session,
-            flags,
-            &estate.name,
-            Some(revision.as_deref().unwrap_or(&estate.branch)),
-        )
+        RunRequest::new(flags, &estate.name, Some(revision.as_deref().unwrap_or(&estate.branch)))
     };
     let requests = estates.iter().map(request).collect::<Result<Vec<_>, _>>()?;
 

@@ -87,7 +87,8 @@ fn a_throttled_request_is_sent_again_under_its_name_until_the_wait_would_be_too_
     }
     sent.extend(api.take_visits());
     assert!(sent.len() > 3 && sent.iter().all(|visit| visit.body == sent[0].body), "{sent:?}");
-    assert!(serde_json::from_slice::<Value>(&sent[0].body).unwrap()["request"].is_string());
+    assert!(sent[0].request_key.is_some());
+    assert!(sent.iter().all(|visit| visit.request_key == sent[0].request_key), "{sent:?}");
 }
 
 /// Adds the fields that every run has.
