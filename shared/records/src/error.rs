@@ -189,7 +189,6 @@ impl StoreError {
 
 /// The file system operation that failed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 #[allow(missing_docs, reason = "some names need no comment")]
 pub enum FileOperation {
     CreateFolder,

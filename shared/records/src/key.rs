@@ -28,7 +28,6 @@ pub struct Key(Arc<str>);
 
 /// Why a key is invalid, in general or for a particular store.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
-#[non_exhaustive]
 #[allow(missing_docs, reason = "some names need no comment")]
 pub enum KeyFault {
     #[error("it is empty")]

@@ -1,5 +1,7 @@
 //! Stores of records and artifacts: keys, bytes, versions and compare-and-swap.
 //!
+//! Other programs can rely on the items that `docs/reference/records.md` shows.
+//!
 //! This crate treats bodies as opaque bytes. The engine defines their formats, and how addresses
 //! are encoded as keys. There are two kinds of data:
 //!
@@ -75,3 +77,8 @@ pub use service_refusal::{
     Blame, BlameKind, Denial, KeyProblem, PolicyKind, RefusalCause, ServiceRefusal,
 };
 pub use version::Version;
+
+/// Compiles and runs the examples of the reference page.
+#[cfg(all(doctest, feature = "s3", feature = "kubernetes"))]
+#[doc = include_str!("../../../docs/reference/records.md")]
+struct ReferencePage;

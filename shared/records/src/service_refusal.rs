@@ -27,7 +27,6 @@ pub struct ServiceRefusal {
 
 /// Why a service refuses.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum RefusalCause {
     /// The identity is not allowed to use the KMS key that encrypts the objects.
     KeyDenied(Denial),
@@ -97,7 +96,6 @@ pub struct Blame {
 
 /// A kind of AWS policy.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum PolicyKind {
     /// A policy attached to the identity.
     Identity,
@@ -129,7 +127,6 @@ pub enum BlameKind {
 
 /// Why a KMS key is unusable.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum KeyProblem {
     Disabled,
     /// The key is scheduled for deletion.

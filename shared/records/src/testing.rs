@@ -13,7 +13,6 @@ use crate::{
 
 /// A write that the wrapped store has finished.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 #[allow(missing_docs, reason = "some names need no comment")]
 pub struct Write {
     /// The write's position in order of completion, starting at 1 and without gaps.

@@ -9,7 +9,6 @@ use crate::remedy::Remedy;
 
 /// A kind of store whose configuration is checked before use.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-#[non_exhaustive]
 pub enum StoreKind {
     /// An S3 bucket and its KMS key.
     S3,

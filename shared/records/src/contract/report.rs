@@ -169,7 +169,6 @@ impl fmt::Display for Note {
 /// Why a run shows a note about a setting.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
 pub enum NoteKind {
     /// The setting is not as recommended.
     Warned,

@@ -58,7 +58,6 @@ impl Waivers {
 
 /// Why a name in `allow_insecure` is refused.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
 #[allow(missing_docs, reason = "some names need no comment")]
 pub enum WaiverError {
     /// No store has such a setting.

@@ -83,7 +83,6 @@ pub struct ExecPlugin {
 
 /// Why a connection to a cluster cannot be set up.
 #[derive(Debug, Error)]
-#[non_exhaustive]
 pub enum ClusterError {
     /// The kubeconfig cannot be read, or does not have the context.
     #[error(
@@ -208,30 +207,16 @@ impl Cluster {
     }
 
     /// Creates a client from a server's address, its CA certificate in kubeconfig form
-    /// (base64-encoded PEM), and a bearer token.
+    /// (base64-encoded PEM), and a source of bearer tokens, which is asked before every request.
     ///
     /// # Errors
     /// If the address or the authority is invalid.
-    #[expect(clippy::unused_async, reason = "the signature is released")]
-    pub async fn with_token(
-        server: &str,
-        authority: Option<&str>,
-        token: &str,
-    ) -> Result<Self, ClusterError> {
-        Self::with_address(server, authority, Some(token))
-    }
-
-    /// Like [`Cluster::with_token`], but asks `tokens` before every request.
-    ///
-    /// # Errors
-    /// If the address or the authority is invalid.
-    #[expect(clippy::unused_async, reason = "the signature is released")]
-    pub async fn with_token_source(
+    pub fn with_token_source(
         server: &str,
         authority: Option<&str>,
         tokens: Arc<dyn TokenSource>,
     ) -> Result<Self, ClusterError> {
-        let cluster = Self::with_address(server, authority, None)?;
+        let cluster = Self::with_address(server, authority)?;
         let anonymous = cluster.client.clone();
         let authorized = tower::service_fn(move |mut request: http::Request<Body>| {
             let client = anonymous.clone();
@@ -246,18 +231,14 @@ impl Cluster {
         Ok(Self { client: Client::new(authorized, cluster.default_namespace.clone()), ..cluster })
     }
 
-    fn with_address(
-        server: &str,
-        authority: Option<&str>,
-        token: Option<&str>,
-    ) -> Result<Self, ClusterError> {
+    fn with_address(server: &str, authority: Option<&str>) -> Result<Self, ClusterError> {
         let unusable =
             |problem: String| ClusterError::Description { server: server.to_owned(), problem };
         let kubeconfig = serde_json::json!({
             "current-context": "only",
             "contexts": [{"name": "only", "context": {"cluster": "only", "user": "only"}}],
             "clusters": [{"name": "only", "cluster": {"server": server, "certificate-authority-data": authority}}],
-            "users": [{"name": "only", "user": {"token": token}}],
+            "users": [{"name": "only", "user": {}}],
         });
         let kubeconfig =
             serde_json::from_value(kubeconfig).map_err(|error| unusable(error.to_string()))?;
@@ -359,7 +340,7 @@ mod tests {
     async fn every_request_has_the_current_token_of_its_source() {
         let server = Site::start_plain();
         let tokens = Arc::new(Numbered(AtomicU32::new(1)));
-        let cluster = Cluster::with_token_source(&server.url(""), None, tokens).await.unwrap();
+        let cluster = Cluster::with_token_source(&server.url(""), None, tokens).unwrap();
         for expected in ["Bearer token-1", "Bearer token-2"] {
             let error = cluster.client.apiserver_version().await.unwrap_err();
             assert!(matches!(error, kube::Error::Api(status) if status.code == 404));

@@ -13,7 +13,6 @@ use crate::Key;
 ///
 /// Unlike after a timeout, it is certain that nothing was written.
 #[derive(Debug, Error)]
-#[non_exhaustive]
 #[allow(missing_docs, reason = "some names need no comment")]
 pub enum Refusal {
     /// Two Secrets hold the same key.
@@ -244,7 +243,6 @@ impl Refusal {
 
 /// How a listing violated the pagination protocol.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 #[allow(missing_docs, reason = "some names need no comment")]
 pub enum ListingProblem {
     /// The remaining count did not decrease from one page to the next.

@@ -17,7 +17,6 @@ use crate::kubernetes::{ExecPlugin, KubernetesStore, Place};
 /// As text: `eks:REGION/CLUSTER`, `gke:PROJECT/LOCATION/CLUSTER`,
 /// `aks:SUBSCRIPTION/RESOURCE_GROUP/CLUSTER`.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum ManagedCluster {
     /// Amazon Elastic Kubernetes Service.
     Eks { region: String, cluster: String },

@@ -25,6 +25,8 @@ pub struct Rule {
     pub prefix: String,
     /// Whether the rule also filters by tag or size.
     pub narrowed: bool,
+    /// Set if the rule's only filter, apart from a prefix, is the tag of this kind.
+    pub kind: Option<ObjectKind>,
     /// How long a version is kept after it was replaced, in days.
     pub noncurrent_days: Option<i32>,
     /// When it removes current objects.
@@ -58,6 +60,7 @@ impl Rule {
             enabled: rule.status == ExpirationStatus::Enabled,
             prefix: prefix.unwrap_or_default(),
             narrowed,
+            kind: rule.filter.as_ref().and_then(selected_kind),
             noncurrent_days: noncurrent.and_then(|expiration| expiration.noncurrent_days),
             expires: expiration.and_then(expiry),
             cleans_delete_markers: expiration
@@ -73,39 +76,23 @@ impl Rule {
             && self.expires.is_some()
             && (prefix.starts_with(&self.prefix) || self.prefix.starts_with(prefix))
     }
-}
-
-/// A rule with the tag that it selects, for which the released [`Rule`] has no field.
-#[derive(Clone, PartialEq)]
-pub(super) struct TaggedRule {
-    rule: Rule,
-    /// Set if the rule's only filter, apart from a prefix, is the tag of this kind.
-    pub(super) kind: Option<ObjectKind>,
-}
-
-impl TaggedRule {
-    pub(super) fn read(rule: &LifecycleRule) -> Self {
-        Self { rule: Rule::read(rule), kind: rule.filter.as_ref().and_then(selected_kind) }
-    }
 
     /// Whether it applies to every object of this kind under one of a store's prefixes.
     fn selects_all(&self, kind: ObjectKind, prefix: &str, prefixes: &Prefixes) -> bool {
         let has_tag = prefixes.are_tagged() && self.kind == Some(kind);
-        self.rule.enabled
-            && (!self.rule.narrowed || has_tag)
-            && prefix.starts_with(&self.rule.prefix)
+        self.enabled && (!self.narrowed || has_tag) && prefix.starts_with(&self.prefix)
     }
 
     fn removes_old_records_under(&self, prefix: &str, prefixes: &Prefixes) -> bool {
         self.selects_all(ObjectKind::Record, prefix, prefixes)
-            && self.rule.noncurrent_days.is_some_and(|days| days > 0)
+            && self.noncurrent_days.is_some_and(|days| days > 0)
     }
 
     /// Whether it removes every artifact under the prefix some days after it was written. Expiry by
     /// date does not count: after that date, a plan would be removed on the day it is made.
     fn expires_artifacts_under(&self, prefix: &str, prefixes: &Prefixes) -> bool {
         self.selects_all(ObjectKind::Artifact, prefix, prefixes)
-            && matches!(self.rule.expires, Some(Expiry::Days(days)) if days > 0)
+            && matches!(self.expires, Some(Expiry::Days(days)) if days > 0)
     }
 }
 
@@ -145,14 +132,6 @@ fn expiry(expiration: &LifecycleExpiration) -> Option<Expiry> {
     days.or_else(|| expiration.date.as_ref().map(|date| Expiry::Date(date.to_string())))
 }
 
-/// The finding for the rules of a bucket.
-#[must_use]
-pub fn judge(rules: &[Rule], prefixes: &Prefixes, commands: &Commands) -> Finding {
-    let rules: Vec<_> =
-        rules.iter().map(|rule| TaggedRule { rule: rule.clone(), kind: None }).collect();
-    judge_tagged(&rules, prefixes, commands)
-}
-
 /// The finding if only rules with tags cover a store, and some of its objects have none.
 /// `by_prefix` is the finding without those rules.
 pub(super) fn untagged_warning(
@@ -174,13 +153,11 @@ pub(super) fn untagged_warning(
     Finding::warned(Setting::Lifecycle, message, remedy)
 }
 
-pub(super) fn judge_tagged(
-    rules: &[TaggedRule],
-    prefixes: &Prefixes,
-    commands: &Commands,
-) -> Finding {
+/// The finding for the rules of a bucket.
+#[must_use]
+pub fn judge(rules: &[Rule], prefixes: &Prefixes, commands: &Commands) -> Finding {
     let bucket = &commands.bucket;
-    let expiring: Vec<&TaggedRule> =
+    let expiring: Vec<&Rule> =
         rules.iter().filter(|rule| expires_records(rule, prefixes)).collect();
     let uncovered = uncovered_prefixes(prefixes, rules.iter());
     // A rule that also expires records does not count, because it must be removed.
@@ -196,7 +173,7 @@ pub(super) fn judge_tagged(
         .collect();
 
     let mut problems = Vec::new();
-    for TaggedRule { rule, .. } in &expiring {
+    for rule in &expiring {
         problems.push(format!(
             "The lifecycle rule {:?} of the bucket {bucket} {}, and may match records{}.",
             rule.id,
@@ -222,8 +199,7 @@ pub(super) fn judge_tagged(
         ));
     }
 
-    let cleans =
-        rules.iter().any(|tagged| tagged.rule.enabled && tagged.rule.cleans_delete_markers);
+    let cleans = rules.iter().any(|rule| rule.enabled && rule.cleans_delete_markers);
     if problems.is_empty() {
         let passed = Finding::passed(
             Setting::Lifecycle,
@@ -280,7 +256,7 @@ pub(super) fn judge_tagged(
 /// The prefixes of records that no rule removes old versions of.
 fn uncovered_prefixes<'a, 'r>(
     prefixes: &'a Prefixes,
-    rules: impl Iterator<Item = &'r TaggedRule> + Clone,
+    rules: impl Iterator<Item = &'r Rule> + Clone,
 ) -> Vec<&'a str> {
     prefixes
         .records()
@@ -295,8 +271,8 @@ fn uncovered_prefixes<'a, 'r>(
 /// Whether a rule may remove a current record. A rule that is confined to an artifact prefix
 /// cannot, even if that prefix lies inside a prefix of records. Neither can one that selects the
 /// tag of artifacts.
-fn expires_records(TaggedRule { rule, kind }: &TaggedRule, prefixes: &Prefixes) -> bool {
-    if *kind == Some(ObjectKind::Artifact) {
+fn expires_records(rule: &Rule, prefixes: &Prefixes) -> bool {
+    if rule.kind == Some(ObjectKind::Artifact) {
         return false;
     }
     let confined = prefixes.artifacts().iter().any(|artifacts| {
@@ -394,16 +370,9 @@ fn rule_id(purpose: &str, prefix: &str) -> String {
 
 /// Builds one command that removes some rules and adds others. S3 can only replace the whole
 /// configuration, so the command reads the rules when it runs and keeps the rest.
-fn change(
-    rules: &[TaggedRule],
-    remove: &[&TaggedRule],
-    add: &[Value],
-    commands: &Commands,
-) -> String {
+fn change(rules: &[Rule], remove: &[&Rule], add: &[Value], commands: &Commands) -> String {
     let added_ids: Vec<&str> = add.iter().filter_map(|rule| rule["ID"].as_str()).collect();
-    let stays = |tagged: &TaggedRule| {
-        !remove.contains(&tagged) && !added_ids.contains(&tagged.rule.id.as_str())
-    };
+    let stays = |rule: &Rule| !remove.contains(&rule) && !added_ids.contains(&rule.id.as_str());
     if !rules.iter().any(stays) {
         return if add.is_empty() {
             commands.s3api("delete-bucket-lifecycle", "")
@@ -414,7 +383,7 @@ fn change(
     // JMESPath: raw strings in single quotes, JSON in backticks.
     let kept: Vec<String> = remove
         .iter()
-        .map(|tagged| tagged.rule.id.as_str())
+        .map(|rule| rule.id.as_str())
         .chain(added_ids.iter().copied())
         .map(|id| format!("ID!='{}'", raw_string(id)))
         .collect();

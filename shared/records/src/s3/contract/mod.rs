@@ -20,7 +20,6 @@ pub use encryption_key::{Rotation, judge as judge_key};
 pub use lifecycle::{Expiry, Rule, judge as judge_lifecycle};
 pub use prefixes::Prefixes;
 
-use self::lifecycle::TaggedRule;
 use self::reading::{KeyReading, Reader, Unread};
 use super::commands::Commands;
 use super::connection::S3Connection;
@@ -85,7 +84,7 @@ impl BucketContract {
         )
     }
 
-    fn lifecycle(&self, read: Result<Vec<TaggedRule>, Unread>) -> Finding {
+    fn lifecycle(&self, read: Result<Vec<Rule>, Unread>) -> Finding {
         let mut rules = match read {
             Ok(rules) => rules,
             Err(unread) => return unread.finding(Setting::Lifecycle),
@@ -94,12 +93,11 @@ impl BucketContract {
         if self.connection.settings().tags.contains_key(ObjectKind::TAG_KEY) {
             rules.iter_mut().for_each(|rule| rule.kind = None);
         }
-        let finding = lifecycle::judge_tagged(&rules, &self.prefixes, &self.commands);
+        let finding = lifecycle::judge(&rules, &self.prefixes, &self.commands);
         let cannot_tag = self.connection.refuses_tags();
         let lacks_tags = self.prefixes.are_tagged() && (cannot_tag || self.has_untagged_objects);
         if lacks_tags && finding.outcome == Outcome::Passed {
-            let untagged =
-                lifecycle::judge_tagged(&rules, &self.prefixes.untagged(), &self.commands);
+            let untagged = lifecycle::judge(&rules, &self.prefixes.untagged(), &self.commands);
             if untagged.outcome != Outcome::Passed {
                 return lifecycle::untagged_warning(cannot_tag, untagged, &self.commands);
             }

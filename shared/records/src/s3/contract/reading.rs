@@ -7,7 +7,7 @@ use aws_sdk_s3::config::retry::RetryConfig;
 use aws_sdk_s3::types::{BucketVersioningStatus, PublicAccessBlockConfiguration};
 
 use super::encryption_key::{Rotation, is_rotated_by_kms};
-use super::lifecycle::TaggedRule;
+use super::lifecycle::Rule;
 use crate::contract::{Finding, Remedy, Setting};
 use crate::s3::answer::Failure;
 use crate::s3::commands::{self, Commands};
@@ -122,7 +122,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    pub(super) async fn lifecycle(&self) -> Result<Vec<TaggedRule>, Unread> {
+    pub(super) async fn lifecycle(&self) -> Result<Vec<Rule>, Unread> {
         let answer = self
             .s3
             .get_bucket_lifecycle_configuration()
@@ -131,7 +131,7 @@ impl<'a> Reader<'a> {
             .send()
             .await;
         match answer {
-            Ok(answer) => Ok(answer.rules().iter().map(TaggedRule::read).collect()),
+            Ok(answer) => Ok(answer.rules().iter().map(Rule::read).collect()),
             Err(error) => {
                 let operation = ("GetBucketLifecycleConfiguration", "s3:GetLifecycleConfiguration");
                 self.not_set("NoSuchLifecycleConfiguration", operation, error.into())?;

@@ -136,7 +136,7 @@ fn what_the_remedy_writes_passes_and_keeps_the_other_statements() {
     for judge in [judge_tls_only, judge_conditional_writes] {
         let finding = judge(&before, &prefixes, &commands());
         let remedy = finding.remedy.unwrap();
-        let words = shell_words(&remedy.commands[0]);
+        let words = shlex::split(&remedy.commands[0]).unwrap();
         assert_eq!(words[..4], ["aws", "s3api", "put-bucket-policy", "--bucket"]);
         let document = words.last().unwrap();
         let written: Value = serde_json::from_str(document).unwrap();
@@ -155,33 +155,4 @@ fn artifacts_among_records_are_not_stopped_by_the_remedy() {
     let finding = judge_conditional_writes(&BucketPolicy::none(), &prefixes, &commands());
     assert_eq!(finding.outcome, Outcome::Warned);
     assert!(finding.remedy.unwrap().commands.is_empty());
-}
-
-/// Splits a line of plain and single-quoted words, as a POSIX shell does.
-fn shell_words(line: &str) -> Vec<String> {
-    let mut words = vec![String::new()];
-    let mut quoted = false;
-    let mut escaped = false;
-    for letter in line.chars() {
-        match (quoted, letter) {
-            (false, _) if escaped => escaped = false,
-            (false, '\\') => {
-                escaped = true;
-                continue;
-            }
-            (_, '\'') => {
-                quoted = !quoted;
-                continue;
-            }
-            (false, ' ') => {
-                words.push(String::new());
-                continue;
-            }
-            _ => {}
-        }
-        if let Some(word) = words.last_mut() {
-            word.push(letter);
-        }
-    }
-    words
 }
