@@ -11,8 +11,8 @@ fi
 # Incremental compilation slows the first build.
 export CARGO_INCREMENTAL=${CARGO_INCREMENTAL:-0}
 
-# build_programs NAME...: builds only these programs, with the features that the gate's build gives to their dependencies.
-build_programs() {
+# build_targets OPTION...: builds only these targets, such as --bin=plumb, with the features that the gate's build gives to their dependencies.
+build_targets() {
   # Features come from the selected packages, and from their dev-dependencies if any test is selected. This test is the smallest.
-  cargo build --workspace --locked --test=structure_tests "${@/#/--bin=}"
+  cargo build --workspace --locked --test=structure_tests "$@"
 }
