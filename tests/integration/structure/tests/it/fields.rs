@@ -13,7 +13,8 @@ fn no_code_looks_into_the_map_of_additional_fields() {
     let mut users = Vec::new();
     for folder in ["shared", "functions"].into_iter().flat_map(crates_in) {
         let manifest = std::fs::read_to_string(folder.join("Cargo.toml")).unwrap();
-        if !manifest.contains("engine_model") {
+        // The diffs of `views` have a field of that name, and it reads no record.
+        if !manifest.contains("engine_model") || folder.ends_with("views") {
             continue;
         }
         let files = sources(&folder)
