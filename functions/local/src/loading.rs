@@ -7,7 +7,7 @@ use crate::session::Session;
 use engine_model::source::{self, Modules, Source};
 use language::Dialect;
 use language::diagnostics::Diagnostics;
-use language::module::{LoadInputs, Module, Queries, read_module_as};
+use language::module::{LoadInputs, Module, Queries, read_module};
 use language::source::Sources;
 use language::variables::VariableInputs;
 use std::path::Path;
@@ -27,6 +27,8 @@ impl Session {
             arguments: self.variable_arguments.clone(),
         };
         inputs.working_directory.clone_from(&self.directory.entered_as);
+        inputs.starting_directory =
+            self.directory.process.as_ref().map(|process| process.starting.clone());
         inputs.home_directory = self.directory.home();
         inputs.workspace = self.workspace.as_str().into();
         if let Ok((_, project)) = project::locate(&self.directory.path, &self.environment) {
@@ -43,7 +45,7 @@ impl Session {
 
     /// Reads the root module without the modules that it calls.
     pub(crate) fn read_root(&self, sources: &Sources) -> (Module, Diagnostics) {
-        read_module_as(self.dialect(), &*self.directory.files, Path::new(""), sources)
+        read_module(self.dialect(), &*self.directory.files, Path::new(""), sources)
     }
 
     /// Loads the configuration with its installed modules.

@@ -400,6 +400,7 @@ impl Session {
         Environment {
             files: self.directory.files.clone(),
             working_directory: self.directory.entered_as.clone(),
+            process_directories: self.directory.process.clone(),
             home_directory: self.directory.home(),
             clock: self.clock.clone(),
             random: self.random.clone(),

@@ -8,7 +8,7 @@ use language::diagnostics::Diagnostics;
 use language::module::test_file::{self, DEFAULT_DIRECTORY, Run, TestFile};
 use language::module::{
     Configuration, InstalledModules, LoadInputs, LoadOptions, ModuleManifest, installed_directory,
-    load_with,
+    load,
 };
 use language::source::Sources;
 use std::collections::BTreeMap;
@@ -84,13 +84,8 @@ impl<'a> TestedModules<'a> {
         let called = self.manifest.below(&path);
         let options =
             LoadOptions { installed: InstalledModules::Listed(&called), ..LoadOptions::default() };
-        let (configuration, diagnostics) = load_with(
-            self.inputs.files,
-            &directory,
-            self.root.sources.clone(),
-            options,
-            &self.inputs,
-        );
+        let (configuration, diagnostics) =
+            load(self.inputs.files, &directory, self.root.sources.clone(), options, &self.inputs);
         if diagnostics.has_errors() {
             return Err(diagnostics);
         }
@@ -107,5 +102,5 @@ pub(crate) fn test_files(
     sources: &Sources,
 ) -> (Vec<TestFile>, Diagnostics) {
     let tests = flags.value("test-directory").unwrap_or(DEFAULT_DIRECTORY);
-    test_file::load_as(session.dialect(), &*session.directory.files, tests, sources)
+    test_file::load(session.dialect(), &*session.directory.files, tests, sources)
 }

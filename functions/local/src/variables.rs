@@ -8,7 +8,7 @@ use engine_model::plan::options::Variables;
 use engine_model::source::Source;
 use language::diagnostics::{Diagnostic, Diagnostics};
 use language::module::Module;
-use language::variables::{ValueSource, VariableArgument, VariableInputs, given_values_for};
+use language::variables::{ValueSource, VariableArgument, VariableInputs, given_values};
 use std::io::{self, IsTerminal};
 use std::path::Path;
 use std::sync::Arc;
@@ -66,11 +66,11 @@ pub(crate) async fn values_for(
     let inputs = inputs(session, arguments)?;
     let fail = |diagnostics| Failure::Diagnostics(diagnostics, sources.clone());
     let (mut given_values, mut diagnostics) =
-        given_values_for(module, &*session.directory.files, Path::new(""), &inputs, sources);
+        given_values(&module.variables, &*session.directory.files, Path::new(""), &inputs, sources);
     if diagnostics.has_errors() {
         return Err(fail(diagnostics));
     }
-    let (mut resolved, mut resolve_diagnostics) = given_values.resolve(module, sources);
+    let (mut resolved, mut resolve_diagnostics) = given_values.resolve(&module.variables, sources);
     resolved.missing.retain(&is_needed);
     if input && !resolve_diagnostics.has_errors() && !resolved.missing.is_empty() {
         resolved.missing.sort();
@@ -78,11 +78,11 @@ pub(crate) async fn values_for(
             let answer = ask(session, module, &name).await?;
             given_values.insert_text(name, answer, ValueSource::Prompt);
         }
-        (resolved, resolve_diagnostics) = given_values.resolve(module, sources);
+        (resolved, resolve_diagnostics) = given_values.resolve(&module.variables, sources);
         resolved.missing.retain(&is_needed);
     }
     diagnostics.extend(resolve_diagnostics);
-    diagnostics.extend(resolved.refuse_missing(module));
+    diagnostics.extend(resolved.refuse_missing(&module.variables));
     if diagnostics.has_errors() {
         Err(fail(diagnostics))
     } else {
@@ -116,8 +116,8 @@ pub(crate) fn given(
     let inputs = inputs(session, arguments)?;
     let module = &source.configuration.root.module;
     let (given_values, mut diagnostics) =
-        given_values_for(module, &*session.directory.files, Path::new(""), &inputs, sources);
-    let (resolved, resolve_diagnostics) = given_values.resolve(module, sources);
+        given_values(&module.variables, &*session.directory.files, Path::new(""), &inputs, sources);
+    let (resolved, resolve_diagnostics) = given_values.resolve(&module.variables, sources);
     diagnostics.extend(resolve_diagnostics);
     if diagnostics.has_errors() {
         Err(Failure::Diagnostics(diagnostics, sources.clone()))

@@ -4,9 +4,10 @@ use crate::environment::ProcessEnvironment;
 use crate::failure::Failure;
 use crate::terragrunt::WorkingCopy;
 use crate::whole_file::{self, Readers};
+use engine_model::environment::ProcessDirectories;
 use engine_model::record_format::key::EstateName;
 use language::files::own::{BACKEND_NOTES, STORE_NOTE};
-use language::files::{Disk, FileSystem, ProcessDirectories};
+use language::files::{Disk, FileSystem};
 use language::module::{ModuleManifest, is_query_file};
 use providers::install::{
     CliConfig, Installer, Locks, Network, PackageLimits, Platform, ProviderPackages,
@@ -38,6 +39,8 @@ pub(crate) struct WorkingDirectory {
     pub(crate) path: PathBuf,
     /// The path that expressions see, with the links through which the user entered it.
     pub(crate) entered_as: PathBuf,
+    /// Set if this is the directory that the command runs in.
+    pub(crate) process: Option<ProcessDirectories>,
     pub(crate) files: Arc<dyn FileSystem>,
     /// Set if this is a copy that Terragrunt has made.
     pub(crate) terragrunt: Option<WorkingCopy>,
@@ -99,7 +102,8 @@ impl WorkingDirectory {
         };
         Ok(WorkingDirectory {
             entered_as: environment.as_entered(&path),
-            files: Arc::new(Disk::for_process(directories)),
+            process: Some(directories),
+            files: Arc::new(Disk::without_own_files(&path)),
             terragrunt: WorkingCopy::detect(&path, environment),
             data: path.join(environment.get("TF_DATA_DIR").unwrap_or(".terraform")),
             data_name: environment.get("TF_DATA_DIR").unwrap_or(".terraform").into(),
@@ -114,6 +118,7 @@ impl WorkingDirectory {
         WorkingDirectory {
             files: Arc::new(Disk::new(path.clone())),
             entered_as: path.clone(),
+            process: None,
             terragrunt: None,
             data: path.join(&self.data_name),
             data_name: self.data_name.clone(),

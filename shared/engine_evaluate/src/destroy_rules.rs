@@ -18,7 +18,7 @@ pub const INVALID_PROTECTION: &str = "Invalid value for prevent_destroy";
 /// Whether the instance's block has `destroy = false`.
 pub fn is_kept_by_block(configuration: &Configuration, address: &ResourceInstance) -> bool {
     let block = configuration.resource(&address.config());
-    block.is_some_and(|block| configuration.destroy_rules(block).destroy == Some(false))
+    block.is_some_and(|block| block.lifecycle.destroy == Some(false))
 }
 
 /// Whether an instance's object is [marked as kept](engine_model::object::kept) once its block is
@@ -30,7 +30,7 @@ pub fn is_marked_after_apply(
     is_marked: bool,
 ) -> bool {
     let Some(block) = configuration.resource(&address.config()) else { return is_marked };
-    let destroy = configuration.destroy_rules(block).destroy;
+    let destroy = block.lifecycle.destroy;
     match configuration.dialect() {
         Dialect::OpenTofu => destroy == Some(false),
         Dialect::Terraform => is_marked && destroy != Some(true),
@@ -57,7 +57,7 @@ pub fn protection_expression(
     configuration: &Configuration,
     address: &ResourceInstance,
 ) -> Option<Arc<Expression>> {
-    configuration.destroy_rules(configuration.resource(&address.config())?).prevent_destroy
+    configuration.resource(&address.config())?.lifecycle.prevent_destroy_expression.clone()
 }
 
 /// The value of a `prevent_destroy` expression.

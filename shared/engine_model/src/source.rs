@@ -8,7 +8,7 @@ use language::diagnostics::Diagnostics;
 use language::files::{DirectoryEntry, FileKind, FileSystem, Memory};
 use language::module::{
     ComputedSources, Configuration, InstalledModules, LoadInputs, LoadOptions, ModuleManifest,
-    Queries, Settings, Storage, load_for_saving,
+    Queries, Settings, Storage, load,
 };
 use language::source::Sources;
 use std::collections::{BTreeMap, BTreeSet};
@@ -72,8 +72,7 @@ pub fn read_into(
         Modules::Installed(manifest) => InstalledModules::Listed(manifest),
     };
     let options = LoadOptions { installed, queries };
-    let (configuration, computed, diagnostics) =
-        load_for_saving(&noting, Path::new("."), sources, options, inputs);
+    let (configuration, diagnostics) = load(&noting, Path::new("."), sources, options, inputs);
     let mut read = noting.read.into_inner().unwrap_or_else(PoisonError::into_inner);
     let folders: BTreeSet<PathBuf> =
         read.keys().filter_map(|file| Some(Path::new(&**file).parent()?.into())).collect();
@@ -94,8 +93,8 @@ pub fn read_into(
     if configuration.dialect() == Dialect::OpenTofu {
         read.insert(OPENTOFU_MARKER.into(), Bytes::new());
     }
-    if !computed.is_empty()
-        && let Ok(json) = serde_json::to_vec(&computed)
+    if !configuration.computed_sources.is_empty()
+        && let Ok(json) = serde_json::to_vec(&configuration.computed_sources)
     {
         read.insert(ComputedSources::PATH.into(), json.into());
     }

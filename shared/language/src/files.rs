@@ -42,10 +42,6 @@ pub trait FileSystem: Send + Sync {
     fn unconfined(&self, _path: &Path) -> Option<&dyn FileSystem> {
         None
     }
-    /// The directories of the command, if this is the disk of a user's command.
-    fn process_directories(&self) -> Option<&ProcessDirectories> {
-        None
-    }
     /// Receives the names that a call of `fileset` or `fileexists` has found. Only the file system
     /// of an apply has a plan to compare them with.
     fn compare_with_plan(&self, _query: &FileQuery, _found: &[String]) -> FoundNames<'_> {
@@ -68,21 +64,6 @@ pub enum FoundNames<'a> {
 pub enum FileQuery {
     Exists { path: String },
     Matches { base: String, pattern: String },
-}
-
-/// The directories of a command that can differ from the working directory of its expressions.
-/// The file system carries them because the released environments cannot gain fields.
-#[derive(Debug, Clone)]
-pub struct ProcessDirectories {
-    /// The directory before `-chdir`.
-    pub starting: PathBuf,
-    /// The working directory without symbolic links.
-    pub resolved: PathBuf,
-}
-
-/// The value of `path.cwd`.
-pub fn starting_directory<'a>(files: &'a dyn FileSystem, working: &'a Path) -> &'a Path {
-    files.process_directories().map_or(working, |process| &process.starting)
 }
 
 /// One entry of a directory.
@@ -108,18 +89,18 @@ pub enum FileKind {
 #[derive(Debug, Clone)]
 pub struct Disk {
     directory: PathBuf,
-    process: Option<ProcessDirectories>,
+    hides_own_files: bool,
 }
 
 impl Disk {
     /// Resolves relative paths against `directory`.
     pub fn new(directory: impl Into<PathBuf>) -> Disk {
-        Disk { directory: directory.into(), process: None }
+        Disk { directory: directory.into(), hides_own_files: false }
     }
-    /// Resolves relative paths against a command's working directory. Listings omit Plumbline's
-    /// own files, so that `fileset` finds the same files as in Terraform.
-    pub fn for_process(directories: ProcessDirectories) -> Disk {
-        Disk { directory: directories.resolved.clone(), process: Some(directories) }
+    /// Like [`Disk::new`], but listings omit Plumbline's own files, so that `fileset` finds the
+    /// same files as in Terraform.
+    pub fn without_own_files(directory: impl Into<PathBuf>) -> Disk {
+        Disk { directory: directory.into(), hides_own_files: true }
     }
     fn resolve(&self, path: &Path) -> PathBuf {
         self.directory.join(path)
@@ -157,7 +138,7 @@ impl FileSystem for Disk {
         let mut entries = Vec::new();
         for entry in std::fs::read_dir(self.resolve(path))? {
             let entry = entry?;
-            if self.process.is_some() && own::is_own(&entry.path()) {
+            if self.hides_own_files && own::is_own(&entry.path()) {
                 continue;
             }
             let ty = entry.file_type()?;
@@ -174,9 +155,6 @@ impl FileSystem for Disk {
     }
     fn kind(&self, path: &Path) -> io::Result<FileKind> {
         Ok(std::fs::metadata(self.resolve(path))?.file_type().into())
-    }
-    fn process_directories(&self) -> Option<&ProcessDirectories> {
-        self.process.as_ref()
     }
 }
 

@@ -8,6 +8,7 @@ pub mod evaluate;
 pub mod files;
 pub mod formatting;
 pub mod functions;
+pub mod memo;
 pub mod module;
 pub mod reads;
 pub mod reference;

@@ -303,3 +303,22 @@ impl fmt::Display for Read {
         })
     }
 }
+
+/// Counts uses of bound names that log no read of their own: iterators of dynamic blocks, variables
+/// of templates, and the variables of a `for` over anything but a short, directly referenced
+/// collection.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct BoundNames {
+    /// The number of such uses.
+    pub(crate) used: u64,
+    /// The number of sensitive expressions that contained such a use.
+    pub(crate) sensitive: u64,
+}
+
+impl BoundNames {
+    /// Adds the uses of a subexpression that were counted separately.
+    pub(crate) fn add(&mut self, other: BoundNames) {
+        self.used += other.used;
+        self.sensitive += other.sensitive;
+    }
+}

@@ -6,9 +6,9 @@ use values::{Type, Value};
 
 use crate::Dialect;
 use crate::diagnostics::{Diagnostic, Diagnostics};
-use crate::evaluate::Memo;
 use crate::files::FileSystem;
 use crate::functions::{CallError, FunctionContext};
+use crate::memo::Memo;
 use crate::reads::ReadLog;
 use crate::reference::Reference;
 use crate::source::{Sources, Span};

@@ -174,8 +174,6 @@ struct Registry {
     files: Vec<Arc<SourceFile>>,
     by_name: HashMap<Arc<str>, FileId>,
     withheld: HashSet<Span>,
-    /// See [`Sources::annotate`].
-    annotations: HashMap<Span, AssertUnwindSafe<Arc<dyn Any + Send + Sync>>>,
 }
 
 impl Sources {
@@ -215,18 +213,6 @@ impl Sources {
         registry.files.push(Arc::new(file));
         registry.by_name.insert(name, id);
         id
-    }
-
-    /// Keeps decoded settings of the block at `span` that its released type has no field for.
-    pub(crate) fn annotate(&self, span: Span, settings: impl Any + Send + Sync) {
-        let mut registry = self.registry.write().unwrap_or_else(PoisonError::into_inner);
-        registry.annotations.insert(span, AssertUnwindSafe(Arc::new(settings)));
-    }
-
-    /// The settings that [`Sources::annotate`] keeps for the block at `span`.
-    pub(crate) fn annotation<T: Any + Clone>(&self, span: Span) -> Option<T> {
-        let registry = self.registry.read().unwrap_or_else(PoisonError::into_inner);
-        registry.annotations.get(&span)?.0.downcast_ref().cloned()
     }
 
     /// Marks a range as secret. Diagnostics give its line numbers but never quote it.

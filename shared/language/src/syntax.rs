@@ -18,8 +18,5 @@ pub(crate) use lexer::tokens_with_comments;
 pub(crate) use literal::escape_literal;
 pub use literal::{is_identifier, quote};
 pub(crate) use parser::ParsedTemplate;
-pub use parser::{
-    is_unfinished, parse_body, parse_expression, parse_partial_traversal, parse_template,
-    parse_traversal,
-};
+pub use parser::{is_unfinished, parse_body, parse_expression, parse_template, parse_traversal};
 pub use suggestion::suggest;

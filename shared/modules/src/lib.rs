@@ -54,6 +54,8 @@ pub struct ModuleInstaller<'a> {
     pub packages: &'a PackageSources<'a>,
     /// Whether to fetch installed modules again, in the newest allowed versions.
     pub upgrade: bool,
+    /// Responses and packages that need not be requested again.
+    pub cache: Arc<PackageCache>,
 }
 
 /// Receives progress events from an installation.
@@ -92,35 +94,10 @@ impl ModuleInstaller<'_> {
         &self,
         root: Arc<Module>,
         sources: &Sources,
-        manifest: ModuleManifest,
-        observer: &mut dyn ModuleInstallObserver,
-    ) -> ModuleInstallation {
-        self.install_with(root, sources, &LoadInputs::new(self.files), manifest, observer).await
-    }
-
-    /// Like [`ModuleInstaller::install`], with values for the variables that module sources depend
-    /// on.
-    pub async fn install_with(
-        &self,
-        root: Arc<Module>,
-        sources: &Sources,
         inputs: &LoadInputs<'_>,
         manifest: ModuleManifest,
         observer: &mut dyn ModuleInstallObserver,
     ) -> ModuleInstallation {
         walk::Walk::new(self, sources, inputs, manifest, observer).run(root).await
-    }
-
-    /// Like [`ModuleInstaller::install_with`], but requests nothing that is in `cache`.
-    pub async fn install_cached(
-        &self,
-        root: Arc<Module>,
-        sources: &Sources,
-        inputs: &LoadInputs<'_>,
-        manifest: ModuleManifest,
-        observer: &mut dyn ModuleInstallObserver,
-        cache: Arc<PackageCache>,
-    ) -> ModuleInstallation {
-        walk::Walk::new(self, sources, inputs, manifest, observer).with_cache(cache).run(root).await
     }
 }

@@ -1,7 +1,6 @@
 //! Walks the tree of module calls and installs each module.
 
 use super::address::masked;
-use super::cache::PackageCache;
 use super::error::PackageError;
 use super::packages::{Package, PackageKind};
 use super::paths::{clean_join, follow_links};
@@ -11,7 +10,7 @@ use language::diagnostics::{Diagnostic, Diagnostics};
 use language::files::FileKind;
 use language::module::{
     EarlyScope, LoadInputs, Module, ModuleCall, ModuleManifest, ModuleRecord, ModuleSource,
-    RegistryModule, RemoteModule, module_key, read_module_as,
+    RegistryModule, RemoteModule, module_key, read_module,
 };
 use language::source::Sources;
 use language::version::Version;
@@ -71,7 +70,6 @@ pub(super) struct Walk<'a> {
     permanent_failures: usize,
     /// Folders that packages were fetched into.
     fetched: HashMap<Package, PathBuf>,
-    cache: Arc<PackageCache>,
 }
 
 impl<'a> Walk<'a> {
@@ -94,12 +92,7 @@ impl<'a> Walk<'a> {
             temporary_failures: 0,
             permanent_failures: 0,
             fetched: HashMap::new(),
-            cache: Arc::default(),
         }
-    }
-
-    pub(super) fn with_cache(self, cache: Arc<PackageCache>) -> Walk<'a> {
-        Walk { cache, ..self }
     }
 
     pub(super) async fn run(mut self, root: Arc<Module>) -> ModuleInstallation {
@@ -214,7 +207,7 @@ impl<'a> Walk<'a> {
         }
         let at = if directory == Path::new(".") { PathBuf::new() } else { directory };
         let (module, diagnostics) =
-            read_module_as(self.dialect, self.installer.files, &at, self.sources);
+            read_module(self.dialect, self.installer.files, &at, self.sources);
         self.in_files.extend(diagnostics);
         let module = Arc::new(module);
         let scope = match &caller.scope {
@@ -303,7 +296,7 @@ impl<'a> Walk<'a> {
         let call_site = self.place(call);
         let host = &module.host;
         let package = module.package();
-        let response = self.cache.versions(self.installer.packages, module).await;
+        let response = self.installer.cache.versions(self.installer.packages, module).await;
         let offered = response.map_err(|problem| match &*problem {
             RegistryError::NotFound => error(
                 "Module not found",
@@ -358,7 +351,8 @@ impl<'a> Walk<'a> {
         };
         self.observer.downloading(&module_key(path), &package, Some(&version));
         let packages = self.installer.packages;
-        let response = self.cache.location(packages, module, &version, self.dialect).await;
+        let response =
+            self.installer.cache.location(packages, module, &version, self.dialect).await;
         let (location, kind) = response.map_err(|problem| {
             error(
                 "Error accessing remote module registry",
@@ -393,7 +387,7 @@ impl<'a> Walk<'a> {
         let directory = self.installer.directory.join(&key);
         let full_path = self.installer.root.join(&directory);
         let package = Package { address: remote.package.clone(), kind };
-        let linked = self.cache.link(self.installer.packages, &package, &full_path).await;
+        let linked = self.installer.cache.link(self.installer.packages, &package, &full_path).await;
         let fetched = match linked {
             Some(linked) => linked,
             None => self.fetch(&package, &full_path).await.map_err(Arc::new),
@@ -444,7 +438,7 @@ impl<'a> Walk<'a> {
         let packages = self.installer.packages;
         let fetched = match self.fetched.get(package) {
             Some(earlier_copy) => folder::copy(earlier_copy, &partial, packages.bounds),
-            None => self.cache.fetch(packages, package, &partial).await,
+            None => self.installer.cache.fetch(packages, package, &partial).await,
         };
         if fetched.is_err() {
             // Clean up, but report the original error.

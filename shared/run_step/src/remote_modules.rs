@@ -41,10 +41,10 @@ pub async fn install(
         directory: Path::new(FOLDER),
         packages,
         upgrade: false,
+        cache,
     };
-    let installed = installer
-        .install_cached(Arc::new(module), sources, inputs, manifest, &mut Unobserved, cache)
-        .await;
+    let installed =
+        installer.install(Arc::new(module), sources, inputs, manifest, &mut Unobserved).await;
     if installed.may_pass {
         let texts: Vec<_> = installed
             .diagnostics

@@ -6,10 +6,10 @@ use crate::parse_cache::ParseCache;
 use engine_model::source::Source;
 use language::diagnostics::{Diagnostic, Diagnostics};
 use language::files::FileSystem;
-use language::module::{LoadInputs, Module, Variable};
+use language::module::{LoadInputs, Module};
 use language::source::Sources;
 use language::variables::{
-    Resolved, RootValues, ValueSource, VariableArgument, VariableInputs, given_values_for,
+    Resolved, RootValues, ValueSource, Variable, VariableArgument, VariableInputs, given_values,
 };
 use project_settings::Project;
 use project_settings::secrets::Secret;
@@ -78,7 +78,7 @@ pub fn values(
     let module = &source.configuration.root.module;
 
     let (mut given_values, mut diagnostics) =
-        given_values_for(module, &*bundle.files(), Path::new(""), inputs, sources);
+        given_values(&module.variables, &*bundle.files(), Path::new(""), inputs, sources);
     for (name, text) in &deployed.variables {
         let Some(variable) = module.variables.get(name.as_str()) else {
             let detail = format!(
@@ -96,7 +96,7 @@ pub fn values(
     if diagnostics.has_errors() {
         return (Resolved::default(), diagnostics);
     }
-    let (mut resolved, resolve_diagnostics) = given_values.resolve(module, sources);
+    let (mut resolved, resolve_diagnostics) = given_values.resolve(&module.variables, sources);
     diagnostics.extend(resolve_diagnostics);
     // Unlike `sensitive`, this mark also reaches the attributes in which a provider repeats the
     // secret, and their records.
@@ -148,7 +148,7 @@ fn refusal(module: &Module, variable: &Variable, secret: &Secret) -> Option<Diag
     // Parse it separately and discard the diagnostics, because they would quote the secret.
     let mut alone = RootValues::default();
     alone.insert_text(name.clone(), secret.expose().to_owned(), ValueSource::Caller);
-    let (_, diagnostics) = alone.resolve(module, &Sources::new());
+    let (_, diagnostics) = alone.resolve(&module.variables, &Sources::new());
     if !diagnostics.has_errors() {
         return None;
     }

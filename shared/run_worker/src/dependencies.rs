@@ -6,7 +6,7 @@ use engine_model::plan::Plan;
 use engine_model::plan::changes::Action;
 use language::Dialect;
 use language::files::{ConfinedDisk, Disk};
-use language::module::read_module_as;
+use language::module::read_module;
 use language::source::Sources;
 use project_settings::workspace::WorkspaceName;
 use project_settings::{EstateTable, Project};
@@ -142,8 +142,7 @@ fn declared_state(
     }
     let directory = bundle.root.join(&table.directory);
     let files = ConfinedDisk::new(Disk::new(directory.clone()), &[bundle.root.as_path()]);
-    let (module, _) =
-        read_module_as(Dialect::detect(&files), &files, Path::new(""), &Sources::new());
+    let (module, _) = read_module(Dialect::detect(&files), &files, Path::new(""), &Sources::new());
     let storage = module.settings.storage.as_ref();
     let written = BackendSettings::of_storage(storage);
     let defined = estate_backend(table, storage.map(|_| written.kind.as_str()), &files).ok()?;

@@ -5,7 +5,7 @@
 //! the tokens of `fetch`, so it uses those in the estate's environment.
 
 use language::diagnostics::Diagnostics;
-use language::module::{LoadInputs, ModuleManifest, RemoteModule, read_module_as};
+use language::module::{LoadInputs, ModuleManifest, RemoteModule, read_module};
 use language::source::Sources;
 
 use modules::bundle::Bounds;
@@ -99,7 +99,7 @@ impl Downloads {
         redactor: &Redactor,
     ) -> Result<Diagnostics, StepError> {
         let (module, module_diagnostics) =
-            read_module_as(inputs.dialect(), inputs.files, Path::new(""), sources);
+            read_module(inputs.dialect(), inputs.files, Path::new(""), sources);
         // Loading the configuration reports these errors.
         if module_diagnostics.has_errors() || module.module_calls.is_empty() {
             return Ok(Diagnostics::new());

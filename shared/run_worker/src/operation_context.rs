@@ -153,6 +153,7 @@ fn context_with(
         environment: Environment {
             files: Arc::new(function.disk(bundle)),
             working_directory: bundle.directory.clone(),
+            process_directories: None,
             home_directory: function
                 .inherited
                 .iter()

@@ -2,7 +2,6 @@
 //! of its operands.
 
 use crate::stack::with_stack;
-use crate::value::set_order;
 use crate::{Kind, Marks, Number, Type, Value};
 use std::sync::Arc;
 
@@ -416,31 +415,6 @@ impl Value {
         Some(length.with_marks(self.marks()))
     }
 
-    /// Whether a list, tuple or map has an element at `key`, a whole number or a string. The result
-    /// is `false` for a key of the wrong type, and unknown if it depends on an unknown value or
-    /// key.
-    #[must_use]
-    pub fn has_index(&self, key: &Value) -> Value {
-        let answer = match (&self.ty(), key.kind()) {
-            (Type::Dynamic, _) | (_, Kind::Unknown(Type::Dynamic, _)) => Answer::Open,
-            (Type::List(_) | Type::Tuple(_), Kind::Unknown(Type::Number, _))
-            | (Type::Map(_), Kind::Unknown(Type::String, _)) => Answer::Open,
-            (Type::Tuple(items), Kind::Number(n)) => is_below(n, items.len()).into(),
-            (Type::List(_), Kind::Number(n)) => match self.as_slice() {
-                Some(items) => is_below(n, items.len()).into(),
-                None if self.is_known() => Answer::No,
-                None => Answer::Open,
-            },
-            (Type::Map(_), Kind::String(s)) => match self.as_map() {
-                Some(items) => items.contains_key(s).into(),
-                None if self.is_known() => Answer::No,
-                None => Answer::Open,
-            },
-            _ => Answer::No,
-        };
-        answer.value(self.marks() | key.marks())
-    }
-
     /// Returns the element of a list, tuple or map at `key`, or the attribute of an object, or
     /// `None` if there is none. The result inherits the marks of this value and of the key, and is
     /// unknown if either is.
@@ -469,41 +443,6 @@ impl Value {
         Some(element.with_marks(self.marks() | key.marks()))
     }
 
-    /// Whether a set contains `element`. The result is unknown if it depends on an unknown value.
-    /// Returns `None` if this value is null or not a set.
-    pub fn has_element(&self, element: &Value) -> Option<Value> {
-        let marks = self.marks() | element.deep_marks();
-        let answer = match self.kind() {
-            Kind::Unknown(Type::Set(_) | Type::Dynamic, _) => Answer::Open,
-            Kind::Set(ty, items) => {
-                let other = element.ty();
-                if !element.is_known() && other == Type::Dynamic {
-                    Answer::Open
-                } else if other != *ty {
-                    Answer::No
-                } else if !element.is_known() {
-                    Answer::Open
-                } else if set_order::contains(items, &element.unmark_deep()) {
-                    Answer::Yes
-                } else if self.is_wholly_known() {
-                    Answer::No
-                } else {
-                    Answer::Open
-                }
-            }
-            _ => return None,
-        };
-        Some(answer.value(marks))
-    }
-
-    /// Whether the value's type can be iterated. The value itself may be null or unknown.
-    pub fn is_iterable(&self) -> bool {
-        matches!(
-            self.ty(),
-            Type::List(_) | Type::Set(_) | Type::Map(_) | Type::Tuple(_) | Type::Object(_)
-        )
-    }
-
     /// Iterates over the elements in order, each with its index, key or attribute name. A set's
     /// elements are their own keys. Returns `None` for a null, unknown or primitive value. The
     /// elements do not inherit this value's marks: the caller decides where those go.
@@ -515,10 +454,6 @@ impl Value {
             _ => return None,
         })
     }
-}
-
-fn is_below(n: &Number, length: usize) -> bool {
-    n.to_u64().is_some_and(|i| i < length as u64)
 }
 
 /// Elements and their keys; see [`Value::elements`].

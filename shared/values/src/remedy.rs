@@ -5,9 +5,8 @@
 //! [`scope`] of an [`Audience`]. Finished messages are never searched, because they also hold the
 //! user's own text.
 //!
-//! The audience is not a parameter because errors are formatted by `Display`, and released error
-//! types cannot gain fields. Outside any scope, a remedy has its shortest form, such as
-//! `plumb apply FILE`.
+//! The audience is not a parameter because errors are formatted by `Display`, which takes none.
+//! Outside any scope, a remedy has its shortest form, such as `plumb apply FILE`.
 
 use crate::quote::shell_quoted;
 use std::cell::RefCell;

@@ -72,7 +72,6 @@ fn indexes() {
     let map = Value::map(Type::Bool, [("a", Value::bool(true))]).sensitive();
     assert_eq!(map.index(&Value::string("a")), Some(Value::bool(true).sensitive()));
     assert_eq!(map.index(&Value::string("b")), None);
-    assert_eq!(map.has_index(&Value::string("b")), Value::bool(false).sensitive());
     let list = Value::list(Type::Bool, vec![Value::bool(true)]);
     assert_eq!(list.index(&Value::number(0i64)), Some(Value::bool(true)));
     assert_eq!(list.index(&Value::number(Number::parse("0.5").unwrap())), None);

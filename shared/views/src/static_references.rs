@@ -38,6 +38,6 @@ pub(crate) fn path_step(step: &TraversalStep) -> Option<PathStep> {
             Ok(index) => Some(PathStep::Index(index)),
             Err(_) => Number::parse(digits).map(|index| PathStep::Element(Value::number(index))),
         },
-        TraversalStep::Index { .. } | TraversalStep::Splat { .. } => None,
+        TraversalStep::Index { .. } => None,
     }
 }

@@ -58,9 +58,8 @@ pub(super) async fn install(
     // An unreadable manifest is replaced.
     let before = session.directory.manifest().unwrap_or_default();
     let inputs = session.load_inputs();
-    let installed = installer
-        .install_with(root, sources, &inputs, before, &mut InstallProgress { session })
-        .await;
+    let installed =
+        installer.install(root, sources, &inputs, before, &mut InstallProgress { session }).await;
     session.directory.write_manifest(&installed.manifest).map_err(unwritable)?;
     let mut installing = installed.diagnostics;
     let in_files = installed.in_files;
@@ -107,6 +106,7 @@ fn installer<'a>(
         tests: &[],
         packages,
         upgrade: false,
+        cache: Arc::default(),
     }
 }
 

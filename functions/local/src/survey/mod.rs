@@ -8,7 +8,7 @@ use engine_model::state::existing_state::DEFAULT_WORKSPACE;
 use language::Dialect;
 use language::files::Disk;
 use language::module::{
-    EarlyScope, LoadInputs, LoadOptions, Module, ModuleNode, ResourceBlock, load_with,
+    EarlyScope, LoadInputs, LoadOptions, Module, ModuleNode, ResourceBlock, load,
 };
 use language::source::Sources;
 use project_settings::EstateTable;
@@ -77,7 +77,7 @@ impl EstateSurvey {
         inputs.workspace = workspace.as_str().into();
         inputs.variables.files.clone_from(&table.var_files);
         let (configuration, _) =
-            load_with(&files, Path::new("."), sources.clone(), LoadOptions::default(), &inputs);
+            load(&files, Path::new("."), sources.clone(), LoadOptions::default(), &inputs);
         let root = &configuration.root;
         let scope = EarlyScope::root(with_early_variables(&root.module), &inputs, &sources);
         let storage =

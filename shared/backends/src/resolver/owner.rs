@@ -16,7 +16,7 @@ use engine_model::state::existing_state::WORKSPACES_BESIDE;
 use engine_transaction::estate::{Estate, EstateError, EstateOrigin, Owner};
 use language::diagnostics::Diagnostics;
 use language::files::{Disk, FileSystem};
-use language::module::{LoadInputs, Module, read_module_as};
+use language::module::{LoadInputs, Module, read_module};
 use language::source::Sources;
 use project_settings::EstateTable;
 use project_settings::paths::normalize;
@@ -210,7 +210,7 @@ impl RootModule {
         let files = Disk::new(directory);
         let mut inputs = LoadInputs::new(&files);
         inputs.dialect = self.project.language.dialect;
-        read_module_as(inputs.dialect(), &files, Path::new(""), &Sources::new())
+        read_module(inputs.dialect(), &files, Path::new(""), &Sources::new())
     }
 }
 

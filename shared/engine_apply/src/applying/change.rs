@@ -170,9 +170,7 @@ impl Target {
             }
         };
         environment.hook(|hook| hook.post_read(&this.address, Ok(&value)));
-        let files = &*environment.files;
-        let directory = &environment.working_directory;
-        let written = |block| written::private_data(block, &config, &value, files, directory);
+        let written = |block| written::private_data(block, &config, &value, environment);
         let private = this.block().map(written).unwrap_or_default();
         if !this.record(&Object { private, ..read_object(value.clone(), change) }, Step::Done).await
         {

@@ -57,8 +57,7 @@ pub(super) fn doubles(
 }
 
 fn mocked(mock: &Mock, sources: &Sources) -> MockedProvider {
-    let types =
-        mock.defaults().map(|(mode, ty, values)| ((mode, Arc::from(ty)), double(values, sources)));
+    let types = mock.defaults.iter().map(|(key, values)| (key.clone(), double(values, sources)));
     MockedProvider { types: types.collect(), instances: instances(mock.overrides.iter(), sources) }
 }
 

@@ -6,12 +6,12 @@ use engine_model::environment::Environment;
 use engine_model::module_tests::SuiteFile;
 use engine_model::plan::options::Variables;
 use language::diagnostics::{Diagnostic, Diagnostics};
+use language::module::Configuration;
 use language::module::test_file::Run;
-use language::module::{Configuration, Variable};
 use language::reference::{Subject, references_in, traversals_in};
 use language::source::Span;
 use language::syntax::ast::{Body, Expression, with_stack};
-use language::variables::{InputValue, ValueSource, final_value};
+use language::variables::{InputValue, ValueSource, Variable, final_value};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, PoisonError};
 use values::Value;
@@ -54,7 +54,7 @@ impl Valuation<'_> {
     pub(super) fn variables(&self) -> (RunVariables, Diagnostics) {
         let module = &self.configuration.root.module;
         let (resolved, others, diagnostics) =
-            self.file.values.divide(module, &self.configuration.sources);
+            self.file.values.divide(&module.variables, &self.configuration.sources);
         let mut external = resolved.values;
         let untyped = |value| InputValue { value, source: ValueSource::Caller };
         external.extend(others.into_iter().map(|(name, value)| (name, untyped(value))));

@@ -6,7 +6,7 @@ use engine_model::durations::{Estimator, LongCall, RecordedDurations, advice_for
 use engine_model::plan::PlanMode;
 use engine_model::plan::changes::{Action, ResourceInstanceChange};
 use language::files::Memory;
-use language::module::{LoadOptions, load};
+use language::module::{LoadInputs, LoadOptions, load};
 use language::source::Sources;
 use std::path::Path;
 use std::sync::Arc;
@@ -49,8 +49,13 @@ impl Change {
             text += &format!("resource \"{}\" \"a\" {{\n{}\n}}\n", change.ty, change.block);
         }
         let files: Memory = [("main.tf", text.as_str())].into_iter().collect();
-        let (configuration, _) =
-            load(&files, Path::new("."), Arc::new(Sources::new()), LoadOptions::default());
+        let (configuration, _) = load(
+            &files,
+            Path::new("."),
+            Arc::new(Sources::new()),
+            LoadOptions::default(),
+            &LoadInputs::new(&files),
+        );
         let exact = self.setting.map(|seconds| (self.ty, seconds));
         let entries = self.prefixes.iter().copied().chain(exact);
         let settings = entries.map(|(key, seconds)| (key.to_owned(), Duration::from_secs(seconds)));

@@ -15,7 +15,7 @@ use engine_model::state::State;
 use engine_transaction::recorder::in_memory::InMemoryRecorder;
 use language::diagnostics::Diagnostics;
 use language::files::{FileSystem, Memory};
-use language::module::{Configuration, LoadOptions, load};
+use language::module::{Configuration, LoadInputs, LoadOptions, load};
 use language::source::Sources;
 use language::variables::{InputValue, ValueSource};
 use providers::Providers;
@@ -97,6 +97,7 @@ impl TestEstate {
         Environment {
             files,
             working_directory: "/work".into(),
+            process_directories: None,
             home_directory: None,
             clock: self.clock.clone(),
             random: self.random.clone(),
@@ -129,8 +130,13 @@ impl TestEstate {
     ) -> (Arc<Configuration>, Plan, Diagnostics) {
         let memory = memory(files);
         let sources = Arc::new(Sources::new());
-        let (configuration, mut diagnostics) =
-            load(&*memory, Path::new("."), sources, LoadOptions::default());
+        let (configuration, mut diagnostics) = load(
+            &*memory,
+            Path::new("."),
+            sources,
+            LoadOptions::default(),
+            &LoadInputs::new(&*memory),
+        );
         let configuration = Arc::new(configuration);
         let inputs: Variables = variables
             .iter()
@@ -150,8 +156,13 @@ impl TestEstate {
     pub(crate) async fn validate_in(&self, files: &[(&str, &str)]) -> Diagnostics {
         let memory = memory(files);
         let sources = Arc::new(Sources::new());
-        let (configuration, mut diagnostics) =
-            load(&*memory, Path::new("."), sources, LoadOptions::default());
+        let (configuration, mut diagnostics) = load(
+            &*memory,
+            Path::new("."),
+            sources,
+            LoadOptions::default(),
+            &LoadInputs::new(&*memory),
+        );
         let validation_diagnostics = self.context(memory).validate(&Arc::new(configuration)).await;
         diagnostics.extend(validation_diagnostics);
         diagnostics

@@ -4,9 +4,9 @@ use super::{EvalContext, Operation, Reader, RepetitionData};
 use engine_model::checks::{CheckStatus, Rule};
 use language::diagnostics::{Checkable, Diagnostic};
 use language::evaluate::Evaluation;
-use language::module::{CheckRule, Lifecycle};
+use language::module::Lifecycle;
 use language::variables::{
-    RuleOutcome, RuleWords, condition_detail, evaluate_rule, validate_output_rule,
+    CheckRule, RuleOutcome, RuleWords, condition_detail, evaluate_rule, validate_output_rule,
     validate_resource_rule,
 };
 use std::sync::Arc;

@@ -4,9 +4,9 @@ use super::{EvalContext, Operation};
 use crate::graph::Walked;
 use engine_model::checks::{CheckStatus, Rule};
 use language::diagnostics::{Checkable, Diagnostic};
-use language::module::{Check, CheckRule};
+use language::module::Check;
 use language::variables::{
-    RuleOutcome, RuleWords, condition_detail, evaluate_rule, validate_check_rule,
+    CheckRule, RuleOutcome, RuleWords, condition_detail, evaluate_rule, validate_check_rule,
 };
 use std::sync::Arc;
 use values::address::{ModuleInstance, ModulePath};

@@ -5,10 +5,11 @@
 use super::context::{EvalContext, Operation};
 use crate::provider::schemas::resource_schema;
 use language::diagnostics::Diagnostic;
-use language::module::{ModuleNode, Repetition, Variable};
+use language::module::{ModuleNode, Repetition};
 use language::reads::{Read, ReadLog, ReadStep};
 use language::reference::Subject;
 use language::source::Span;
+use language::variables::Variable;
 use values::Value;
 use values::address::{Resource, ResourceMode};
 use values::schema::{Attribute, AttributeType, Block, Nesting};

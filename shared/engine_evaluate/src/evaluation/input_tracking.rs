@@ -8,7 +8,6 @@ use engine_model::saved_plan::inputs::effects::ReadFor;
 use engine_model::saved_plan::inputs::files::FileDigests;
 use engine_model::saved_plan::inputs::{PlanInputs, UsedDirectories};
 use language::evaluate::residual::{Digester, Secrets};
-use language::files::starting_directory;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, RwLock};
 use values::Value;
@@ -78,7 +77,7 @@ impl InputTracking {
 
     /// Returns `path.cwd`, and notes that an expression has asked for it.
     pub(crate) fn path_cwd(&self, environment: &Environment) -> String {
-        let starting = starting_directory(&*environment.files, &environment.working_directory);
+        let starting = environment.starting_directory();
         if starting == environment.working_directory {
             self.use_directory(|used| used.working = true);
         } else {
@@ -91,7 +90,7 @@ impl InputTracking {
     pub fn digester(&self, secrets: Secrets, environment: &Environment) -> Digester {
         let used = self.directories();
         let working = &*environment.working_directory;
-        let starting = used.starting.then(|| starting_directory(&*environment.files, working));
+        let starting = used.starting.then(|| environment.starting_directory());
         let home = if used.home { environment.home_directory.as_deref() } else { None };
         Digester::new(secrets, used.working.then_some(working), starting, home)
     }

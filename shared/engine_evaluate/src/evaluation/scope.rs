@@ -11,9 +11,10 @@ use engine_model::object::terraform_data::{
     NullStore, has_all_attributes, without_null_store, without_store,
 };
 use language::diagnostics::{Diagnostic, Diagnostics};
-use language::evaluate::{Memo, follow};
+use language::evaluate::follow;
 use language::files::FileSystem;
 use language::functions::{CallError, FunctionContext};
+use language::memo::Memo;
 use language::module::{Available, ModuleNode, Output, Repetition};
 use language::reads::ReadLog;
 use language::reference::{PathAttribute, Reference, Subject, TerraformAttribute};
@@ -321,7 +322,6 @@ pub fn unsupported_in_block(block: &Block, steps: &[TraversalStep]) -> Option<Di
             };
             return Some(Diagnostic::error("Invalid index operation", detail).at(*span));
         }
-        [TraversalStep::Splat { .. }, ..] => return None,
     };
     if let Some(attribute) = block.attributes.get(name) {
         return follow(&Value::unknown(attribute.implied_type()), rest).err().map(|e| *e);

@@ -408,10 +408,10 @@ impl ConfigurationEdges<'_> {
         let configuration = self.configuration;
         let Some(node) = configuration.get(&resource.module) else { return };
         let Some(block) = node.module.resources.get(&resource.resource) else { return };
-        let Some(expression) = configuration.destroy_rules(block).prevent_destroy else { return };
+        let Some(expression) = &block.lifecycle.prevent_destroy_expression else { return };
         let module_vertex = self.module_vertex(&node.path);
         self.after(id, module_vertex);
-        let targets = self.targets(node, references_in(&expression).into_iter().flatten());
+        let targets = self.targets(node, references_in(expression).into_iter().flatten());
         self.wait_for(id, targets.into_iter().filter(|target| !target.is_value_of(resource)));
     }
 

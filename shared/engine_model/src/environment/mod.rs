@@ -16,7 +16,7 @@ use crate::environment::random::Random;
 use language::files::FileSystem;
 use providers::Providers;
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 /// The injected dependencies and settings of an operation.
@@ -26,6 +26,8 @@ pub struct Environment {
     pub files: Arc<dyn FileSystem>,
     /// The base of `abspath`, and `path.cwd` unless the command started elsewhere.
     pub working_directory: PathBuf,
+    /// Set for a command at a terminal.
+    pub process_directories: Option<ProcessDirectories>,
     /// The expansion of `~`.
     pub home_directory: Option<PathBuf>,
     /// The wall clock.
@@ -42,7 +44,24 @@ pub struct Environment {
     pub workspace: Arc<str>,
 }
 
+/// The directories of a command that can differ from the working directory of its expressions.
+#[derive(Clone, Debug)]
+pub struct ProcessDirectories {
+    /// The directory before `-chdir`.
+    pub starting: PathBuf,
+    /// The working directory without symbolic links.
+    pub resolved: PathBuf,
+}
+
 impl Environment {
+    /// The value of `path.cwd`.
+    pub fn starting_directory(&self) -> &Path {
+        match &self.process_directories {
+            Some(process) => &process.starting,
+            None => &self.working_directory,
+        }
+    }
+
     /// Calls every hook. Returns `Halt` if any of them does.
     pub fn hook(&self, call: impl Fn(&dyn Hook) -> HookAction) -> HookAction {
         self.hooks.iter().fold(HookAction::Continue, |action, hook| match call(&**hook) {

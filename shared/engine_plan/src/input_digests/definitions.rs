@@ -11,11 +11,11 @@ use engine_model::plan::changes::Action;
 use engine_model::saved_plan::inputs::OutputDefinition;
 use language::decode::interpreted;
 use language::diagnostics::Diagnostics;
-use language::evaluate::Memo;
 use language::evaluate::residual::{
     Digest, Digester, Pending, Reducer, Residual, ResidualCache, ResidualScope, Secrets, step_name,
 };
 use language::functions::FunctionContext;
+use language::memo::Memo;
 use language::module::Repetition;
 use language::reference::{Reference, Subject};
 use language::scope::Scope;

@@ -33,8 +33,7 @@ pub(crate) fn record(context: &EvalContext, plan: &Plan, assumptions: Assumption
     let written = WrittenFiles {
         configuration: &context.configuration,
         plan,
-        files: &*context.environment.files,
-        working_directory: &context.environment.working_directory,
+        environment: &context.environment,
         inputs: &inputs,
         waiters,
         provisioners: &changes::provisioner_arguments(context, plan, waiters),

@@ -7,12 +7,12 @@
 use engine_evaluate::evaluation::{EvalContext, Expansion, ModuleScope, Named, RepetitionData};
 use engine_model::hashing::HashMap;
 use language::diagnostics::{Diagnostic, Diagnostics};
-use language::evaluate::Memo;
 use language::evaluate::residual::{
     Digest, Digester, Pending, Reducer, Residual, ResidualCache, ResidualScope, Secrets, step_name,
 };
 use language::files::{FileSystem, Memory};
 use language::functions::{CallError, FunctionContext};
+use language::memo::Memo;
 use language::module::Repetition;
 use language::reference::{Reference, Subject};
 use language::scope::{ProviderFunction, ProviderFunctionName, Scope};

@@ -84,7 +84,7 @@ fn typed_path(steps: &[TraversalStep], ty: &Type) -> Option<Path> {
             (TraversalStep::Index { key: IndexKey::String(name), .. }, _) => {
                 (PathStep::Key(name.clone()), Type::Dynamic)
             }
-            (TraversalStep::Index { .. } | TraversalStep::Splat { .. }, _) => return None,
+            (TraversalStep::Index { .. }, _) => return None,
         };
         path.push(step);
         ty = next;

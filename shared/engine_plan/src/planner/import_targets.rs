@@ -180,6 +180,6 @@ fn last_key_in_steps(steps: &[TraversalStep]) -> LastKey {
         None | Some(TraversalStep::Attribute { .. }) => LastKey::None,
         Some(TraversalStep::Index { key: IndexKey::Number(_), .. }) => LastKey::Number,
         Some(TraversalStep::Index { key: IndexKey::String(_), .. }) => LastKey::Text,
-        Some(TraversalStep::Index { .. } | TraversalStep::Splat { .. }) => LastKey::Computed,
+        Some(TraversalStep::Index { .. }) => LastKey::Computed,
     }
 }

@@ -102,7 +102,7 @@ fn written(step: &TraversalStep) -> Option<PathStep> {
         TraversalStep::Index { key: IndexKey::Number(n), .. } => {
             n.parse().ok().map(PathStep::Index)
         }
-        TraversalStep::Index { .. } | TraversalStep::Splat { .. } => None,
+        TraversalStep::Index { .. } => None,
     }
 }
 

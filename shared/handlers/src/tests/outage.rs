@@ -50,6 +50,7 @@ async fn the_caller_learns_where_a_result_is_saved() {
         environment: Environment {
             files: files("resource \"terraform_data\" \"a\" {}"),
             working_directory: "/".into(),
+            process_directories: None,
             home_directory: None,
             clock,
             random: random.clone(),

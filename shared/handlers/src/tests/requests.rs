@@ -80,6 +80,7 @@ pub(crate) async fn open_context(
     let environment = Environment {
         files,
         working_directory: PathBuf::from("/"),
+        process_directories: None,
         home_directory: None,
         clock,
         random: random.clone(),

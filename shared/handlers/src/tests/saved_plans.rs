@@ -48,6 +48,7 @@ pub(super) fn fixture(configuration: &str) -> Fixture {
     let environment = Environment {
         files: files.clone(),
         working_directory: PathBuf::from("/"),
+        process_directories: None,
         home_directory: None,
         clock: clock.clone(),
         random: random.clone(),

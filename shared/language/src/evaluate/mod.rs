@@ -11,13 +11,13 @@ mod for_expression;
 mod index;
 mod locals;
 mod long_messages;
-mod memo;
 mod object;
 mod operators;
 mod postponed;
 mod reference_check;
 mod refusals;
 pub mod residual;
+mod reuse;
 mod sensitivity;
 mod snapshot;
 mod splat;
@@ -41,7 +41,6 @@ use crate::syntax::ast::{Expression, ExpressionKind, Literal, with_stack};
 
 pub(crate) use for_expression::elements;
 pub(crate) use locals::{Binding, Frame, Locals, Origin};
-pub use memo::Memo;
 pub(crate) use reference_check::ReferenceCheck;
 pub use traversal::follow;
 pub use type_function::{ConsoleResult, type_text};
@@ -163,8 +162,8 @@ pub(crate) struct Evaluator<'a> {
     template_site: Option<Span>,
     allowance: allowance::Allowance,
     console: bool,
-    bound_names: sensitivity::BoundNames,
-    /// The total number of elements in all results so far. [`Memo`] uses it to decide which
+    bound_names: crate::reads::BoundNames,
+    /// The total number of elements in all results so far. The memo uses it to decide which
     /// subexpressions are worth caching.
     elements_handled: usize,
 }
@@ -195,7 +194,7 @@ impl<'a> Evaluator<'a> {
             template_site: None,
             allowance: allowance::Allowance::default(),
             console: false,
-            bound_names: sensitivity::BoundNames::default(),
+            bound_names: crate::reads::BoundNames::default(),
             elements_handled: 0,
         }
     }
@@ -276,7 +275,7 @@ impl<'a> Evaluator<'a> {
             let ty = Some(result.value.ty()).filter(Type::is_primitive);
             return Value::unknown(ty.unwrap_or(Type::Dynamic)).into();
         }
-        self.elements_handled += memo::elements_in(&result.value);
+        self.elements_handled += reuse::elements_in(&result.value);
         result
     }
 

@@ -2,26 +2,7 @@
 //! at their source too.
 
 use super::Evaluator;
-use crate::reads::ReadMark;
-
-/// Counts uses of bound names that log no read of their own: iterators of dynamic blocks, variables
-/// of templates, and the variables of a `for` over anything but a short, directly referenced
-/// collection.
-#[derive(Clone, Copy, Default)]
-pub(super) struct BoundNames {
-    /// The number of such uses.
-    pub(super) used: u64,
-    /// The number of sensitive expressions that contained such a use.
-    sensitive: u64,
-}
-
-impl BoundNames {
-    /// Adds the uses of a subexpression that were counted separately.
-    pub(super) fn add(&mut self, other: BoundNames) {
-        self.used += other.used;
-        self.sensitive += other.sensitive;
-    }
-}
+use crate::reads::{BoundNames, ReadMark};
 
 /// The position in the read log, and the counts of bound names, at one moment of an evaluation.
 #[derive(Clone, Copy)]

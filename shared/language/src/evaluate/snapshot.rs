@@ -62,7 +62,6 @@ fn longest_prefix(
             TraversalStep::Index { key, span } => {
                 index::index(&value, &traversal::key_value(key), *span)
             }
-            TraversalStep::Splat { .. } => return None,
         };
         match next {
             Ok(next) => value = next,

@@ -53,7 +53,7 @@ impl Evaluator<'_> {
                         text.push_str(piece);
                     }
                 }
-                Err(error) if error.is_limit() => {
+                Err(error) if error.is_limit => {
                     self.refuse_number(expression, locals);
                     is_known = false;
                 }

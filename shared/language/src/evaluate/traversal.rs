@@ -10,7 +10,6 @@ use super::{Evaluator, Locals, Tracked, index};
 use crate::diagnostics::Diagnostic;
 use crate::reads::{Extent, OpenRead, Read, ReadStep};
 use crate::reference::did_you_mean;
-use crate::source::Span;
 use crate::syntax::ast::{Expression, IndexKey, RelativeTraversal, Traversal, TraversalStep};
 
 /// Applies attribute and index steps to a value.
@@ -21,7 +20,6 @@ pub fn follow(value: &Value, steps: &[TraversalStep]) -> Result<Value, Box<Diagn
     steps.iter().try_fold(value.clone(), |value, step| match step {
         TraversalStep::Attribute { name, span } => index::attribute(&value, name, *span),
         TraversalStep::Index { key, span } => index::index(&value, &key_value(key), *span),
-        TraversalStep::Splat { span } => Err(not_evaluated(*span)),
     })
 }
 
@@ -118,7 +116,6 @@ impl Evaluator<'_> {
                     self.narrow_by_key(open, &key);
                     next
                 }
-                TraversalStep::Splat { span } => Err(not_evaluated(*span)),
             };
             match next {
                 Ok(next) => value = next,
@@ -152,16 +149,6 @@ impl Evaluator<'_> {
             _ => false,
         }
     }
-}
-
-fn not_evaluated(span: Span) -> Box<Diagnostic> {
-    Box::new(
-        Diagnostic::error(
-            "Invalid expression",
-            "A splat expression cannot be evaluated here, because it only refers to a set of objects.",
-        )
-        .at(span),
-    )
 }
 
 pub(super) fn key_value(key: &IndexKey) -> Value {

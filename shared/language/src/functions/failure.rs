@@ -32,7 +32,7 @@ pub(crate) enum FailureKind {
 
 impl FailureKind {
     pub(crate) fn from_conversion(error: &ConversionError) -> FailureKind {
-        if error.is_limit() { FailureKind::Limit } else { FailureKind::Invalid }
+        if error.is_limit { FailureKind::Limit } else { FailureKind::Invalid }
     }
 }
 

@@ -47,7 +47,7 @@ pub(super) fn check_range(number: &Number) -> Result<(), Failure> {
 /// The error of a failed conversion: `invalid`, unless it needed a number with too many digits.
 pub(crate) fn conversion_failure(value: &Value, ty: &Type, invalid: Failure) -> Failure {
     if let Err(error) = convert(value, ty)
-        && error.is_limit()
+        && error.is_limit
     {
         return Failure { argument: invalid.argument, ..error.into() };
     }

@@ -9,10 +9,10 @@ use super::decoder::{
     BlockSchema, Decoder, block, merge_override, optional, required, static_traversal, take_body,
 };
 use super::provider::{LocalProviderConfig, ProviderReference};
-use super::trigger_settings::{ActionOnFailure, TriggerEvent, TriggerSettings};
+use super::trigger_settings::{ActionOnFailure, TriggerEvent};
 use crate::diagnostics::Diagnostic;
 use crate::reference::{Subject, references_in};
-use crate::source::{Sources, Span};
+use crate::source::Span;
 use crate::syntax::ast::{
     Attribute, Block, Body, Expression, ExpressionKind, IndexKey, Syntax, TraversalStep,
 };
@@ -120,24 +120,16 @@ impl TriggerEvent {
 /// An `action_trigger` block.
 #[derive(Clone, Debug)]
 pub struct ActionTrigger {
-    /// The events of creates and updates that invoke the actions.
-    pub events: Vec<ActionEvent>,
+    /// The events that invoke the actions.
+    pub events: Vec<TriggerEvent>,
+    /// The policy for when one of the actions fails.
+    pub on_failure: ActionOnFailure,
     /// The actions are invoked only if this is true.
     pub condition: Option<Expression>,
     /// The actions, in the order in which they are invoked.
     pub actions: Vec<TriggeredAction>,
     /// The block's header.
     pub span: Span,
-}
-
-impl ActionTrigger {
-    /// All its events, and its `on_failure`. `sources` are those of its configuration.
-    pub fn settings(&self, sources: &Sources) -> TriggerSettings {
-        sources.annotation(self.span).unwrap_or_else(|| TriggerSettings {
-            events: self.events.iter().map(|event| TriggerEvent::from(*event)).collect(),
-            on_failure: ActionOnFailure::Halt,
-        })
-    }
 }
 
 /// An action that a trigger names.
@@ -235,9 +227,7 @@ impl Decoder<'_> {
         }
         let on_failure = content.take("on_failure").map(|attribute| self.on_failure(&attribute));
         let on_failure = on_failure.unwrap_or_default();
-        let released = events.iter().filter_map(|event| event.released()).collect();
-        self.sources.annotate(span, TriggerSettings { events, on_failure });
-        ActionTrigger { events: released, condition, actions, span }
+        ActionTrigger { events, on_failure, condition, actions, span }
     }
 
     fn check_trigger_condition(&mut self, condition: &Expression, events: &[TriggerEvent]) {

@@ -33,7 +33,6 @@ fn refused(summary: &str, detail: impl Into<String>, at: Span) -> Refused {
 enum Step {
     Name(Arc<str>),
     Key(IndexKey),
-    Other,
 }
 
 /// The kind of address to parse.
@@ -53,7 +52,6 @@ pub(super) fn parse_target(traversal: &Traversal, of: AddressOf) -> Result<Parse
         .chain(traversal.steps.iter().map(|step| match step {
             TraversalStep::Attribute { name, span } => (Step::Name(name.clone()), *span),
             TraversalStep::Index { key, span } => (Step::Key(key.clone()), *span),
-            TraversalStep::Splat { span } => (Step::Other, *span),
         }))
         .collect();
     let mut rest = steps.as_slice();
@@ -83,7 +81,7 @@ pub(super) fn parse_target(traversal: &Traversal, of: AddressOf) -> Result<Parse
             module_keys.push(*span);
             after = remaining;
         }
-        if let [(Step::Key(_) | Step::Other, wrong), ..] = after {
+        if let [(Step::Key(_), wrong), ..] = after {
             let detail = "Module address prefix must be followed by dot and then a name.";
             return Err(refused(OPERATOR, detail, *wrong));
         }

@@ -13,10 +13,11 @@ use super::file::ModuleFile;
 use super::output::{Local, Output};
 use super::refactoring::Import;
 use super::settings::{Backend, Cloud, ProviderMeta, RequiredProvider, SettingsBlocks, Storage};
-use super::{Module, ResourceBlock, Settings, Variable};
+use super::{Module, ResourceBlock, Settings};
 use crate::Dialect;
 use crate::diagnostics::Diagnostics;
 use crate::source::{Sources, Span};
+use crate::variables::Variable;
 
 pub(super) fn assemble(
     directory: PathBuf,

@@ -4,19 +4,8 @@ use values::address::Resource;
 
 use super::decoder::{BlockSchema, Decoder, required};
 use crate::reference::{Subject, references_in, traversals_in};
-use crate::source::Span;
 use crate::syntax::ast::{Block, Expression, ExpressionKind};
-
-/// A condition that must be true, and the error message to show if it is not.
-#[derive(Clone, Debug)]
-pub struct CheckRule {
-    /// Must evaluate to true.
-    pub condition: Expression,
-    /// Evaluates to the message that is shown if the condition is false.
-    pub error_message: Expression,
-    /// The block's header.
-    pub span: Span,
-}
+use crate::variables::CheckRule;
 
 const SCHEMA: BlockSchema =
     BlockSchema { attributes: &[required("condition"), required("error_message")], blocks: &[] };

@@ -1,7 +1,5 @@
 //! `destroy` and `prevent_destroy` in a resource's `lifecycle` block.
 
-use std::sync::Arc;
-
 use values::Type;
 use values::convert::convert;
 
@@ -9,33 +7,8 @@ use super::decoder::Decoder;
 use crate::Dialect;
 use crate::dialect::HOW_TO_SELECT_OPENTOFU;
 use crate::evaluate::constant;
-use crate::source::{Sources, Span};
+use crate::source::Span;
 use crate::syntax::ast::{Expression, ExpressionKind};
-
-/// The arguments of a `lifecycle` block that [`Lifecycle`](super::Lifecycle) has no field for. That
-/// struct is released and cannot grow, so the configuration's sources keep these by the block's
-/// span.
-#[derive(Clone, Debug, Default)]
-pub struct DestroyRules {
-    /// `destroy`. If it is false, objects are forgotten instead of deleted.
-    pub destroy: Option<bool>,
-    /// `prevent_destroy`, if it is not a constant. Only OpenTofu allows that.
-    pub prevent_destroy: Option<Arc<Expression>>,
-}
-
-impl DestroyRules {
-    pub(super) fn load(sources: &Sources, block: Span) -> DestroyRules {
-        sources.annotation(block).unwrap_or_default()
-    }
-
-    pub(super) fn store(self, sources: &Sources, block: Span) {
-        let is_set = self.destroy.is_some() || self.prevent_destroy.is_some();
-        // An earlier load of the same file may have left rules from an override file.
-        if is_set || sources.annotation::<DestroyRules>(block).is_some() {
-            sources.annotate(block, self);
-        }
-    }
-}
 
 impl Decoder<'_> {
     /// Decodes `destroy`. Returns `None` after an error.
@@ -83,31 +56,22 @@ impl Decoder<'_> {
         }
     }
 
-    /// Applies the `destroy` and `prevent_destroy` of the block at `overriding` to the one at
-    /// `block`. `own_value` and `new_value` are their values of a constant `prevent_destroy`.
-    pub(super) fn merge_destroy_rules(
+    /// The `destroy` argument that results if the override block at `span` sets it to `overriding`.
+    pub(super) fn merge_destroy(
         &mut self,
-        block: Span,
-        own_value: &mut Option<bool>,
-        overriding: Span,
-        new_value: Option<bool>,
-    ) {
-        let mut rules = DestroyRules::load(self.sources, block);
-        let new = DestroyRules::load(self.sources, overriding);
-        if new_value.is_some() || new.prevent_destroy.is_some() {
-            *own_value = new_value;
-            rules.prevent_destroy = new.prevent_destroy;
-        }
-        let allows_deletion = rules.destroy == Some(false) && new.destroy == Some(true);
+        own: Option<bool>,
+        overriding: Option<bool>,
+        span: Span,
+    ) -> Option<bool> {
+        let allows_deletion = own == Some(false) && overriding == Some(true);
         if allows_deletion && self.dialect == Dialect::Terraform {
             self.warning(
                 "Ignored override",
                 "Terraform ignores \"destroy\" in override files, so this resource's objects are still kept. Change it in the original block.",
-                overriding,
+                span,
             );
-        } else {
-            rules.destroy = new.destroy.or(rules.destroy);
+            return own;
         }
-        rules.store(self.sources, block);
+        overriding.or(own)
     }
 }

@@ -8,19 +8,19 @@ use jiff::Timestamp;
 use values::address::{ModuleInstance, ModulePath};
 use values::{Type, Value};
 
+use super::Module;
 use super::load_inputs::LoadInputs;
-use super::{Module, Variable};
 use crate::Dialect;
 use crate::diagnostics::{Diagnostic, Diagnostics};
 use crate::evaluate::Evaluation;
-use crate::files::starting_directory;
 use crate::functions::{CallError, FunctionContext, Random};
 use crate::reference::{PathAttribute, Reference, Subject, TerraformAttribute};
 use crate::scope::{ProviderFunction, ProviderFunctionName, ProviderParameter, Scope};
 use crate::source::Sources;
 use crate::syntax::ast::{Expression, with_stack};
 use crate::variables::{
-    InputValue, Resolved, RootValues, ValueSource, check_variable, final_value, given_values_for,
+    InputValue, Resolved, RootValues, ValueSource, Variable, check_variable, final_value,
+    given_values,
 };
 
 /// Evaluates expressions of one module from its `const` variables, its locals and `path`.
@@ -204,7 +204,7 @@ impl<'a> EarlyScope<'a> {
             return Err(error.at(variable.span).into());
         }
         let gather =
-            || given_values_for(&self.module, *files, Path::new(""), variables, self.sources);
+            || given_values(&self.module.variables, *files, Path::new(""), variables, self.sources);
         let (root_values, diagnostics) = self.given.get_or_init(gather);
         if diagnostics.has_errors() {
             return Err(diagnostics.clone());
@@ -212,7 +212,8 @@ impl<'a> EarlyScope<'a> {
         match root_values.value_for(variable, self.sources)? {
             None if variable.is_required() => {
                 let missing = vec![variable.name.clone()];
-                Err(Resolved { missing, ..Resolved::default() }.refuse_missing(&self.module))
+                Err(Resolved { missing, ..Resolved::default() }
+                    .refuse_missing(&self.module.variables))
             }
             value => Ok(value),
         }
@@ -262,8 +263,8 @@ impl Scope for EarlyScope<'_> {
             Subject::Path(PathAttribute::Module) => Value::string(self.module.path_text()),
             Subject::Path(PathAttribute::Root) => Value::string(self.root_module().path_text()),
             Subject::Path(PathAttribute::Cwd) => {
-                let LoadInputs { files, working_directory, .. } = self.inputs;
-                Value::string(starting_directory(*files, working_directory).to_string_lossy())
+                let starting = self.inputs.starting_directory.as_ref();
+                Value::string(starting.unwrap_or(&self.inputs.working_directory).to_string_lossy())
             }
             _ => Value::dynamic(),
         })

@@ -72,31 +72,8 @@ pub fn load(
     directory: &Path,
     sources: Arc<Sources>,
     options: LoadOptions<'_>,
-) -> (Configuration, Diagnostics) {
-    load_with(files, directory, sources, options, &LoadInputs::new(files))
-}
-
-/// Like [`load`], with values for the variables that module and provider sources depend on.
-pub fn load_with(
-    files: &dyn FileSystem,
-    directory: &Path,
-    sources: Arc<Sources>,
-    options: LoadOptions<'_>,
     inputs: &LoadInputs<'_>,
 ) -> (Configuration, Diagnostics) {
-    let (configuration, _, diagnostics) =
-        load_for_saving(files, directory, sources, options, inputs);
-    (configuration, diagnostics)
-}
-
-/// Like [`load_with`]. Also returns what a saved plan needs to load it again without variables.
-pub fn load_for_saving(
-    files: &dyn FileSystem,
-    directory: &Path,
-    sources: Arc<Sources>,
-    options: LoadOptions<'_>,
-    inputs: &LoadInputs<'_>,
-) -> (Configuration, ComputedSources, Diagnostics) {
     let dialect = inputs.dialect();
     let mut loader = Loader {
         files,
@@ -123,10 +100,10 @@ pub fn load_for_saving(
         loader.children(&EarlyScope::root(module, inputs, &sources), &mut Vec::new())
     };
     let mut diagnostics = loader.diagnostics;
-    let mut computed = loader.computed;
+    let computed_sources = loader.computed;
     let root =
         ModuleNode { path: ModulePath::root(), module, children, source: None, call_span: None };
-    let configuration = Configuration { root: Arc::new(root), sources };
+    let configuration = Configuration { root: Arc::new(root), sources, computed_sources };
     if dialect == Dialect::Terraform && inputs.dialect.is_none() {
         diagnostics.extend(tofu_files::unread(files, &configuration.root));
     }
@@ -138,22 +115,12 @@ pub fn load_for_saving(
     if !diagnostics.has_errors() && !inputs.ignore_required_version {
         diagnostics.extend(required_version::check(&configuration));
     }
-    computed.extend(ComputedSources::of(&configuration));
-    (configuration, computed, diagnostics)
+    (configuration, diagnostics)
 }
 
 /// Reads the module in a directory, but not the modules that it calls. A `source` or `version` that
 /// needs early evaluation stays unresolved.
 pub fn read_module(
-    files: &dyn FileSystem,
-    directory: &Path,
-    sources: &Sources,
-) -> (Module, Diagnostics) {
-    read_module_as(Dialect::detect(files), files, directory, sources)
-}
-
-/// Like [`read_module`], for a given dialect.
-pub fn read_module_as(
     dialect: Dialect,
     files: &dyn FileSystem,
     directory: &Path,
@@ -259,7 +226,7 @@ struct Loader<'a> {
     known: HashMap<PathBuf, (Arc<Module>, Diagnostics)>,
     /// The entries of `required_providers` that need early evaluation, by directory.
     computed_providers: HashMap<PathBuf, Vec<ComputedProvider>>,
-    /// The values that those entries evaluated to.
+    /// The values that those entries and the sources of module calls evaluated to.
     computed: ComputedSources,
     diagnostics: Diagnostics,
 }
@@ -303,6 +270,7 @@ impl Loader<'_> {
         calls.sort_by(|a, b| a.name.cmp(&b.name));
         let mut children = IndexMap::with_capacity(calls.len());
         for call in calls {
+            self.computed.insert_call(&scope.path, call);
             let child = with_stack(|| self.child(scope, call, ancestors));
             children.extend(child.map(|node| (call.name.clone(), Arc::new(node))));
         }

@@ -9,7 +9,7 @@ use values::address::ModulePath;
 
 use super::RequiredProvider;
 use super::manifest::module_key;
-use super::tree::Configuration;
+use super::module_call::ModuleCall;
 use crate::Dialect;
 use crate::files::FileSystem;
 use crate::variables::VariableInputs;
@@ -24,8 +24,10 @@ pub struct LoadInputs<'a> {
     /// Root variables that get their value from a secret store, so that early evaluation must not
     /// use them.
     pub secret_variables: BTreeSet<String>,
-    /// The base of `abspath`, and `path.cwd` unless the command started elsewhere.
+    /// The base of `abspath`.
     pub working_directory: PathBuf,
+    /// The directory before `-chdir`, which is `path.cwd`. It defaults to the working directory.
+    pub starting_directory: Option<PathBuf>,
     /// The directory that `~` stands for.
     pub home_directory: Option<PathBuf>,
     /// Whether to skip the check of `required_version`.
@@ -47,6 +49,7 @@ impl<'a> LoadInputs<'a> {
             variables: VariableInputs::default(),
             secret_variables: BTreeSet::new(),
             working_directory: PathBuf::from("."),
+            starting_directory: None,
             home_directory: None,
             ignore_required_version: false,
             dialect: None,
@@ -78,21 +81,6 @@ impl ComputedSources {
     /// The name of the file that holds the sources in a saved plan.
     pub const PATH: &str = ".terraform/modules/sources.json";
 
-    /// Collects the computed sources of a loaded configuration's module calls.
-    pub fn of(configuration: &Configuration) -> ComputedSources {
-        let sources = configuration.modules().flat_map(|node| {
-            node.module.module_calls.values().filter(|call| call.expressions.computed).filter_map(
-                |call| {
-                    let source = call.written_source.as_deref()?.to_owned();
-                    let version = call.version.as_ref().map(|version| version.text.to_string());
-                    let key = module_key(&node.path.child(Arc::clone(&call.name)));
-                    Some((key, ComputedSource { source, version }))
-                },
-            )
-        });
-        ComputedSources(sources.collect())
-    }
-
     /// Whether every `source` and `version` is a literal.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
@@ -115,8 +103,15 @@ impl ComputedSources {
         self.0.insert(provider_key(path, &required.local_name), ComputedSource { source, version });
     }
 
-    pub(super) fn extend(&mut self, other: ComputedSources) {
-        self.0.extend(other.0);
+    /// Records the source of a call in the module at `caller`, if it is computed.
+    pub(super) fn insert_call(&mut self, caller: &ModulePath, call: &ModuleCall) {
+        if call.expressions.computed
+            && let Some(source) = call.written_source.as_deref()
+        {
+            let version = call.version.as_ref().map(|version| version.text.to_string());
+            let key = module_key(&caller.child(call.name.clone()));
+            self.0.insert(key, ComputedSource { source: source.to_owned(), version });
+        }
     }
 }
 

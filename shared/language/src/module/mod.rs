@@ -54,19 +54,13 @@ use values::address::{Action, Resource};
 
 pub use action::{ActionBlock, ActionEvent, ActionTrigger, TriggeredAction, TriggeredKey};
 pub use address::{is_reserved, reserved};
-pub use check_rule::CheckRule;
 pub use declaration_order::in_declaration_order;
-pub use destroy_rules::DestroyRules;
 pub use early::EarlyScope;
-pub use load::load_for_saving;
-pub use load::{
-    InstalledModules, LoadOptions, Queries, installed_directory, load, load_with, read_module,
-    read_module_as,
-};
+pub use load::{InstalledModules, LoadOptions, Queries, installed_directory, load, read_module};
 pub use load_inputs::{ComputedSources, LoadInputs};
 pub use manifest::{ManifestError, ModuleManifest, ModuleRecord, module_key};
 pub use module_call::{ModuleCall, PassedProvider, SourceExpressions};
-pub use output::{Deprecation, Local, Output};
+pub use output::{Local, Output};
 pub use provider::{LocalProviderConfig, ProviderConfig, ProviderReference};
 pub use provider_validation::validate_passed_providers;
 pub use provisioner::{Connection, Provisioner, ProvisionerOnFailure, ProvisionerWhen};
@@ -82,12 +76,12 @@ pub use source_address::{
     DEFAULT_REGISTRY, ModuleSource, RegistryModule, RemoteModule, SourceError,
 };
 pub use tree::{Configuration, ModuleNode, ProviderRequirements};
-pub use trigger_settings::{ActionOnFailure, TriggerEvent, TriggerSettings};
-pub use variable::{TextForm, Variable};
+pub use trigger_settings::{ActionOnFailure, TriggerEvent};
 pub use version_requirement::VersionRequirement;
 
 use crate::Dialect;
 use crate::syntax::ast::{Expression, Traversal};
+use crate::variables::Variables;
 
 /// The elements of a `depends_on` argument. Decoding has checked that each is a static traversal.
 pub type DependsOn = Vec<Arc<Traversal>>;
@@ -102,7 +96,7 @@ pub struct Module {
     /// `terraform` blocks.
     pub settings: Settings,
     /// `variable` blocks.
-    pub variables: IndexMap<Arc<str>, Variable>,
+    pub variables: Variables,
     /// `locals`.
     pub locals: IndexMap<Arc<str>, Local>,
     /// `output` blocks.

@@ -2,11 +2,12 @@
 
 use std::sync::Arc;
 
+use super::DependsOn;
 use super::decoder::{BlockSchema, Decoder, block, optional, required};
-use super::{CheckRule, DependsOn};
 use crate::source::Span;
 use crate::syntax::ast::{Attribute, Block, Expression, ExpressionKind};
 use crate::typeexpr::{TypeConstraint, type_constraint};
+use crate::variables::{CheckRule, Deprecation};
 
 /// An output value.
 #[derive(Clone, Debug)]
@@ -30,15 +31,6 @@ pub struct Output {
     /// The `description` argument.
     pub description: Option<Arc<str>>,
     /// The block's header.
-    pub span: Span,
-}
-
-/// The `deprecated` argument of a variable or an output.
-#[derive(Clone, Debug)]
-pub struct Deprecation {
-    /// The module author's message.
-    pub message: Arc<str>,
-    /// The span of the whole argument.
     pub span: Span,
 }
 

@@ -10,12 +10,13 @@ use values::address::{
 use super::address::{AddressOf, ParsedTarget, Target, parse_target};
 use super::decoder::{BlockSchema, Decoder, block, labelled, optional, required, static_traversal};
 use super::provider::ProviderReference;
-use super::{CheckRule, Provisioner, ProvisionerWhen, ResourceBlock};
+use super::{Provisioner, ProvisionerWhen, ResourceBlock};
 use crate::Dialect;
 use crate::source::Span;
 use crate::syntax::ast::{
     Attribute, Block, Expression, ExpressionKind, IndexKey, Traversal, TraversalStep,
 };
+use crate::variables::CheckRule;
 
 /// A `moved` block.
 #[derive(Clone, Debug)]

@@ -6,7 +6,7 @@ use values::address::{Action, Resource, ResourceMode};
 
 use super::action::{TriggeredKey, undeclared};
 use super::tree::{Configuration, ModuleNode};
-use super::{CheckRule, Module, ModuleCall, Repetition, ResourceBlock};
+use super::{Module, ModuleCall, Repetition, ResourceBlock};
 use crate::Dialect;
 use crate::diagnostics::{Diagnostic, Diagnostics};
 use crate::dialect::HOW_TO_SELECT_OPENTOFU;
@@ -15,6 +15,7 @@ use crate::source::Span;
 use crate::syntax::ast::{Expression, Syntax, Traversal, TraversalStep};
 use crate::syntax::json::extraneous_property;
 use crate::syntax::suggest;
+use crate::variables::CheckRule;
 
 /// The special objects that an expression may use, in addition to the declarations of its module.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

@@ -7,14 +7,14 @@ use values::address::{Resource, ResourceMode};
 use super::decoder::{
     Argument, BlockSchema, Content, Decoder, block, labelled, merge_override, optional, take_body,
 };
-use super::destroy_rules::DestroyRules;
 use super::provider::{LocalProviderConfig, ProviderReference};
 use super::provisioner::Connection;
-use super::{ActionTrigger, CheckRule, DependsOn, Provisioner, ProvisionerWhen, Repetition};
+use super::{ActionTrigger, DependsOn, Provisioner, ProvisionerWhen, Repetition};
 use crate::diagnostics::Diagnostic;
 use crate::reference::{Reference, Subject, traversals_in};
 use crate::source::Span;
 use crate::syntax::ast::{Attribute, Block, Body, Expression, TraversalStep};
+use crate::variables::CheckRule;
 
 /// The arguments that only `list` blocks have.
 #[derive(Clone, Debug, Default)]
@@ -97,9 +97,12 @@ pub struct Lifecycle {
     /// Whether a replacement is created before the old object is destroyed. If unset, it is
     /// inherited from resources that depend on this one.
     pub create_before_destroy: Option<bool>,
-    /// Whether a plan that destroys the resource is refused. `None` also if OpenTofu's dialect
-    /// computes it from an expression.
+    /// Whether a plan that destroys the resource is refused, if that is a constant.
     pub prevent_destroy: Option<bool>,
+    /// `prevent_destroy`, if it is not a constant. Only OpenTofu allows that.
+    pub prevent_destroy_expression: Option<Arc<Expression>>,
+    /// `destroy`. If it is false, objects are forgotten instead of deleted.
+    pub destroy: Option<bool>,
     /// The `ignore_changes` argument.
     pub ignore_changes: IgnoreChanges,
     /// References whose change replaces the resource.
@@ -236,7 +239,6 @@ impl Decoder<'_> {
             .unwrap_or_default();
 
         let mut lifecycle = Lifecycle::default();
-        let mut destroy_rules = DestroyRules::default();
         let mut lifecycle_span = None;
         let mut connection: Option<Connection> = None;
         let mut provisioners = Vec::new();
@@ -263,7 +265,7 @@ impl Decoder<'_> {
                     }
                     lifecycle_span = Some(inner_span);
                     let body = self.take_enabled(inner.body, &mut repetition);
-                    lifecycle = self.lifecycle(body, &address, &mut destroy_rules);
+                    lifecycle = self.lifecycle(body, &address);
                 }
                 "connection" => {
                     if let Some(first) = &connection {
@@ -293,7 +295,6 @@ impl Decoder<'_> {
         {
             self.only_own_references(&connection.config);
         }
-        destroy_rules.store(self.sources, span);
         Some(ResourceBlock {
             address,
             config: Arc::new(rest),
@@ -342,12 +343,7 @@ impl Decoder<'_> {
         Repetition::Single
     }
 
-    fn lifecycle(
-        &mut self,
-        body: Body,
-        address: &Resource,
-        destroy_rules: &mut DestroyRules,
-    ) -> Lifecycle {
+    fn lifecycle(&mut self, body: Body, address: &Resource) -> Lifecycle {
         let mut content = self.content(body, &LIFECYCLE);
         let mut lifecycle = Lifecycle::default();
         if address.mode == ResourceMode::Managed {
@@ -358,11 +354,11 @@ impl Decoder<'_> {
             if let Some(attribute) = content.take("prevent_destroy") {
                 lifecycle.prevent_destroy = self.prevent_destroy(&attribute.expression);
                 if lifecycle.prevent_destroy.is_none() {
-                    destroy_rules.prevent_destroy = Some(Arc::new(attribute.expression));
+                    lifecycle.prevent_destroy_expression = Some(Arc::new(attribute.expression));
                 }
             }
             if let Some(attribute) = content.take("destroy") {
-                destroy_rules.destroy = self.destroy(&attribute.expression);
+                lifecycle.destroy = self.destroy(&attribute.expression);
             }
             if let Some(attribute) = content.take("replace_triggered_by") {
                 lifecycle.replace_triggered_by = self.replace_triggered_by(&attribute);
@@ -530,12 +526,12 @@ impl ResourceBlock {
         if lifecycle.create_before_destroy.is_some() {
             self.lifecycle.create_before_destroy = lifecycle.create_before_destroy;
         }
-        decoder.merge_destroy_rules(
-            self.span,
-            &mut self.lifecycle.prevent_destroy,
-            overriding.span,
-            lifecycle.prevent_destroy,
-        );
+        if lifecycle.prevent_destroy.is_some() || lifecycle.prevent_destroy_expression.is_some() {
+            self.lifecycle.prevent_destroy = lifecycle.prevent_destroy;
+            self.lifecycle.prevent_destroy_expression = lifecycle.prevent_destroy_expression;
+        }
+        self.lifecycle.destroy =
+            decoder.merge_destroy(self.lifecycle.destroy, lifecycle.destroy, overriding.span);
         if !matches!(lifecycle.ignore_changes, IgnoreChanges::None) {
             self.lifecycle.ignore_changes = lifecycle.ignore_changes;
         }

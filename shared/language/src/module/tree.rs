@@ -9,7 +9,7 @@ use values::address::{
 };
 
 use super::computed_settings::is_unresolved;
-use super::destroy_rules::DestroyRules;
+use super::load_inputs::ComputedSources;
 use super::provider::{LocalProviderConfig, ProviderConfig};
 use super::version_requirement::VersionRequirement;
 use super::{ActionBlock, Module, ModuleSource, ResourceBlock};
@@ -23,6 +23,8 @@ pub struct Configuration {
     pub root: Arc<ModuleNode>,
     /// The source files that all spans refer to.
     pub sources: Arc<Sources>,
+    /// What a saved plan needs to load the configuration again without variables.
+    pub computed_sources: ComputedSources,
 }
 
 /// One module of the tree.
@@ -46,11 +48,6 @@ pub struct ModuleNode {
 pub type ProviderRequirements = BTreeMap<ProviderAddress, Vec<VersionRequirement>>;
 
 impl Configuration {
-    /// The rules of one of this configuration's blocks.
-    pub fn destroy_rules(&self, block: &ResourceBlock) -> DestroyRules {
-        DestroyRules::load(&self.sources, block.span)
-    }
-
     /// The dialect that the configuration was read in.
     pub fn dialect(&self) -> Dialect {
         self.root.module.dialect

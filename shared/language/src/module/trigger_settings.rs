@@ -108,12 +108,3 @@ impl ActionOnFailure {
         all.into_iter().find(|mode| mode.as_str() == name)
     }
 }
-
-/// The `events` and `on_failure` arguments of an `action_trigger` block.
-#[derive(Clone, Debug, Default)]
-pub struct TriggerSettings {
-    /// The events that invoke the actions.
-    pub events: Vec<TriggerEvent>,
-    /// The policy for when one of the actions fails.
-    pub on_failure: ActionOnFailure,
-}

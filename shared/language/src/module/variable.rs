@@ -2,67 +2,14 @@
 
 use std::sync::Arc;
 
-use values::convert::ConversionError;
 use values::{Type, Value};
 
 use super::decoder::{BlockSchema, Decoder, block, optional};
-use super::{CheckRule, Deprecation};
 use crate::Dialect;
 use crate::source::Span;
 use crate::syntax::ast::{Block, Expression, ExpressionKind};
 use crate::typeexpr::{TypeConstraint, type_constraint};
-
-/// An input variable.
-#[derive(Clone, Debug)]
-pub struct Variable {
-    /// The variable's name: the block's label.
-    pub name: Arc<str>,
-    /// The type that values are converted to. It is `any` if the block has no `type`.
-    pub constraint: TypeConstraint,
-    /// The default value, converted to the type. Without one, the variable is required.
-    pub default: Option<Value>,
-    /// Whether the value may be null. If not, null selects the default.
-    pub nullable: bool,
-    /// Whether the variable is declared `sensitive`.
-    pub sensitive: bool,
-    /// Whether the variable is declared `ephemeral`, so that its value is never stored.
-    pub ephemeral: bool,
-    /// Whether it is declared `const`, so that module sources and versions may depend on it.
-    pub constant: bool,
-    /// The warning for callers that set it.
-    pub deprecated: Option<Deprecation>,
-    /// The `description` argument.
-    pub description: Option<Arc<str>>,
-    /// The `validation` blocks.
-    pub validations: Vec<CheckRule>,
-    /// How to interpret a value from the environment or the command line.
-    pub text_form: TextForm,
-    /// The span of the `default` expression.
-    pub default_span: Option<Span>,
-    /// The block's header.
-    pub span: Span,
-}
-
-/// How the text of a variable in the environment or on the command line is interpreted.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum TextForm {
-    /// The text is taken as a string, and then converted to the variable's type.
-    Literal,
-    /// The text is parsed as an expression.
-    Expression,
-}
-
-impl Variable {
-    /// Whether its value is never shown, because it is sensitive or ephemeral.
-    pub fn is_secret(&self) -> bool {
-        self.sensitive || self.ephemeral
-    }
-
-    /// Whether a value must be given.
-    pub fn is_required(&self) -> bool {
-        self.default.is_none()
-    }
-}
+use crate::variables::{CheckRule, Deprecation, TextForm, Variable};
 
 const SCHEMA: BlockSchema = BlockSchema {
     attributes: &[
@@ -190,7 +137,7 @@ impl Decoder<'_> {
                     DEFAULT_SUMMARY,
                     format!(
                         "This default value is not compatible with the variable's type constraint: {}.",
-                        conversion_text(&error)
+                        error.with_path()
                     ),
                     at,
                 );
@@ -264,15 +211,6 @@ fn plain(ty: Type) -> TypeConstraint {
     TypeConstraint { ty, defaults: None }
 }
 
-/// Formats a conversion error with its path, as in `["b"].a: a number is required`.
-pub(crate) fn conversion_text(error: &ConversionError) -> String {
-    if error.path.is_root() {
-        error.message.clone()
-    } else {
-        format!("{}: {}", error.path, error.message)
-    }
-}
-
 impl From<VariableBlock> for Variable {
     fn from(block: VariableBlock) -> Self {
         let (constraint, text_form) =
@@ -320,7 +258,7 @@ impl Variable {
         match self.constraint.apply(default) {
             Ok(value) => self.default = Some(value),
             Err(error) => {
-                let reason = conversion_text(&error);
+                let reason = error.with_path();
                 let detail = match (new_type, new_default) {
                     (true, false) => format!(
                         "Overriding this variable's type constraint has made its default value invalid: {reason}."

@@ -17,7 +17,6 @@ impl fmt::Display for TraversalStep {
         match self {
             TraversalStep::Attribute { name, .. } => write!(f, ".{name}"),
             TraversalStep::Index { key, .. } => write!(f, "[{key}]"),
-            TraversalStep::Splat { .. } => f.write_str("[*]"),
         }
     }
 }

@@ -88,19 +88,7 @@ pub fn parse_traversal(
     base: u32,
 ) -> (Option<Traversal>, Diagnostics) {
     let mut parser = Parser::new(sources, file, text, base, Start::Normal);
-    let traversal = parser.ignoring_newlines(|parser| parser.absolute_traversal(false));
-    (traversal, parser.finish())
-}
-
-/// As [`parse_traversal`], but `[*]` is a step too.
-pub fn parse_partial_traversal(
-    sources: &Sources,
-    file: FileId,
-    text: &[u8],
-    base: u32,
-) -> (Option<Traversal>, Diagnostics) {
-    let mut parser = Parser::new(sources, file, text, base, Start::Normal);
-    let traversal = parser.ignoring_newlines(|parser| parser.absolute_traversal(true));
+    let traversal = parser.ignoring_newlines(Parser::absolute_traversal);
     (traversal, parser.finish())
 }
 

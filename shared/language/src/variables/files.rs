@@ -3,10 +3,11 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
-use super::{Content, GivenValue, RootValues, ValueSource, VariableArgument, VariableInputs};
+use super::{
+    Content, GivenValue, RootValues, ValueSource, VariableArgument, VariableInputs, Variables,
+};
 use crate::diagnostics::{Diagnostic, Diagnostics};
 use crate::files::{FileKind, FileSystem};
-use crate::module::Module;
 use crate::source::{FileId, Sources, Span};
 use crate::syntax::ast::{Attribute, Block};
 use crate::syntax::{parse_body, parse_json_arguments};
@@ -16,39 +17,19 @@ const PREFIX: &str = "TF_VAR_";
 /// Collects all values for the root module in `directory`. Later ones replace earlier ones: the
 /// environment, `terraform.tfvars`, `terraform.tfvars.json`, `*.auto.tfvars` and
 /// `*.auto.tfvars.json` sorted by name, `inputs.files`, then the command line from left to right.
+/// Diagnostics never quote what files give to sensitive and ephemeral variables.
 pub fn given_values(
+    declared: &Variables,
     files: &dyn FileSystem,
     directory: &Path,
     inputs: &VariableInputs,
     sources: &Sources,
 ) -> (RootValues, Diagnostics) {
-    gather(files, directory, inputs, sources, Vec::new())
-}
-
-/// The same as [`given_values`], but diagnostics never quote what files give to the sensitive and
-/// ephemeral variables of `module`.
-pub fn given_values_for(
-    module: &Module,
-    files: &dyn FileSystem,
-    directory: &Path,
-    inputs: &VariableInputs,
-    sources: &Sources,
-) -> (RootValues, Diagnostics) {
-    let secret = module.variables.values().filter(|variable| variable.is_secret());
-    gather(files, directory, inputs, sources, secret.map(|variable| &*variable.name).collect())
-}
-
-fn gather(
-    files: &dyn FileSystem,
-    directory: &Path,
-    inputs: &VariableInputs,
-    sources: &Sources,
-    secret: Vec<&str>,
-) -> (RootValues, Diagnostics) {
+    let secret = declared.values().filter(|variable| variable.is_secret());
     let mut gathering = Gathering {
         files,
         sources,
-        secret,
+        secret: secret.map(|variable| &*variable.name).collect(),
         values: RootValues::default(),
         diagnostics: Diagnostics::new(),
     };

@@ -4,6 +4,7 @@
 //! wins. [`RootValues::resolve`] parses them for the variables that a module declares, and
 //! [`final_value`] applies a variable's default, type and marks.
 
+mod declaration;
 mod files;
 mod resolve;
 mod rule_validation;
@@ -19,7 +20,8 @@ use values::Value;
 use crate::source::Span;
 use crate::syntax::ast::Expression;
 
-pub use files::{given_values, given_values_for};
+pub use declaration::{CheckRule, Deprecation, TextForm, Variable, Variables};
+pub use files::given_values;
 pub use resolve::{Resolved, final_value};
 pub use rule_validation::{validate_check_rule, validate_output_rule, validate_resource_rule};
 pub use rules::{

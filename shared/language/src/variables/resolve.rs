@@ -5,10 +5,11 @@ use std::sync::Arc;
 
 use values::{Marks, Value};
 
-use super::{Content, GivenValue, InputValue, RootValues, ValueSource};
+use super::{
+    Content, GivenValue, InputValue, RootValues, TextForm, ValueSource, Variable, Variables,
+};
 use crate::diagnostics::{Diagnostic, Diagnostics};
 use crate::evaluate::constant;
-use crate::module::{Module, TextForm, Variable};
 use crate::source::Sources;
 use crate::syntax::parse_expression;
 
@@ -43,14 +44,14 @@ impl RootValues {
     /// separately, parsed without a type.
     pub fn divide(
         &self,
-        module: &Module,
+        variables: &Variables,
         sources: &Sources,
     ) -> (Resolved, BTreeMap<Arc<str>, Value>, Diagnostics) {
-        let declared = |name: &Arc<str>| module.variables.contains_key(name);
+        let declared = |name: &Arc<str>| variables.contains_key(name);
         let entries = self.0.iter().filter(|(name, _)| declared(name));
         let declared_values =
             RootValues(entries.map(|(name, given)| (name.clone(), given.clone())).collect());
-        let (resolved, mut diagnostics) = declared_values.resolve(module, sources);
+        let (resolved, mut diagnostics) = declared_values.resolve(variables, sources);
         let others = self.0.iter().filter(|(name, _)| !declared(name));
         let others = others.filter_map(|(name, given)| {
             let value = match &given.content {
@@ -87,12 +88,12 @@ impl RootValues {
     }
 
     /// Parses the values for a module's variables, and reports those for undeclared ones.
-    pub fn resolve(&self, module: &Module, sources: &Sources) -> (Resolved, Diagnostics) {
+    pub fn resolve(&self, variables: &Variables, sources: &Sources) -> (Resolved, Diagnostics) {
         let mut resolved = Resolved::default();
         let mut diagnostics = Diagnostics::new();
         let mut undeclared = 0;
         for (name, given) in &self.0 {
-            match module.variables.get(name) {
+            match variables.get(name) {
                 Some(variable) => {
                     let value = read(variable, given, sources, &mut diagnostics);
                     let source = given.source.clone();
@@ -112,8 +113,7 @@ impl RootValues {
                 ),
             ));
         }
-        resolved.missing = module
-            .variables
+        resolved.missing = variables
             .values()
             .filter(|variable| {
                 variable.is_required() && !resolved.values.contains_key(&variable.name)
@@ -126,8 +126,8 @@ impl RootValues {
 
 impl Resolved {
     /// Returns an error for each missing variable.
-    pub fn refuse_missing(&self, module: &Module) -> Diagnostics {
-        let missing = self.missing.iter().filter_map(|name| module.variables.get(name));
+    pub fn refuse_missing(&self, variables: &Variables) -> Diagnostics {
+        let missing = self.missing.iter().filter_map(|name| variables.get(name));
         missing
             .map(|variable| {
                 Diagnostic::error(

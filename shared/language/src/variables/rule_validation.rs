@@ -1,10 +1,10 @@
 //! Checks custom conditions for `validate`. How much Terraform checks depends on the block that
 //! contains them.
 
+use super::CheckRule;
 use super::rules::{RuleWords, has_valid_message};
 use crate::diagnostics::{Diagnostic, Diagnostics};
 use crate::evaluate::{Evaluation, ReferenceCheck};
-use crate::module::CheckRule;
 use crate::reference::{Subject, references_in, traversals_in};
 use crate::scope::Scope;
 use crate::syntax::ast::Expression;

@@ -5,9 +5,9 @@ use values::address::ModuleInstance;
 use values::convert::convert;
 use values::{Type, Value};
 
+use super::{CheckRule, Variable};
 use crate::diagnostics::{Cause, Checkable, Diagnostic, Diagnostics};
 use crate::evaluate::Evaluation;
-use crate::module::{CheckRule, Variable};
 use crate::scope::Scope;
 use crate::source::Span;
 

@@ -9,7 +9,7 @@ use language::evaluate::Evaluation;
 use language::files::Memory;
 use language::formatting;
 use language::functions::FunctionContext;
-use language::module::{Available, Configuration, LoadOptions, load};
+use language::module::{Available, Configuration, LoadInputs, LoadOptions, load};
 use language::reference::{PathAttribute, Reference, Subject, TerraformAttribute};
 use language::rendering::console_text;
 use language::scope::Scope;
@@ -85,7 +85,8 @@ impl EmptyConsole {
     fn new() -> EmptyConsole {
         let files = Memory::from_iter([("main.tf", "")]);
         let sources = Arc::new(Sources::new());
-        let (configuration, _) = load(&files, Path::new("."), sources, LoadOptions::default());
+        let (configuration, _) =
+            load(&files, Path::new("."), sources, LoadOptions::default(), &LoadInputs::new(&files));
         EmptyConsole { configuration, files }
     }
 

@@ -4,7 +4,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use language::files::Memory;
-use language::module::{LoadOptions, Module, load};
+use language::module::{LoadInputs, LoadOptions, Module, load};
 use language::source::Sources;
 use language::variables::{
     VariableArgument, VariableInputs, final_value, given_values, text_of_values, values_from_text,
@@ -21,8 +21,13 @@ struct Run {
 fn run(files: &[(&str, &str)], environment: &[(&str, &str)], arguments: &[&str]) -> Run {
     let files: Memory = files.iter().copied().collect();
     let sources = Arc::new(Sources::new());
-    let (configuration, loaded) =
-        load(&files, Path::new("."), sources.clone(), LoadOptions::default());
+    let (configuration, loaded) = load(
+        &files,
+        Path::new("."),
+        sources.clone(),
+        LoadOptions::default(),
+        &LoadInputs::new(&files),
+    );
     assert!(!loaded.has_errors(), "{loaded:?}");
     let inputs = VariableInputs {
         environment: environment
@@ -38,13 +43,14 @@ fn run(files: &[(&str, &str)], environment: &[(&str, &str)], arguments: &[&str])
             })
             .collect(),
     };
-    let (root_values, mut diagnostics) = given_values(&files, Path::new(""), &inputs, &sources);
     let module: &Module = &configuration.root.module;
+    let (root_values, mut diagnostics) =
+        given_values(&module.variables, &files, Path::new(""), &inputs, &sources);
     let mut values = BTreeMap::new();
     if !diagnostics.has_errors() {
-        let (resolved, resolve_diagnostics) = root_values.resolve(module, &sources);
+        let (resolved, resolve_diagnostics) = root_values.resolve(&module.variables, &sources);
         diagnostics.extend(resolve_diagnostics);
-        diagnostics.extend(resolved.refuse_missing(module));
+        diagnostics.extend(resolved.refuse_missing(&module.variables));
         if !diagnostics.has_errors() {
             for variable in module.variables.values() {
                 match final_value(variable, resolved.values.get(&variable.name), &sources) {

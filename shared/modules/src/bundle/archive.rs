@@ -16,8 +16,8 @@ use zip::result::ZipError;
 
 /// Folders with local working data, which are left out of source archives.
 const NOT_BUNDLED: [&str; 3] = [".git", ".terraform", ".plumb"];
-/// The tar entry type that marks a path that a partial checkout omits. Earlier releases reject this
-/// type, so they cannot mistake a partial checkout for a complete one.
+/// The tar entry type that marks a path that a partial checkout omits. A reader that knows no
+/// markers rejects this type, so it cannot mistake a partial checkout for a complete one.
 const MARKER: EntryType = EntryType::Fifo;
 
 /// Where the repository's root is inside an archive.

@@ -21,11 +21,7 @@ impl BundleFiles {
     }
 
     /// The files in `folder` that are new or changed, compared with these files.
-    pub fn changed_in(&self, folder: &Path) -> Result<BundleFiles, BundleError> {
-        self.changed_except(folder, &|_| false)
-    }
-
-    /// Like [`BundleFiles::changed_in`], without the skipped paths and everything below them.
+    /// The skipped paths, and everything below them, are left out.
     pub fn changed_except(
         &self,
         folder: &Path,

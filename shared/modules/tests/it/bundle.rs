@@ -143,7 +143,7 @@ fn checked_out(mut files: BundleFiles) -> tempfile::TempDir {
     let stored =
         BundleFiles::from_archive(&*archive, ArchiveLayout::Stored, Bounds::default()).unwrap();
     stored.write_to(folder.path()).unwrap();
-    assert_eq!(stored.changed_in(folder.path()).unwrap(), BundleFiles::default());
+    assert_eq!(stored.changed_except(folder.path(), &|_| false).unwrap(), BundleFiles::default());
     folder
 }
 

@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use language::files::Disk;
-use language::module::{ModuleManifest, read_module};
+use language::module::{LoadInputs, ModuleManifest, read_module};
 use language::source::Sources;
 use language::version::Version;
 use modules::bundle::{Bounds, BundleFiles};
@@ -97,7 +97,8 @@ impl Fixture {
         let root = self.path("root");
         let disk = Disk::new(root.clone());
         let sources = Arc::new(Sources::new());
-        let (module, diagnostics) = read_module(&disk, Path::new(""), &sources);
+        let inputs = LoadInputs::new(&disk);
+        let (module, diagnostics) = read_module(inputs.dialect(), &disk, Path::new(""), &sources);
         let installer = ModuleInstaller {
             tests: &[],
             files: &disk,
@@ -105,10 +106,11 @@ impl Fixture {
             directory: Path::new(".terraform/modules"),
             packages: &self.packages,
             upgrade,
+            cache: Arc::default(),
         };
         let mut progress = RecordedProgress(Vec::new());
         let installed =
-            installer.install(Arc::new(module), &sources, manifest, &mut progress).await;
+            installer.install(Arc::new(module), &sources, &inputs, manifest, &mut progress).await;
         let mut outcome = Outcome {
             progress: progress.0,
             errors: Vec::new(),

@@ -3,7 +3,7 @@
 use super::scanned_modules;
 use language::diagnostics::{Diagnostic, Diagnostics};
 use language::module::{
-    Configuration, LoadInputs, LoadOptions, ModuleManifest, ModuleSource, load_with, read_module_as,
+    Configuration, LoadInputs, LoadOptions, ModuleManifest, ModuleSource, load, read_module,
 };
 use language::source::Sources;
 
@@ -128,7 +128,7 @@ pub(super) async fn add(
     let sources = Arc::new(Sources::with_module_cache());
     let inputs = variables::load_inputs(&*disk, bundle, &step.environment.variables, settings);
     let (configuration, _) =
-        load_with(&*disk, Path::new("."), sources.clone(), LoadOptions::default(), &inputs);
+        load(&*disk, Path::new("."), sources.clone(), LoadOptions::default(), &inputs);
     let cache = Arc::new(scanned_modules::cache(step, settings));
     let installed = install(step, network, bundle, &configuration, &inputs, cache).await?;
     let Some((manifest, diagnostics)) = installed else {
@@ -168,7 +168,7 @@ pub(super) async fn install(
     }
     let sources = &*configuration.sources;
     let (module, module_diagnostics) =
-        read_module_as(inputs.dialect(), inputs.files, Path::new(""), sources);
+        read_module(inputs.dialect(), inputs.files, Path::new(""), sources);
     if module_diagnostics.has_errors() {
         return Ok(None);
     }

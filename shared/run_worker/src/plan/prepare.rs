@@ -82,7 +82,7 @@ pub(super) async fn prepare(
     diagnostics.extend(variable_diagnostics);
     diagnostics.extend(variables::check_requested(&step.state.request.options, module));
     diagnostics.extend(settings.check_variables(module));
-    diagnostics.extend(given_variables.refuse_missing(module));
+    diagnostics.extend(given_variables.refuse_missing(&module.variables));
     if diagnostics.has_errors() {
         return step.misconfigured(&diagnostics, &source).await.map(Break);
     }

@@ -8,7 +8,7 @@ use backends::resolver::EstatesRead;
 use backends::terraform::{BackendSettings, read_backend_file};
 use language::Dialect;
 use language::files::Disk;
-use language::module::read_module_as;
+use language::module::read_module;
 use language::source::Sources;
 use language::version::COMPATIBLE_TERRAFORM_VERSION;
 use run_step::environment::built_in::{Call, Reply};
@@ -139,7 +139,7 @@ impl Calls {
     pub(super) fn backend(&self, directory: &Path) -> Result<BackendSettings, String> {
         let disk = Disk::new(directory.to_owned());
         let (module, _) =
-            read_module_as(Dialect::detect(&disk), &disk, Path::new(""), &Sources::new());
+            read_module(Dialect::detect(&disk), &disk, Path::new(""), &Sources::new());
         let mut backend = BackendSettings::of_storage(module.settings.storage.as_ref());
         for argument in self.backend_config.get(directory).into_iter().flatten() {
             backend = match argument.split_once('=') {

@@ -60,7 +60,11 @@ fn known(value: &Value, want: &Type, path: &mut Steps) -> Result<Value> {
         |path: &Steps| Err(ConversionError::new(path, mismatch_message(&value.ty(), want)));
     match (value.kind(), want) {
         (Kind::Number(n), Type::String) if n.is_oversized() => {
-            Err(ConversionError::new(path, ConversionError::limit_message()))
+            let message = format!(
+                "the number exceeds the limit of {} digits; if it is meant as text, put it in quotes",
+                Number::MOST_DIGITS
+            );
+            Err(ConversionError { is_limit: true, ..ConversionError::new(path, message) })
         }
         (Kind::Number(n), Type::String) => Ok(Value::string(n.to_string())),
         (Kind::Bool(b), Type::String) => Ok(Value::string(if *b { "true" } else { "false" })),

@@ -6,7 +6,11 @@ use crate::stack::with_stack;
 
 impl ConversionError {
     pub(super) fn new(path: &[crate::PathStep], message: impl Into<String>) -> ConversionError {
-        ConversionError { path: crate::Path(path.to_vec()), message: message.into() }
+        ConversionError {
+            path: crate::Path(path.to_vec()),
+            message: message.into(),
+            is_limit: false,
+        }
     }
 }
 

@@ -8,9 +8,9 @@ mod unknown;
 
 pub use apply::settle_elements;
 pub use mismatch::mismatch_message;
-pub use unify::{Unified, unify, unify_safe, unify_with};
+pub use unify::{Unified, unify, unify_with};
 
-use crate::{Number, Path, Type, Value};
+use crate::{Path, Type, Value};
 
 /// A value cannot be converted to a type.
 #[derive(Debug, Clone, thiserror::Error, PartialEq)]
@@ -20,20 +20,11 @@ pub struct ConversionError {
     pub path: Path,
     /// The reason, worded as in Terraform ("a number is required").
     pub message: String,
+    /// Whether a number was too long for a string, which is no error in Terraform.
+    pub is_limit: bool,
 }
 
 impl ConversionError {
-    fn limit_message() -> String {
-        format!(
-            "the number exceeds the limit of {} digits; if it is meant as text, put it in quotes",
-            Number::MOST_DIGITS
-        )
-    }
-    /// Whether a number was too long for a string, which is no error in Terraform. The message
-    /// carries this fact, because the released struct cannot gain a field.
-    pub fn is_limit(&self) -> bool {
-        self.message.ends_with(&ConversionError::limit_message())
-    }
     /// Returns the message prefixed with the path, as Terraform shows it:
     /// `.a["k"]: a number is required`.
     pub fn with_path(&self) -> String {
@@ -42,11 +33,6 @@ impl ConversionError {
         } else {
             format!("{}: {}", self.path, self.message)
         }
-    }
-    /// Like [`ConversionError::with_path`], but puts `prefix`, an expression for the value, before
-    /// the path: `var.x.a["k"]: a number is required`.
-    pub fn with_path_after(&self, prefix: &str) -> String {
-        format!("{prefix}{}: {}", self.path, self.message)
     }
 }
 

@@ -39,11 +39,6 @@ pub fn unify(types: &[Type]) -> Option<Type> {
     unify_with(types, Safety::Unsafe).map(|unified| unified.ty)
 }
 
-/// Like [`unify`], but allows only conversions that lose nothing, so not string to number.
-pub fn unify_safe(types: &[Type]) -> Option<Type> {
-    unify_with(types, Safety::Safe).map(|unified| unified.ty)
-}
-
 /// Like [`unify`], but also reports whether the result is undecided.
 pub fn unify_with<'a>(
     types: impl IntoIterator<Item = &'a Type>,

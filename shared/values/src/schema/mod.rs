@@ -1,6 +1,5 @@
 //! Provider schemas, and the types and values that they imply.
 
-mod coerce;
 mod paths;
 
 use crate::{Type, Value};

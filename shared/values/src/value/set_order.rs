@@ -104,8 +104,3 @@ fn append_sequence<'a>(
     }
     out.push(brackets[1]);
 }
-
-/// Whether the set contains `element`. Always false if `element` is not wholly known.
-pub(crate) fn contains(items: &[Value], element: &Value) -> bool {
-    element.is_wholly_known() && items.iter().any(|item| same(item, element))
-}

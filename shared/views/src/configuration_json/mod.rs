@@ -11,9 +11,10 @@ use engine_model::plan::Schemas;
 use expressions::{arguments, body, expression, is_empty, reference_text};
 use language::module::{
     ActionBlock, Configuration, DependsOn, ModuleCall, ModuleNode, Output, Provisioner, Repetition,
-    ResourceBlock, Variable,
+    ResourceBlock,
 };
 use language::reference::Reference;
+use language::variables::Variable;
 use providers::ProviderConfigs;
 use std::collections::BTreeMap;
 use std::sync::Arc;

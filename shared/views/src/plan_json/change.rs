@@ -62,7 +62,7 @@ fn reason_for_keeping(
         return None;
     }
     let block = configuration.resource(&change.address.config());
-    if block.is_some_and(|block| configuration.destroy_rules(block).destroy == Some(false)) {
+    if block.is_some_and(|block| block.lifecycle.destroy == Some(false)) {
         return Some("forgot_because_lifecycle_destroy_in_config");
     }
     view.is_marked_as_kept(change).then_some("forgot_because_lifecycle_destroy_in_state")

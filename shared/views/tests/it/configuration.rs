@@ -2,7 +2,7 @@
 
 use engine_model::plan::Schemas;
 use language::files::Memory;
-use language::module::{LoadOptions, load};
+use language::module::{LoadInputs, LoadOptions, load};
 use language::source::Sources;
 use serde_json::{Value as Json, json};
 use std::path::Path;
@@ -45,8 +45,13 @@ fn schemas() -> Schemas {
 
 fn shown(files: &[(&str, &str)]) -> Json {
     let files: Memory = files.iter().copied().collect();
-    let (loaded, diagnostics) =
-        load(&files, Path::new("."), Arc::new(Sources::new()), LoadOptions::default());
+    let (loaded, diagnostics) = load(
+        &files,
+        Path::new("."),
+        Arc::new(Sources::new()),
+        LoadOptions::default(),
+        &LoadInputs::new(&files),
+    );
     assert!(!diagnostics.has_errors(), "{diagnostics:?}");
     let text = configuration(&loaded, &schemas()).to_text(Escape::Html);
     serde_json::from_str(&text).unwrap()
@@ -280,8 +285,13 @@ output "same" {
     ]
     .into_iter()
     .collect();
-    let (loaded, _) =
-        load(&files, Path::new("."), Arc::new(Sources::new()), LoadOptions::default());
+    let (loaded, _) = load(
+        &files,
+        Path::new("."),
+        Arc::new(Sources::new()),
+        LoadOptions::default(),
+        &LoadInputs::new(&files),
+    );
     let plan = json!({
         "timestamp": "2026-01-01T00:00:00Z", "resource_changes": [], "resource_drift": [],
         "output_changes": {
@@ -352,8 +362,13 @@ output "empty" {
 "#;
     let main = "resource \"x_vm\" \"a\" {}\nmodule \"m\" {\n source = \"./m\"\n a = x_vm.a.id\n}\n";
     let files: Memory = [("main.tf", main), ("m/main.tf", module)].into_iter().collect();
-    let (loaded, _) =
-        load(&files, Path::new("."), Arc::new(Sources::new()), LoadOptions::default());
+    let (loaded, _) = load(
+        &files,
+        Path::new("."),
+        Arc::new(Sources::new()),
+        LoadOptions::default(),
+        &LoadInputs::new(&files),
+    );
     let plan = json!({
         "timestamp": "2026-01-01T00:00:00Z", "resource_changes": [], "resource_drift": [], "output_changes": {},
     });

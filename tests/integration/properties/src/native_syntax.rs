@@ -4,9 +4,7 @@ use language::files::Memory;
 use language::formatting::format;
 use language::source::{FileId, Sources};
 use language::syntax::ast::Body;
-use language::syntax::{
-    is_unfinished, parse_body, parse_expression, parse_partial_traversal, parse_traversal,
-};
+use language::syntax::{is_unfinished, parse_body, parse_expression, parse_traversal};
 
 use crate::diagnostics::have_places;
 use crate::evaluation::{Environment, is_quick};
@@ -30,7 +28,6 @@ pub fn native_syntax(input: &[u8]) {
     let (expression, errors) = parse_expression(&sources, file, input, 0);
     have_places(&errors, &sources);
     have_places(&parse_traversal(&sources, file, input, 0).1, &sources);
-    have_places(&parse_partial_traversal(&sources, file, input, 0).1, &sources);
     is_unfinished(&String::from_utf8_lossy(input));
     if is_quick(input) {
         let environment = Environment::new(sources, Memory::new());

@@ -3,7 +3,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use language::files::Memory;
-use language::module::{LoadOptions, load};
+use language::module::{LoadInputs, LoadOptions, load};
 use language::source::Sources;
 use language::variables::{
     VariableArgument, VariableInputs, final_value, given_values, text_of_values, values_from_text,
@@ -90,14 +90,20 @@ fn as_json(values: &BTreeMap<Arc<str>, Value>) -> Option<Vec<(Arc<str>, String)>
 
 fn are_taken_or_refused(files: &Memory, inputs: &VariableInputs) {
     let sources = Arc::new(Sources::new());
-    let (configuration, errors) =
-        load(files, Path::new("."), sources.clone(), LoadOptions::default());
+    let (configuration, errors) = load(
+        files,
+        Path::new("."),
+        sources.clone(),
+        LoadOptions::default(),
+        &LoadInputs::new(files),
+    );
     assert!(errors.is_empty(), "{errors:?}");
     let module = &configuration.root.module;
-    let (given_inputs, mut diagnostics) = given_values(files, Path::new(""), inputs, &sources);
-    let (resolved, resolve_diagnostics) = given_inputs.resolve(module, &sources);
+    let (given_inputs, mut diagnostics) =
+        given_values(&module.variables, files, Path::new(""), inputs, &sources);
+    let (resolved, resolve_diagnostics) = given_inputs.resolve(&module.variables, &sources);
     diagnostics.extend(resolve_diagnostics);
-    diagnostics.extend(resolved.refuse_missing(module));
+    diagnostics.extend(resolved.refuse_missing(&module.variables));
     for variable in module.variables.values() {
         match final_value(variable, resolved.values.get(&variable.name), &sources) {
             Ok(value) => {

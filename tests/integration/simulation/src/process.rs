@@ -95,6 +95,7 @@ pub fn new_context(
     let environment = Environment {
         files: Arc::new(files),
         working_directory: PathBuf::from("/"),
+        process_directories: None,
         home_directory: None,
         clock,
         random,

@@ -6,7 +6,7 @@ use crate::working_directory::STATE_FILE;
 use backends::terraform::BackendSettings;
 use language::Dialect;
 use language::files::Disk;
-use language::module::{Module, ModuleSource, read_module_as};
+use language::module::{Module, ModuleSource, read_module};
 use language::source::Sources;
 use project_settings::is_loaded_automatically;
 use project_settings::paths::normalize;
@@ -176,7 +176,7 @@ fn is_never_deployed(path: &Path) -> bool {
 /// Reads a module and ignores its errors, which the first plan shows in full.
 fn read(directory: &Path) -> Module {
     let files = Disk::new(directory.to_owned());
-    read_module_as(Dialect::detect(&files), &files, Path::new(""), &Sources::new()).0
+    read_module(Dialect::detect(&files), &files, Path::new(""), &Sources::new()).0
 }
 
 fn local_calls(root: &Path, directory: &Path, module: &Module) -> Vec<PathBuf> {

@@ -7,7 +7,7 @@ use crate::tested_modules::TestedModules;
 use crate::{required_providers, variables};
 use engine_model::module_tests::{SuiteFile, TestSuite};
 use language::module::test_file::{self, DEFAULT_DIRECTORY};
-use language::variables::{VariableInputs, given_values_for};
+use language::variables::{VariableInputs, given_values};
 use std::path::Path;
 
 /// Loads the test files that `-filter` selects, with their modules and variable values.
@@ -22,7 +22,7 @@ pub(super) fn load(session: &Session, flags: &Flags) -> Result<TestSuite, Failur
     let files = &*session.directory.files;
     let directory = flags.value("test-directory").unwrap_or(DEFAULT_DIRECTORY);
     let (loaded_files, mut diagnostics) =
-        test_file::load_as(configuration.dialect(), files, directory, &sources);
+        test_file::load(configuration.dialect(), files, directory, &sources);
     let mut modules = TestedModules::new(session, &configuration)?;
     let mut loaded = Vec::new();
     for file in loaded_files {
@@ -41,12 +41,12 @@ pub(super) fn load(session: &Session, flags: &Flags) -> Result<TestSuite, Failur
     let inputs = VariableInputs { environment, arguments, ..VariableInputs::default() };
     let module = &configuration.root.module;
     let (values, root_diagnostics) =
-        given_values_for(module, files, Path::new(""), &inputs, &sources);
+        given_values(&module.variables, files, Path::new(""), &inputs, &sources);
     diagnostics.extend(root_diagnostics);
     // Variable files in the test directory apply only to the test files in that directory.
     let beside = Path::new(directory);
     let (inner, directory_diagnostics) =
-        given_values_for(module, files, beside, &VariableInputs::default(), &sources);
+        given_values(&module.variables, files, beside, &VariableInputs::default(), &sources);
     diagnostics.extend(directory_diagnostics);
     if diagnostics.has_errors() {
         return Err(fail(diagnostics));

@@ -1,6 +1,7 @@
 //! Finds the files that the result of a program names.
 
 use super::files::FileDigests;
+use crate::environment::Environment;
 use crate::plan::Plan;
 use language::files::{FileKind, FileSystem};
 use std::collections::{BTreeMap, BTreeSet};
@@ -26,14 +27,22 @@ pub(super) struct Named {
 pub(super) struct NamedFiles<'a> {
     files: &'a dyn FileSystem,
     working_directory: &'a Path,
+    /// The working directory without symbolic links, if it may have any.
+    resolved_directory: Option<&'a Path>,
     /// The paths that functions have read, and the strings of planned values. Each has its spelling
     /// there.
     used: BTreeMap<PathBuf, String>,
 }
 
 impl<'a> NamedFiles<'a> {
-    pub(super) fn new(files: &'a dyn FileSystem, working_directory: &'a Path) -> NamedFiles<'a> {
-        NamedFiles { files, working_directory, used: BTreeMap::new() }
+    pub(super) fn new(environment: &'a Environment) -> NamedFiles<'a> {
+        let process = environment.process_directories.as_ref();
+        NamedFiles {
+            files: &*environment.files,
+            working_directory: &environment.working_directory,
+            resolved_directory: process.map(|process| &*process.resolved),
+            used: BTreeMap::new(),
+        }
     }
 
     /// Also finds the files that a plan uses, in a named directory or in a message.
@@ -109,8 +118,7 @@ impl<'a> NamedFiles<'a> {
 
     /// Strips the working directory, which a program may name with or without its symbolic links.
     fn relative<'p>(&self, path: &'p Path) -> &'p Path {
-        let resolved = self.files.process_directories().map(|process| &*process.resolved);
-        let mut names = [self.working_directory].into_iter().chain(resolved);
+        let mut names = [self.working_directory].into_iter().chain(self.resolved_directory);
         names.find_map(|name| path.strip_prefix(name).ok()).unwrap_or(path)
     }
 

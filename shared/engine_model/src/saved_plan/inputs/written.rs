@@ -8,6 +8,7 @@ use super::effects::{may_write_files, path_argument, runs_program};
 use super::file_users::FileUsers;
 use super::files::digest_bytes;
 use super::named_files::{Named, NamedFiles, disk_with};
+use crate::environment::Environment;
 use crate::plan::Plan;
 use crate::plan::changes::Action;
 use crate::plan::reads::LookedAt;
@@ -131,8 +132,7 @@ fn content_digest(files: &dyn FileSystem, path: &str) -> Option<(InputDigest, bo
 pub struct WrittenFiles<'a> {
     pub configuration: &'a Configuration,
     pub plan: &'a Plan,
-    pub files: &'a dyn FileSystem,
-    pub working_directory: &'a Path,
+    pub environment: &'a Environment,
     /// The plan's other inputs.
     pub inputs: &'a PlanInputs,
     pub waiters: &'a Waiters,
@@ -162,7 +162,7 @@ impl WrittenFiles<'_> {
         if self.waiters.is_empty() {
             return (archives, programs);
         }
-        let named_files = NamedFiles::new(self.files, self.working_directory);
+        let named_files = NamedFiles::new(self.environment);
         let usage = Usage {
             named: named_files.used_by(self.plan, &self.inputs.files),
             users: FileUsers::find(self.configuration, self.plan, self.inputs, self.waiters)
@@ -268,7 +268,7 @@ impl WrittenFiles<'_> {
             reaches_change,
             is_read_by_function,
             is_read_by_every_invocation: self.inputs.files.is_read_by_every_invocation(path),
-            ..WrittenFile::read(self.files, path, is_sensitive)?
+            ..WrittenFile::read(&*self.environment.files, path, is_sensitive)?
         })
     }
 
@@ -329,16 +329,16 @@ pub fn private_data(
     block: &ResourceBlock,
     arguments: &Value,
     result: &Value,
-    files: &dyn FileSystem,
-    working_directory: &Path,
+    environment: &Environment,
 ) -> Arc<[u8]> {
+    let files = &*environment.files;
     let mut written = Vec::new();
     if let Some(path) = archive_path(&block.address, arguments) {
         written.extend(
             path.as_str().and_then(|text| WrittenFile::read(files, text, path.marks().is_secret())),
         );
     } else if runs_program(block) {
-        let named_files = NamedFiles::new(files, working_directory).in_result(arguments, result);
+        let named_files = NamedFiles::new(environment).in_result(arguments, result);
         written.extend(
             named_files
                 .iter()

@@ -99,11 +99,8 @@ fn add_triggers(
     mode: PlanMode,
     waits: &mut Vec<(VertexId, VertexId)>,
 ) {
-    let configuration = edges.configuration;
-    let sources = &configuration.sources;
     let can_fire = |trigger: &&ActionTrigger| {
-        mode == PlanMode::Normal
-            || trigger.settings(sources).events.iter().any(|event| event.is_destroy())
+        mode == PlanMode::Normal || trigger.events.iter().any(|event| event.is_destroy())
     };
     for (resource, block) in &node.module.resources {
         let triggers: Vec<_> = block.lifecycle.action_triggers.iter().filter(can_fire).collect();

@@ -88,16 +88,16 @@ async fn triggered_by(
     let configuration = &walk.context.configuration;
     let Some(resource) = configuration.resource(&change.address.config()) else { return Ok(()) };
     for (block, trigger) in resource.lifecycle.action_triggers.iter().enumerate() {
-        let mut settings = trigger.settings(&configuration.sources);
-        settings.events.retain(|event| happens(*event, change));
-        if settings.events.is_empty() {
+        let mut events = trigger.events.clone();
+        events.retain(|event| happens(*event, change));
+        if events.is_empty() {
             continue;
         }
         let holds = holds(walk, change, data, trigger).await?;
         if holds == Some(false) {
             continue;
         }
-        for event in settings.events {
+        for event in events {
             let object = if event.is_destroy() { &change.before } else { &change.after };
             for (position, action) in trigger.actions.iter().enumerate() {
                 let triggered = Triggered {
@@ -105,7 +105,7 @@ async fn triggered_by(
                     event,
                     block,
                     position,
-                    on_failure: settings.on_failure,
+                    on_failure: trigger.on_failure,
                     is_conditional: holds.is_none(),
                 };
                 let caller = Some(Caller::new(object.clone()));

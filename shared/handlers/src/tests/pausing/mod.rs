@@ -56,6 +56,7 @@ impl Fixture {
             environment: Environment {
                 files: Arc::new(Memory::default()),
                 working_directory: "/".into(),
+                process_directories: None,
                 home_directory: None,
                 clock,
                 random,

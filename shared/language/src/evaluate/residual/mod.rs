@@ -227,6 +227,5 @@ pub fn step_name(step: &TraversalStep) -> Option<Arc<str>> {
     match step {
         TraversalStep::Attribute { name, .. } => Some(name.clone()),
         TraversalStep::Index { key, .. } => key_name(&super::traversal::key_value(key)),
-        TraversalStep::Splat { .. } => None,
     }
 }

@@ -8,9 +8,10 @@ use super::super::decoder::{BlockSchema, BlockType, Content, Decoder, block, lab
 use super::mocks::{Kind, MockBlock};
 use super::{Command, Run, TestFile, TestProvider};
 use crate::module::source_address::may_hold_credentials;
-use crate::module::{ModuleCall, ModuleSource, Variable};
+use crate::module::{ModuleCall, ModuleSource};
 use crate::source::Span;
 use crate::syntax::ast::{Block, Body, Expression};
+use crate::variables::Variable;
 
 const FILE: BlockSchema = BlockSchema {
     attributes: &[],

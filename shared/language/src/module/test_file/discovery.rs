@@ -22,15 +22,6 @@ pub const DEFAULT_DIRECTORY: &str = "tests";
 /// Reads the test files in the root module's directory and in `directory`, which is relative to it,
 /// sorted by name. Warns if `directory` does not exist, unless it is the default.
 pub fn load(
-    files: &dyn FileSystem,
-    directory: &str,
-    sources: &Sources,
-) -> (Vec<TestFile>, Diagnostics) {
-    load_as(Dialect::detect(files), files, directory, sources)
-}
-
-/// Like [`load`], for a given dialect.
-pub fn load_as(
     dialect: Dialect,
     files: &dyn FileSystem,
     directory: &str,
@@ -145,11 +136,8 @@ fn add_mock_data(
         decoder.diagnostics.extend(problems);
         let Some((_, body)) = parsed else { continue };
         let data = decoder.mock_file(body, source.known_in_plan).mock;
-        for (ty, values) in data.resources {
-            mock.resources.entry(ty).or_insert(values);
-        }
-        for (ty, values) in data.data {
-            mock.data.entry(ty).or_insert(values);
+        for (key, values) in data.defaults {
+            mock.defaults.entry(key).or_insert(values);
         }
         for file_override in data.overrides {
             if !mock.overrides.iter().any(|existing| existing.target == file_override.target) {

@@ -9,7 +9,7 @@ use values::address::ResourceMode;
 use super::super::address::{AddressOf, Target, parse_target};
 use super::super::decoder::{BAD_IDENTIFIER, BlockSchema, Decoder, block, labelled, optional};
 use super::super::provider::ProviderConfig;
-use super::{EPHEMERAL_PREFIX, Mock, Override, OverrideTarget, TestProvider, Values};
+use super::{Mock, Override, OverrideTarget, TestProvider, Values};
 use crate::reference::visit_traversals;
 use crate::source::Span;
 use crate::syntax::ast::{Attribute, Block, Body};
@@ -184,11 +184,12 @@ impl Decoder<'_> {
             places.insert((name.clone(), label.text.clone()), header);
             let known_in_plan = during.unwrap_or(known_in_plan);
             let values = Values { known_in_plan, ..values };
-            match &*name {
-                "mock_resource" => mock.resources.insert(label.text, values),
-                "mock_data" => mock.data.insert(label.text, values),
-                _ => mock.data.insert(format!("{EPHEMERAL_PREFIX}{}", label.text).into(), values),
+            let mode = match &*name {
+                "mock_resource" => ResourceMode::Managed,
+                "mock_data" => ResourceMode::Data,
+                _ => ResourceMode::Ephemeral,
             };
+            mock.defaults.insert((mode, label.text), values);
         }
         mock
     }

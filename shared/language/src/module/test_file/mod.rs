@@ -18,12 +18,13 @@ use indexmap::IndexMap;
 use values::Value;
 use values::address::{InstanceKey, ModuleInstance, ModulePath, ResourceInstance, ResourceMode};
 
-use super::{CheckRule, LocalProviderConfig, ModuleCall, PassedProvider, ProviderConfig, Variable};
+use super::{LocalProviderConfig, ModuleCall, PassedProvider, ProviderConfig};
 use crate::source::Span;
 use crate::syntax::ast::{Expression, Traversal};
+use crate::variables::{CheckRule, Variable};
 
 pub use address::{parse_expected_failure, parse_replaced, parse_targeted};
-pub use discovery::{DEFAULT_DIRECTORY, load, load_as};
+pub use discovery::{DEFAULT_DIRECTORY, load};
 pub use options::{PlanMode, PlanOptions};
 pub use under_test::UnderTest;
 
@@ -89,7 +90,7 @@ impl TestFile {
             self.providers.values_mut().filter_map(|provider| provider.mock.as_mut()).flat_map(
                 |mock| {
                     let overrides = mock.overrides.iter_mut().map(|entry| &mut entry.values);
-                    mock.resources.values_mut().chain(mock.data.values_mut()).chain(overrides)
+                    mock.defaults.values_mut().chain(overrides)
                 },
             );
         let run_overrides = self.runs.iter_mut().flat_map(|run| &mut run.overrides);
@@ -121,30 +122,10 @@ pub struct TestProvider {
 /// The data of a mock provider.
 #[derive(Clone, Debug, Default)]
 pub struct Mock {
-    /// Values of computed attributes, by type of managed resource.
-    pub resources: IndexMap<Arc<str>, Values>,
-    /// Values of computed attributes, by type of data source. Those of an ephemeral resource type
-    /// are under `ephemeral.TYPE`.
-    pub data: IndexMap<Arc<str>, Values>,
+    /// Values of computed attributes, by mode and type.
+    pub defaults: IndexMap<(ResourceMode, Arc<str>), Values>,
     /// Overrides for individual resources and data sources of this provider.
     pub overrides: Vec<Override>,
-}
-
-/// Marks the ephemeral resource types in [`Mock::data`]. `Mock` is part of the stable interface, so
-/// they cannot have a field of their own.
-const EPHEMERAL_PREFIX: &str = "ephemeral.";
-
-impl Mock {
-    /// The default values of every mocked type, with its mode and name.
-    pub fn defaults(&self) -> impl Iterator<Item = (ResourceMode, &str, &Values)> {
-        let managed =
-            self.resources.iter().map(|(ty, values)| (ResourceMode::Managed, &**ty, values));
-        let read = self.data.iter().map(|(key, values)| match key.strip_prefix(EPHEMERAL_PREFIX) {
-            Some(ty) => (ResourceMode::Ephemeral, ty, values),
-            None => (ResourceMode::Data, &**key, values),
-        });
-        managed.chain(read)
-    }
 }
 
 /// Values that replace those that a provider would compute.

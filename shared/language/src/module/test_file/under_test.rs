@@ -104,7 +104,7 @@ impl<'a> UnderTest<'a> {
             source: node.source.clone(),
             call_span: node.call_span,
         };
-        Configuration { root: Arc::new(root), sources: self.base.sources.clone() }
+        Configuration { root: Arc::new(root), ..Configuration::clone(self.base) }
     }
 }
 

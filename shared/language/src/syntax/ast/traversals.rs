@@ -36,20 +36,13 @@ pub enum TraversalStep {
         /// The span, including the brackets or the dot.
         span: Span,
     },
-    /// `[*]`, only in traversals that are not evaluated.
-    Splat {
-        /// The span, including the brackets.
-        span: Span,
-    },
 }
 
 impl TraversalStep {
     /// The source range of the step.
     pub fn span(&self) -> Span {
         match self {
-            TraversalStep::Attribute { span, .. }
-            | TraversalStep::Index { span, .. }
-            | TraversalStep::Splat { span } => *span,
+            TraversalStep::Attribute { span, .. } | TraversalStep::Index { span, .. } => *span,
         }
     }
 }

@@ -9,7 +9,7 @@ use crate::syntax::token::{Token, TokenKind};
 
 impl Parser<'_> {
     /// Parses a traversal up to the end of the text, or up to the first error.
-    pub(super) fn absolute_traversal(&mut self, splats: bool) -> Option<Traversal> {
+    pub(super) fn absolute_traversal(&mut self) -> Option<Traversal> {
         let root = self.read();
         if root.kind != TokenKind::Identifier {
             self.report("Variable name required", "Must begin with a variable name.", root);
@@ -22,7 +22,7 @@ impl Parser<'_> {
             let step = match next.kind {
                 TokenKind::EndOfFile => return Some(traversal),
                 TokenKind::Dot => self.attribute_step(root),
-                TokenKind::OpenBracket => self.index_step(root, splats),
+                TokenKind::OpenBracket => self.index_step(root),
                 _ => {
                     let detail = "Expected an attribute access or an index operator.";
                     self.report_from(root, "Invalid character", detail, next);
@@ -52,21 +52,17 @@ impl Parser<'_> {
         None
     }
 
-    fn index_step(&mut self, root: Token, splats: bool) -> Option<TraversalStep> {
+    fn index_step(&mut self, root: Token) -> Option<TraversalStep> {
         let open = self.read();
         let next = self.peek();
         let key = match next.kind {
             TokenKind::Number => {
                 self.read();
-                Some(self.number(next).map_or(IndexKey::Invalid, IndexKey::Number))
+                self.number(next).map_or(IndexKey::Invalid, IndexKey::Number)
             }
             TokenKind::OpenQuote => {
                 let text = self.quoted_string().0;
-                Some(IndexKey::String(normalized(Cow::Borrowed(&text))))
-            }
-            TokenKind::Star if splats => {
-                self.read();
-                None
+                IndexKey::String(normalized(Cow::Borrowed(&text)))
             }
             TokenKind::Star => {
                 let detail = "Splat expressions ([*]) may not be used here.";
@@ -86,9 +82,6 @@ impl Parser<'_> {
             self.report_from(open, "Unclosed index brackets", detail, close);
         }
         let span = self.span_between(open, close);
-        Some(match key {
-            Some(key) => TraversalStep::Index { key, span },
-            None => TraversalStep::Splat { span },
-        })
+        Some(TraversalStep::Index { key, span })
     }
 }

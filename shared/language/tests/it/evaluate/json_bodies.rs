@@ -3,7 +3,7 @@
 use language::decode::references_in_body;
 use language::evaluate::{Evaluation, constant};
 use language::files::Memory;
-use language::module::{LoadOptions, load};
+use language::module::{LoadInputs, LoadOptions, load};
 use language::source::Sources;
 use language::syntax::ast::Body;
 use language::syntax::parse_json_body;
@@ -171,8 +171,13 @@ fn where_constants_are_wanted_strings_are_texts() {
 /// The rules of a resource after an override.
 fn overridden(file: (&str, &str), override_file: (&str, &str)) -> String {
     let files: Memory = [file, override_file].into_iter().collect();
-    let (configuration, diagnostics) =
-        load(&files, Path::new("."), Arc::new(Sources::new()), LoadOptions::default());
+    let (configuration, diagnostics) = load(
+        &files,
+        Path::new("."),
+        Arc::new(Sources::new()),
+        LoadOptions::default(),
+        &LoadInputs::new(&files),
+    );
     assert!(!diagnostics.has_errors(), "{diagnostics:?}");
     let scope = Constants::new();
     let mut evaluation = Evaluation::new(&scope);

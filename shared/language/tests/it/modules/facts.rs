@@ -10,7 +10,9 @@ use std::sync::Arc;
 
 use language::diagnostics::{Diagnostic, Severity};
 use language::files::Memory;
-use language::module::{LoadOptions, load, validate_module_arguments, validate_references};
+use language::module::{
+    LoadInputs, LoadOptions, load, validate_module_arguments, validate_references,
+};
 use language::source::Sources;
 
 struct Case {
@@ -70,8 +72,13 @@ fn check(table: &str) {
         let files: Memory =
             case.files.iter().map(|(name, text)| (name.as_str(), text.as_str())).collect();
         let sources = Arc::new(Sources::new());
-        let (configuration, mut diagnostics) =
-            load(&files, Path::new("."), sources.clone(), LoadOptions::default());
+        let (configuration, mut diagnostics) = load(
+            &files,
+            Path::new("."),
+            sources.clone(),
+            LoadOptions::default(),
+            &LoadInputs::new(&files),
+        );
         if !diagnostics.has_errors() {
             diagnostics.extend(validate_module_arguments(&configuration));
             diagnostics.extend(validate_references(&configuration));

@@ -2,7 +2,7 @@ use super::shape::shape;
 use super::{errors, expression};
 use language::source::Sources;
 use language::syntax::ast::{ExpressionKind, Traversal};
-use language::syntax::{is_identifier, parse_partial_traversal, parse_traversal, quote};
+use language::syntax::{is_identifier, parse_traversal, quote};
 
 #[track_caller]
 fn accepts(text: &str, expected: &str) {
@@ -158,34 +158,28 @@ fn a_missing_part_leaves_the_rest() {
     assert!(matches!(tree.kind, ExpressionKind::FunctionCall(_)));
 }
 
-fn traversal(text: &str, partial: bool) -> (Option<Traversal>, Vec<String>) {
+fn traversal(text: &str) -> (Option<Traversal>, Vec<String>) {
     let sources = Sources::new();
     let file = sources.add("<address>", text.as_bytes());
-    let parse = if partial { parse_partial_traversal } else { parse_traversal };
-    let (traversal, diagnostics) = parse(&sources, file, text.as_bytes(), 0);
+    let (traversal, diagnostics) = parse_traversal(&sources, file, text.as_bytes(), 0);
     (traversal, errors(&diagnostics))
 }
 
 #[test]
 fn traversals_read_back_as_written() {
     for text in ["a", "module.a[\"k\\\"\"].b.c[0]", "a[\"$${x}\"]"] {
-        let (parsed, errors) = traversal(text, false);
+        let (parsed, errors) = traversal(text);
         assert_eq!(errors, [""; 0], "{text}");
         assert_eq!(
             parsed.map(|parsed| parsed.to_string()).unwrap_or_default(),
             text.replace("$$", "$")
         );
     }
-    let (parsed, errors) = traversal("a[*].b", true);
-    assert_eq!(
-        (parsed.map(|parsed| parsed.to_string()).unwrap_or_default(), errors),
-        ("a[*].b".into(), vec![])
-    );
-    assert_eq!(traversal("a[*]", false).1, ["Attribute name required @ 2-3"]);
-    assert_eq!(traversal("a.*", true).1, ["Attribute name required @ 2-3"]);
-    assert_eq!(traversal("0a", false).1, ["Variable name required @ 0-1"]);
-    assert_eq!(traversal("a[b]", false).1, ["Index value required @ 2-3"]);
-    assert_eq!(traversal("a b", false).1, ["Invalid character @ 2-3"]);
+    assert_eq!(traversal("a[*]").1, ["Attribute name required @ 2-3"]);
+    assert_eq!(traversal("a.*").1, ["Attribute name required @ 2-3"]);
+    assert_eq!(traversal("0a").1, ["Variable name required @ 0-1"]);
+    assert_eq!(traversal("a[b]").1, ["Index value required @ 2-3"]);
+    assert_eq!(traversal("a b").1, ["Invalid character @ 2-3"]);
 }
 
 #[test]

@@ -10,7 +10,7 @@ use std::path::PathBuf;
 type Import = (&'static str, &'static str);
 
 /// By crate, the imports that close a cycle because the definitions themselves are recursive.
-const RECURSIVE: [(&str, Import); 10] = [
+const RECURSIVE: [(&str, Import); 7] = [
     // The released `StoreError` holds keys and a cluster's refusals, and their modules return it.
     ("shared/records", ("error", "key")),
     ("shared/records", ("error", "kubernetes::refusal")),
@@ -22,11 +22,6 @@ const RECURSIVE: [(&str, Import); 10] = [
     ("shared/language", ("syntax::ast::expressions", "syntax::json::text")),
     // `convert()` takes a type, and a type's defaults are expressions.
     ("shared/language", ("evaluate::call::conversion", "typeexpr")),
-    // A scope keeps the results of the evaluations in it.
-    ("shared/language", ("scope", "evaluate::memo")),
-    // A module declares variables, whose values select the modules that it calls.
-    ("shared/language", ("module::early", "variables")),
-    ("shared/language", ("module::load_inputs", "variables")),
 ];
 
 /// The imports between sibling modules that are part of a cycle, each with the paths that cause it.

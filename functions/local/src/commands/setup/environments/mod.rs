@@ -17,7 +17,7 @@ use engine_model::state::existing_state::DEFAULT_WORKSPACE;
 use language::files::Disk;
 use language::module::Module;
 use language::source::Sources;
-use language::variables::{VariableInputs, given_values_for};
+use language::variables::{VariableInputs, given_values};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
@@ -334,8 +334,8 @@ impl Root<'_> {
             ..VariableInputs::default()
         };
         let (given_values, _) =
-            given_values_for(self.module, &disk, Path::new(""), &inputs, &sources);
-        given_values.resolve(self.module, &sources).0.missing
+            given_values(&self.module.variables, &disk, Path::new(""), &inputs, &sources);
+        given_values.resolve(&self.module.variables, &sources).0.missing
     }
 
     /// The workspaces that have a state, if that is known.

@@ -115,6 +115,7 @@ impl Case {
             environment: Environment {
                 files,
                 working_directory: "/".into(),
+                process_directories: None,
                 home_directory: None,
                 clock,
                 random,

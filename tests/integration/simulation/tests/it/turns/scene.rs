@@ -112,6 +112,7 @@ impl Scene {
             environment: Environment {
                 files: Arc::new(files),
                 working_directory: "/".into(),
+                process_directories: None,
                 home_directory: None,
                 clock: cloud.clone(),
                 random: shared.clone(),

@@ -224,6 +224,7 @@ impl MemoryEstate {
         let environment = Environment {
             files: Arc::new(files),
             working_directory: "/".into(),
+            process_directories: None,
             home_directory: None,
             clock,
             random,

@@ -4,15 +4,14 @@
 //! `element(a[*].id, count.index)` would build the list of all ids once for each instance, which is
 //! quadratic.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use values::{Kind, Value};
 
 use super::locals::Lookup;
-use super::sensitivity::BoundNames;
 use super::{Evaluator, Locals, Tracked};
 use crate::functions;
-use crate::reads::ReadLog;
+use crate::memo::{Kept, State};
 use crate::reference::{Reference, Subject, Visit, visit_traversals};
 use crate::scope::Scope;
 use crate::syntax::ast::{Expression, ExpressionKind, with_stack};
@@ -21,82 +20,6 @@ use crate::syntax::ast::{Expression, ExpressionKind, with_stack};
 const COSTLY: usize = 64;
 /// How many bytes of a string count as one element.
 const BYTES_PER_ELEMENT: usize = 64;
-/// The approximate size limit of all cached results, in bytes. The cache is cleared when it is
-/// exceeded.
-const CAPACITY: usize = 256 << 20;
-
-/// Results of costly subexpressions. A result is reused only while every object that the
-/// subexpression refers to is the very same value, so scopes of different modules and instances can
-/// share one memo. They must have the same function context.
-#[derive(Default)]
-pub struct Memo(Mutex<Entries>);
-
-#[derive(Default)]
-struct Entries {
-    /// Keyed by the memory address of the syntax node. Holding the expression keeps that address
-    /// from being reused.
-    nodes: std::collections::HashMap<usize, (Expression, State), foldhash::fast::RandomState>,
-    bytes: usize,
-}
-
-#[derive(Clone)]
-enum State {
-    /// Costly, but evaluated only once so far. Most expressions are never evaluated again.
-    Seen,
-    /// Not reusable: it depends on the instance, on a loop variable, or on something other than its
-    /// references.
-    Varies,
-    Kept(Arc<Kept>),
-}
-
-/// A cached result, with the side effects of its evaluation, which are replayed when it is reused.
-struct Kept {
-    inputs: Vec<(Reference, Value)>,
-    value: Value,
-    reads: ReadLog,
-    bound_names: BoundNames,
-    bytes: usize,
-}
-
-impl Memo {
-    fn entries(&self) -> MutexGuard<'_, Entries> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    fn get(&self, node: usize) -> Option<State> {
-        self.entries().nodes.get(&node).map(|(_, state)| state.clone())
-    }
-
-    fn set(&self, node: usize, expression: &Expression, state: State) {
-        let mut entries = self.entries();
-        if let Some((_, old)) = entries.nodes.remove(&node) {
-            entries.bytes -= old.bytes();
-        }
-        if entries.bytes + state.bytes() > CAPACITY {
-            *entries = Entries::default();
-        }
-        entries.bytes += state.bytes();
-        entries.nodes.insert(node, (expression.clone(), state));
-    }
-}
-
-impl State {
-    fn bytes(&self) -> usize {
-        match self {
-            State::Kept(kept) => kept.bytes,
-            State::Seen | State::Varies => 0,
-        }
-    }
-}
-
-impl Kept {
-    fn is_current(&self, scope: &dyn Scope) -> bool {
-        let is_unchanged = |(reference, then): &(Reference, Value)| {
-            scope.value(reference).is_ok_and(|now| is_identical(&now, then))
-        };
-        self.inputs.iter().all(is_unchanged)
-    }
-}
 
 impl Evaluator<'_> {
     /// Evaluates an expression that has subexpressions, or takes its result from the scope's memo.
@@ -124,7 +47,7 @@ impl Evaluator<'_> {
                 result
             }
             Some(State::Varies) => with_stack(|| self.evaluate_deep(expression, locals)),
-            Some(State::Kept(kept)) if kept.is_current(scope) => {
+            Some(State::Kept(kept)) if is_current(&kept, scope) => {
                 self.reads.append(kept.reads.clone());
                 self.bound_names.add(kept.bound_names);
                 kept.value.clone().into()
@@ -218,6 +141,13 @@ fn inputs(
         }
     });
     is_decided.then_some(inputs)
+}
+
+/// Whether every input of a cached result still has the same value.
+fn is_current(kept: &Kept, scope: &dyn Scope) -> bool {
+    kept.inputs
+        .iter()
+        .all(|(reference, then)| scope.value(reference).is_ok_and(|now| is_identical(&now, then)))
 }
 
 /// A cheap equality test: collections are compared by pointer, not by content.
