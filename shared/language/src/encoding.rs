@@ -1,10 +1,11 @@
 //! The character encodings that editors and shells save files in.
 //!
-//! UTF-8 and UTF-16 can be recognized from a file's first bytes. Single-byte encodings such as
-//! Windows-1252 cannot be distinguished from each other, so they are rejected instead of guessed.
+//! A file is in UTF-8, unless a byte order mark says that it is in UTF-16. Other encodings are
+//! rejected instead of guessed.
 
 use crate::diagnostics::Diagnostic;
-use crate::source::{BYTE_ORDER_MARK, FileId, Sources, Span};
+use crate::source::{FileId, Sources, Span};
+use encoding_rs::{Encoding, UTF_8};
 use std::borrow::Cow;
 use std::io;
 use std::path::Path;
@@ -20,55 +21,38 @@ pub enum EncodingError {
         /// The line of that byte, from 1.
         line: usize,
     },
-    /// The file starts like UTF-16, but is truncated or has an unpaired surrogate.
+    /// The file has the mark of UTF-16, but is truncated or has an unpaired surrogate.
     #[error("it is not valid UTF-16, although it starts like it; save it as UTF-8")]
     InvalidUtf16,
-    /// The file is in UTF-32.
-    #[error("it is encoded in UTF-32; save it as UTF-8")]
-    Utf32,
+    /// The file's first character is padded with zeros.
+    #[error("it is encoded in UTF-32, or in UTF-16 without a byte order mark; save it as UTF-8")]
+    ZeroPadded,
 }
 
-#[derive(Clone, Copy)]
-enum Encoding {
-    Utf8,
-    Utf16(fn([u8; 2]) -> u16),
-    Utf32,
+/// Whether a text in UTF-16 or UTF-32 is about to be taken for UTF-8. Every format that is read
+/// starts with an ASCII character. A file of only zeros is damaged, not encoded.
+fn is_zero_padded(bytes: &[u8]) -> bool {
+    matches!(bytes, [0, ..] | [_, 0, ..]) && bytes.iter().any(|byte| *byte != 0)
 }
 
-/// Without a byte-order mark, the zero bytes of the first character give the encoding away: every
-/// format that is read starts with an ASCII character.
-fn detect(bytes: &[u8]) -> Encoding {
-    match bytes {
-        [0xff, 0xfe, 0, 0, ..] | [0, 0, 0xfe, 0xff, ..] => Encoding::Utf32,
-        [1..=0x7f, 0, 0, 0, ..] | [0, 0, 0, 1..=0x7f, ..] => Encoding::Utf32,
-        [0xff, 0xfe, ..] | [1..=0x7f, 0, ..] => Encoding::Utf16(u16::from_le_bytes),
-        [0xfe, 0xff, ..] | [0, 1..=0x7f, ..] => Encoding::Utf16(u16::from_be_bytes),
-        _ => Encoding::Utf8,
-    }
-}
-
-/// Decodes UTF-8 or UTF-16, and drops the byte-order mark. UTF-8 is not copied.
+/// Decodes UTF-8, or UTF-16 with a byte order mark, and drops the mark. UTF-8 is not copied.
 ///
 /// # Errors
 /// If the bytes are in another encoding. No character is ever replaced.
 pub fn decode(bytes: &[u8]) -> Result<Cow<'_, str>, EncodingError> {
-    match detect(bytes) {
-        Encoding::Utf8 => {
-            let bytes = bytes.strip_prefix(BYTE_ORDER_MARK).unwrap_or(bytes);
-            std::str::from_utf8(bytes).map(Cow::Borrowed).map_err(|error| {
-                let line = bytes[..error.valid_up_to()].split(|byte| *byte == b'\n').count();
-                EncodingError::NotUtf8 { line }
-            })
+    if is_zero_padded(bytes) {
+        return Err(EncodingError::ZeroPadded);
+    }
+    let (encoding, mark_length) = Encoding::for_bom(bytes).unwrap_or((UTF_8, 0));
+    match encoding.decode_without_bom_handling_and_without_replacement(&bytes[mark_length..]) {
+        // The mark of little-endian UTF-32 is that of UTF-16, followed by zeros.
+        Some(text) if encoding != UTF_8 && text.starts_with('\0') => Err(EncodingError::ZeroPadded),
+        Some(text) => Ok(text),
+        None if encoding == UTF_8 => {
+            let valid = &bytes[..Encoding::utf8_valid_up_to(bytes)];
+            Err(EncodingError::NotUtf8 { line: valid.split(|byte| *byte == b'\n').count() })
         }
-        Encoding::Utf16(unit) => {
-            let (pairs, []) = bytes.as_chunks::<2>() else {
-                return Err(EncodingError::InvalidUtf16);
-            };
-            let units = pairs.iter().map(|pair| unit(*pair)).skip_while(|unit| *unit == 0xfeff);
-            let text: Result<String, _> = char::decode_utf16(units).collect();
-            text.map(Cow::Owned).map_err(|_| EncodingError::InvalidUtf16)
-        }
-        Encoding::Utf32 => Err(EncodingError::Utf32),
+        None => Err(EncodingError::InvalidUtf16),
     }
 }
 
@@ -88,16 +72,15 @@ const SUMMARY: &str = "Invalid character encoding";
 /// withheld from diagnostics, because it would be garbled and secrets in it would not be
 /// recognized.
 pub(crate) fn wide_source_error(sources: &Sources, file: FileId) -> Option<Diagnostic> {
-    let name = match detect(&sources.text(file)) {
-        Encoding::Utf8 => return None,
-        Encoding::Utf16(_) => "UTF-16",
-        Encoding::Utf32 => "UTF-32",
-    };
+    let bytes = sources.text(file);
+    let has_wide_mark = Encoding::for_bom(&bytes).is_some_and(|(encoding, _)| encoding != UTF_8);
+    if !has_wide_mark && !is_zero_padded(&bytes) {
+        return None;
+    }
     sources.withhold_file(file);
-    let detail = format!(
-        "This file is encoded in {name}, but all input files must be UTF-8 encoded. Save it as \
-         UTF-8; in PowerShell, write it with \"Out-File -Encoding utf8\" instead of \">\"."
-    );
+    let detail = "This file is encoded in UTF-16 or UTF-32, but all input files must be UTF-8 \
+        encoded. Save it as UTF-8; in PowerShell, write it with \"Out-File -Encoding utf8\" instead \
+        of \">\".";
     Some(Diagnostic::error(SUMMARY, detail).at(Span::new(file, 0, 0)))
 }
 

@@ -2,6 +2,7 @@
 
 use super::error::PackageError;
 use crate::bundle::{Bounds, BundleError};
+use language::functions::name_matches;
 use std::ffi::OsStr;
 use std::fs;
 use std::io;
@@ -207,9 +208,7 @@ pub(super) fn subdirectory(package: &Path, pattern: &str) -> Result<PathBuf, Pac
             let Ok(entries) = fs::read_dir(package.join(folder)) else { continue };
             for entry in entries.flatten() {
                 let name = entry.file_name();
-                let text: Vec<char> = name.to_string_lossy().chars().collect();
-                let pattern: Vec<char> = part.chars().collect();
-                if matches_pattern(&pattern, &text) {
+                if name_matches(part, &name.to_string_lossy()) {
                     next.push(folder.join(name));
                 }
             }
@@ -222,64 +221,4 @@ pub(super) fn subdirectory(package: &Path, pattern: &str) -> Result<PathBuf, Pac
         [only_match] => Ok(only_match.clone()),
         _ => Err(PackageError::AmbiguousSubdirectory { path: path() }),
     }
-}
-
-/// Whether a name matches a glob pattern with `*`, `?` and character sets in brackets.
-fn matches_pattern(pattern: &[char], name: &[char]) -> bool {
-    let mut at = 0;
-    let mut from = 0;
-    // The position to backtrack to if the last `*` must match another character.
-    let mut star: Option<(usize, usize)> = None;
-    while from < name.len() || at < pattern.len() {
-        let taken = match pattern.get(at) {
-            Some('*') => {
-                star = Some((at, from));
-                at += 1;
-                continue;
-            }
-            Some('?') if from < name.len() => Some(1),
-            Some('[') => name.get(from).and_then(|c| in_set(&pattern[at..], *c)),
-            Some('\\') => (pattern.get(at + 1) == name.get(from)).then_some(2),
-            Some(c) => (name.get(from) == Some(c)).then_some(1),
-            None => None,
-        };
-        match (taken, star) {
-            (Some(taken), _) if from < name.len() => {
-                at += taken;
-                from += 1;
-            }
-            (_, Some((before, start))) if start < name.len() => {
-                star = Some((before, start + 1));
-                at = before + 1;
-                from = start + 1;
-            }
-            _ => return false,
-        }
-    }
-    true
-}
-
-/// If `c` is in the set at the start of `pattern`, returns the length of the set's text.
-fn in_set(pattern: &[char], c: char) -> Option<usize> {
-    let end = pattern.iter().skip(2).position(|c| *c == ']')? + 2;
-    let set = pattern.get(1..end)?;
-    let (negated, set) = match set.split_first() {
-        Some(('^', rest)) => (true, rest),
-        _ => (false, set),
-    };
-    let mut rest = set;
-    let mut inside = false;
-    while let Some((first, after)) = rest.split_first() {
-        rest = match after {
-            ['-', last, after @ ..] => {
-                inside |= (*first..=*last).contains(&c);
-                after
-            }
-            after => {
-                inside |= *first == c;
-                after
-            }
-        };
-    }
-    (inside != negated).then_some(end + 1)
 }

@@ -48,8 +48,8 @@ pub(super) fn build(request: Builder, body: Bytes) -> Result<Request<Bytes>, Str
 }
 
 pub(super) fn json(response: &Response<Bytes>) -> Json {
-    let body = response.body();
-    serde_json::from_slice(body.strip_prefix(b"\xef\xbb\xbf").unwrap_or(body)).unwrap_or_default()
+    let text = language::encoding::decode(response.body()).unwrap_or_default();
+    serde_json::from_str(&text).unwrap_or_default()
 }
 
 pub(super) fn header<'r>(response: &'r Response<Bytes>, name: &str) -> Option<&'r str> {

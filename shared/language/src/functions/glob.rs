@@ -264,6 +264,24 @@ fn matches(items: &[Item], name: &str) -> bool {
     match_lengths(items, &name, vec![0]).contains(&name.len())
 }
 
+/// Whether a name matches one segment of a module's subdirectory, in which braces are ordinary
+/// characters. A malformed pattern matches nothing.
+pub fn name_matches(pattern: &str, name: &str) -> bool {
+    let chars: Vec<char> = pattern.chars().collect();
+    let mut at = 0;
+    let mut items = Vec::new();
+    while let Some(&next) = chars.get(at) {
+        if next == '{' {
+            items.push(Item::Char(next));
+            at += 1;
+        } else {
+            let Ok(item) = parse_item(&chars, &mut at, 0) else { return false };
+            items.push(item);
+        }
+    }
+    matches(&items, name)
+}
+
 /// Whether a pattern matches a relative path or a directory above it. `None` if it is malformed.
 pub fn pattern_covers(pattern: &str, path: &Path) -> Option<bool> {
     let names: Vec<_> = path.iter().map(|name| name.to_string_lossy()).collect();

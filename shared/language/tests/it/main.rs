@@ -1,6 +1,7 @@
 //! Tests of the crate's public interface.
 
 mod conformance;
+mod encoding;
 mod evaluate;
 mod formatting;
 mod modules;

@@ -79,6 +79,33 @@ async fn absolute_paths_are_copied_as_packages() {
     assert_eq!(again.manifest, outcome.manifest, "the same once more");
 }
 
+/// Terraform 1.15 finds the same directories.
+#[tokio::test]
+async fn a_subdirectory_may_have_wildcards_but_braces_are_literal() {
+    for (pattern, expected) in [
+        ("s**b", Some("sub")),
+        ("[r-t]ub", Some("sub")),
+        ("[^a]u*", Some("sub")),
+        ("{a,b}*", Some("{a,b}x")),
+        ("su[b", None),
+    ] {
+        let fixture = Fixture::new("");
+        let source = format!("{}//{pattern}", fixture.path("shared").display());
+        fixture.write("root/main.tf", &format!("module \"a\" {{\n  source = \"{source}\"\n}}\n"));
+        for name in ["sub", "{a,b}x", "ax"] {
+            fixture.write(&format!("shared/{name}/main.tf"), "");
+        }
+        let outcome = fixture.install().await;
+        match expected {
+            Some(name) => {
+                let directory = format!("\".terraform/modules/a/{name}\"");
+                assert!(outcome.manifest.contains(&directory), "{pattern}: {:?}", outcome.errors);
+            }
+            None => outcome.assert_refused("Failed to expand subdir globs", pattern),
+        }
+    }
+}
+
 #[tokio::test]
 async fn relative_paths_stay_inside_their_package() {
     let fixture = Fixture::new("");

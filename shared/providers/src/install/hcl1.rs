@@ -88,7 +88,7 @@ impl Item {
 
 /// Parses a file into its top-level items.
 pub(super) fn parse(text: &str) -> Result<Vec<Item>, ParseError> {
-    let mut reader = Reader { rest: text.trim_start_matches('\u{feff}'), line: 1 };
+    let mut reader = Reader { rest: text, line: 1 };
     let is_json = reader.take('{');
     let items = reader.members(0)?;
     if is_json {

@@ -19,7 +19,7 @@ pub fn hcl1(input: &[u8]) -> bool {
         assert!(lines.contains(&(error.line as usize)), "{error}");
     }
 
-    let commented = format!("# comment\n{}", text.trim_start_matches('\u{feff}'));
+    let commented = format!("# comment\n{text}");
     let one_line_down = |error: InvalidSettings| InvalidSettings { line: error.line + 1, ..error };
     assert_eq!(parse(commented.as_bytes()), parsed.clone().map_err(one_line_down));
 

@@ -17,16 +17,20 @@ fn marked(text: &str) -> Vec<u8> {
     format!("\u{feff}{text}").into_bytes()
 }
 
-/// The text in UTF-16: both byte orders, with and without a byte-order mark.
-fn utf16(text: &str) -> Vec<Vec<u8>> {
-    let texts = [text.to_owned(), format!("\u{feff}{text}")];
+/// The text in UTF-16 of both byte orders.
+fn both_orders(text: &str) -> [Vec<u8>; 2] {
     let orders: [fn(u16) -> [u8; 2]; 2] = [u16::to_le_bytes, u16::to_be_bytes];
-    let encoded = |text: &String| orders.map(|order| text.encode_utf16().flat_map(order).collect());
-    texts.iter().flat_map(encoded).collect()
+    orders.map(|order| text.encode_utf16().flat_map(order).collect())
 }
 
+/// The text in UTF-16, with and without a byte order mark.
+fn utf16(text: &str) -> Vec<Vec<u8>> {
+    [both_orders(text), both_orders(&format!("\u{feff}{text}"))].concat()
+}
+
+/// The text in each encoding that a byte order mark names.
 fn unicode(text: &str) -> Vec<Vec<u8>> {
-    utf16(text).into_iter().chain([marked(text)]).collect()
+    both_orders(&format!("\u{feff}{text}")).into_iter().chain([marked(text)]).collect()
 }
 
 fn windows_1252(text: &str) -> Vec<u8> {
@@ -34,7 +38,7 @@ fn windows_1252(text: &str) -> Vec<u8> {
 }
 
 #[test]
-fn a_state_in_any_unicode_encoding_is_migrated() {
+fn a_state_with_a_byte_order_mark_is_migrated() {
     for content in unicode(STATE) {
         let scene = Scene::new(&[("main.tf", "")]);
         scene.write("pulled.json", &content);
@@ -45,12 +49,16 @@ fn a_state_in_any_unicode_encoding_is_migrated() {
 
 #[test]
 fn a_state_that_cannot_be_decoded_names_its_encoding() {
-    let mut truncated = utf16(STATE).remove(0);
+    let mut truncated = unicode(STATE).remove(0);
     truncated.pop();
     let utf32 = STATE.chars().flat_map(|c| u32::from(c).to_le_bytes()).collect();
-    for (content, named) in
-        [(windows_1252(STATE), "Windows-1252"), (truncated, "UTF-16"), (utf32, "UTF-32")]
-    {
+    let [unmarked, _] = both_orders(STATE);
+    for (content, named) in [
+        (windows_1252(STATE), "Windows-1252"),
+        (truncated, "not valid UTF-16"),
+        (unmarked, "UTF-16 without a byte order mark"),
+        (utf32, "UTF-32"),
+    ] {
         let scene = Scene::new(&[("main.tf", "")]);
         scene.write("pulled.json", &content);
         scene.run(&["migrate", "-state=pulled.json"]).assert_refused(named);

@@ -126,6 +126,16 @@ fn the_output_is_short_and_ends_at_the_first_decision() {
 }
 
 #[test]
+fn a_file_with_a_comment_in_a_legacy_encoding_is_searched_for_the_workspace() {
+    let main = "terraform {\nbackend \"gcs\" {\nbucket = \"b\"\n}\n}\n";
+    let scene = repository(&[("app/main.tf", main)]);
+    scene.write("app/names.tf", b"# K\xf6ln\nlocals { a = terraform.workspace }\n");
+    as_ada(&scene, &["setup"]);
+    let written = String::from_utf8(scene.read("plumb.toml")).unwrap();
+    assert_has(&written, &["reads terraform.workspace"]);
+}
+
+#[test]
 fn a_unit_is_migrated_with_the_environment_of_its_runs() {
     let scene = repository(&[
         ("prod/terragrunt.hcl", ""),

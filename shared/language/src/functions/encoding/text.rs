@@ -230,9 +230,7 @@ impl Encoding {
     /// Returns `None` if the bytes are not valid in this encoding.
     pub(super) fn decode(self, bytes: &[u8]) -> Option<String> {
         let text = match self.kind {
-            Kind::Web(encoding) => {
-                encoding.decode_without_bom_handling_and_without_replacement(bytes)?.into_owned()
-            }
+            Kind::Web(encoding) => decode_web(encoding, bytes)?,
             Kind::Bytes(limit) => {
                 let is_in_range = bytes.iter().all(|b| u32::from(*b) < limit);
                 is_in_range.then(|| bytes.iter().map(|b| char::from(*b)).collect::<String>())?
@@ -242,19 +240,12 @@ impl Encoding {
                 .map(|b| TURKISH.iter().find(|(t, _)| t == b).map_or(char::from(*b), |(_, c)| *c))
                 .collect(),
             Kind::Utf16 { big_endian, mark } => {
-                let (big_endian, bytes) = match bytes {
-                    [0xfe, 0xff, rest @ ..] if mark => (true, rest),
-                    [0xff, 0xfe, rest @ ..] if mark => (false, rest),
-                    bytes => (big_endian, bytes),
+                let unmarked = if big_endian { web::UTF_16BE } else { web::UTF_16LE };
+                let (encoding, mark_length) = match web::Encoding::for_bom(bytes) {
+                    Some((marked, length)) if mark && marked != web::UTF_8 => (marked, length),
+                    _ => (unmarked, 0),
                 };
-                let (pairs, rest) = bytes.as_chunks::<2>();
-                if !rest.is_empty() {
-                    return None;
-                }
-                let unit = |pair: &[u8; 2]| {
-                    if big_endian { u16::from_be_bytes(*pair) } else { u16::from_le_bytes(*pair) }
-                };
-                char::decode_utf16(pairs.iter().map(unit)).collect::<Result<String, _>>().ok()?
+                decode_web(encoding, &bytes[mark_length..])?
             }
         };
         // A replacement character always counts as undefined.
@@ -268,6 +259,10 @@ impl Encoding {
     }
 }
 
+fn decode_web(encoding: &'static web::Encoding, bytes: &[u8]) -> Option<String> {
+    Some(encoding.decode_without_bom_handling_and_without_replacement(bytes)?.into_owned())
+}
+
 fn encode_web(encoding: &'static web::Encoding, text: &str) -> Option<Vec<u8>> {
     let (bytes, _, lossy) = encoding.encode(text);
     (!lossy).then(|| bytes.into_owned())
@@ -277,11 +272,7 @@ fn encode_web(encoding: &'static web::Encoding, text: &str) -> Option<Vec<u8>> {
 fn encode_euc_jp(text: &str) -> Option<Vec<u8>> {
     static SUPPLEMENT: LazyLock<HashMap<String, [u8; 3]>> = LazyLock::new(|| {
         let codes = (0xa1..=0xfe).flat_map(|row| (0xa1..=0xfe).map(move |cell| [0x8f, row, cell]));
-        let decoded = |code: [u8; 3]| {
-            let text = web::EUC_JP.decode_without_bom_handling_and_without_replacement(&code)?;
-            Some((text.into_owned(), code))
-        };
-        codes.filter_map(decoded).collect()
+        codes.filter_map(|code| Some((decode_web(web::EUC_JP, &code)?, code))).collect()
     });
     let mut bytes = Vec::new();
     for character in text.matches(|_: char| true) {

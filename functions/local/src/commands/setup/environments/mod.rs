@@ -14,6 +14,7 @@ use super::state_files;
 use backends::terraform::BackendSettings;
 use candidates::{Candidate, Kind, Role, is_part_of};
 use engine_model::state::existing_state::DEFAULT_WORKSPACE;
+use language::encoding;
 use language::files::Disk;
 use language::module::Module;
 use language::source::Sources;
@@ -352,18 +353,30 @@ impl Root<'_> {
     /// Whether the module reads `terraform.workspace`, or its backend has settings that only
     /// workspaces use.
     fn uses_workspace(&self, block: &BackendSettings) -> bool {
-        let files = std::fs::read_dir(self.repository.join(self.directory))
+        let mut files = std::fs::read_dir(self.repository.join(self.directory))
             .into_iter()
             .flatten()
             .flatten()
             .filter(|entry| {
                 language::Dialect::OpenTofu.is_module_file(&entry.file_name().to_string_lossy())
             });
-        let mut texts = files.filter_map(|file| std::fs::read_to_string(file.path()).ok());
-        let reads = |line: &str| {
-            line.contains("terraform.workspace") && !line.trim_start().starts_with(['#', '/'])
-        };
         is_for_workspaces(block)
-            || !has_one_workspace(block) && texts.any(|text| text.lines().any(reads))
+            || !has_one_workspace(block) && files.any(|file| reads_workspace(&file.path()))
     }
+}
+
+/// Whether a configuration file has `terraform.workspace` outside a comment line.
+fn reads_workspace(path: &Path) -> bool {
+    let bytes = match std::fs::read(path) {
+        Ok(bytes) => bytes,
+        Err(error) => {
+            tracing::warn!("{} was not searched for terraform.workspace: {error}", path.display());
+            return false;
+        }
+    };
+    // Terraform accepts any bytes in a comment, so such a file is searched too.
+    let text = encoding::decode(&bytes).unwrap_or_else(|_| String::from_utf8_lossy(&bytes));
+    text.lines().any(|line| {
+        line.contains("terraform.workspace") && !line.trim_start().starts_with(['#', '/'])
+    })
 }
