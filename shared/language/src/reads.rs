@@ -39,16 +39,15 @@ pub enum ReadStep {
     Name(Arc<str>),
     /// An element by its position.
     Index(u64),
+    /// Makes the next step of a path stand for every element, because its position does not say
+    /// which one was read.
+    Any,
 }
 
 impl ReadStep {
-    /// Makes the next step of a path stand for every element, because its position does not say
-    /// which one was read.
-    pub(crate) const ANY: ReadStep = ReadStep::Index(u64::MAX);
-
     /// If a path starts at every element of a collection, the steps within those elements.
     pub fn within_any_element(path: &[ReadStep]) -> Option<&[ReadStep]> {
-        let markers = path.iter().take_while(|step| **step == ReadStep::ANY).count();
+        let markers = path.iter().take_while(|step| **step == ReadStep::Any).count();
         (markers > 0).then(|| path.get(markers + 1..).unwrap_or_default())
     }
 }
@@ -151,14 +150,6 @@ impl ReadLog {
     /// Whether nothing was read.
     pub fn is_empty(&self) -> bool {
         self.reads.is_empty()
-    }
-
-    /// Removes duplicates, keeping the first read of each subject, path and extent.
-    #[must_use]
-    pub fn distinct(mut self) -> Self {
-        let mut seen = HashSet::with_capacity(self.reads.len());
-        self.reads.retain(|read| seen.insert(read.identity()));
-        self
     }
 
     /// Appends the reads of another evaluation.
@@ -296,7 +287,7 @@ impl fmt::Display for Read {
         }
         write!(f, "{}", self.subject)?;
         self.path.iter().try_for_each(|step| match step {
-            any if *any == ReadStep::ANY => f.write_str("[*]"),
+            ReadStep::Any => f.write_str("[*]"),
             ReadStep::Index(index) => write!(f, "[{index}]"),
             ReadStep::Name(name) if is_identifier(name) => write!(f, ".{name}"),
             ReadStep::Name(name) => write!(f, "[{name:?}]"),

@@ -69,9 +69,9 @@ impl Evaluator<'_> {
                 self.reads.narrow_to_keys(read);
                 return None;
             }
-            "values" => self.reads.narrow(read, ReadStep::ANY),
+            "values" => self.reads.narrow(read, ReadStep::Any),
             "element" | "one" => {
-                self.reads.narrow(read, ReadStep::ANY);
+                self.reads.narrow(read, ReadStep::Any);
                 self.reads.narrow(read, ReadStep::Index(0));
             }
             _ => return None,

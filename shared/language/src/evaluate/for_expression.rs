@@ -289,7 +289,7 @@ impl Evaluator<'_> {
                 && (!is_large || self.reads.is_of_resource(*open))
         });
         if is_large && let Some(open) = open {
-            self.reads.narrow(open, ReadStep::ANY);
+            self.reads.narrow(open, ReadStep::Any);
         }
         let read = open.and_then(|open| self.reads.narrow_to_keys(open));
         let shared = Value::number(0_usize);

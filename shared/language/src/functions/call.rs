@@ -117,7 +117,9 @@ pub(super) type Implementation =
 enum Body {
     /// Computes the result from the checked arguments and the result's type.
     Native(Implementation),
-    /// Works on expressions rather than on values: see [`Function::is_special`].
+    /// The evaluator implements the function, because it needs expressions, templates or references
+    /// rather than values: `try`, `can`, `convert`, `templatefile`, `templatestring` and `type`.
+    /// These have only a signature here, and [`Function::call`] returns an error for them.
     Special,
 }
 
@@ -187,12 +189,6 @@ impl Function {
         self
     }
 
-    /// Whether the evaluator implements the function, because it needs expressions, templates or
-    /// references rather than values: `try`, `can`, `convert`, `templatefile`, `templatestring` and
-    /// `type`. These have only a signature here, and [`Function::call`] returns an error for them.
-    pub fn is_special(&self) -> bool {
-        matches!(self.body, Body::Special)
-    }
     /// Whether the same arguments always give the same result. Files can change, and templates can
     /// call any function.
     pub(crate) fn is_repeatable(&self) -> bool {

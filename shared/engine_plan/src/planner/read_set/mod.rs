@@ -342,7 +342,7 @@ impl<'a> Search<'a> {
                 }
             }
             Some((step, rest)) => {
-                if let Some(part) = attributes.get(&*name_of(step)) {
+                if let Some(part) = name_of(step).and_then(|name| attributes.get(&name)) {
                     self.part(&reader, part, rest, extent);
                 }
             }
@@ -428,10 +428,10 @@ impl<'a> Search<'a> {
         }
         for key in instances {
             let module = parent.child(name.clone(), key);
-            if ReadStep::within_any_element(rest).is_none()
-                && let Some((step, rest)) = rest.split_first()
+            if let Some((step, rest)) = rest.split_first()
+                && let Some(output) = name_of(step)
             {
-                let named = Named::Output(name_of(step));
+                let named = Named::Output(output);
                 self.visit(Reader::Named(module, named), rest.to_vec(), extent);
             } else {
                 for output in child.module.outputs.keys() {

@@ -24,20 +24,15 @@ pub(super) fn outermost(paths: impl Iterator<Item = Path>) -> Vec<Path> {
 pub(super) fn path_in(value: Option<&Value>, steps: &[ReadStep]) -> Path {
     let mut path = Path::root();
     let mut at = value.cloned();
-    for (index, step) in steps.iter().enumerate() {
-        if ReadStep::within_any_element(&steps[index..]).is_some() {
-            break;
-        }
+    for step in steps {
         let Some(value) = at else { break };
         let next = match value.unmark().kind() {
-            Kind::Object(_) => PathStep::Attribute(name_of(step)),
-            Kind::Map(..) => PathStep::Key(name_of(step)),
-            Kind::List(..) | Kind::Tuple(_) => match position(step) {
-                Some(index) => PathStep::Index(index),
-                None => break,
-            },
-            _ => break,
+            Kind::Object(_) => name_of(step).map(PathStep::Attribute),
+            Kind::Map(..) => name_of(step).map(PathStep::Key),
+            Kind::List(..) | Kind::Tuple(_) => position(step).map(PathStep::Index),
+            _ => None,
         };
+        let Some(next) = next else { break };
         at = Path(vec![next.clone()]).get(&value);
         path.0.push(next);
     }
@@ -48,14 +43,16 @@ fn position(step: &ReadStep) -> Option<usize> {
     match step {
         ReadStep::Index(index) => usize::try_from(*index).ok(),
         ReadStep::Name(name) => name.parse().ok(),
+        ReadStep::Any => None,
     }
 }
 
 /// A step as an attribute name. Numbers are converted to strings.
-pub(super) fn name_of(step: &ReadStep) -> Arc<str> {
+pub(super) fn name_of(step: &ReadStep) -> Option<Arc<str>> {
     match step {
-        ReadStep::Name(name) => name.clone(),
-        ReadStep::Index(index) => index.to_string().into(),
+        ReadStep::Name(name) => Some(name.clone()),
+        ReadStep::Index(index) => Some(index.to_string().into()),
+        ReadStep::Any => None,
     }
 }
 
@@ -88,7 +85,7 @@ fn selected_key(expansion: &Expansion, path: &[ReadStep]) -> Option<InstanceKey>
     let step = path.first()?;
     let key = match expansion {
         Expansion::Count(_) => InstanceKey::Int(position(step)? as u64),
-        Expansion::ForEach(_) => InstanceKey::String(name_of(step)),
+        Expansion::ForEach(_) => InstanceKey::String(name_of(step)?),
         Expansion::Single | Expansion::Disabled | Expansion::Unknown(_) => return None,
     };
     expansion.contains(&key).then_some(key)

@@ -2,11 +2,14 @@
 
 use super::Constants;
 use language::reads::PartLog;
+use std::collections::HashSet;
 
 fn assert_reads(text: &str, expected: &[&str]) {
     let scope = Constants::new();
     let (_, _, reads) = scope.evaluate(text);
-    let reads: Vec<String> = reads.distinct().iter().map(ToString::to_string).collect();
+    let mut reads: Vec<String> = reads.iter().map(ToString::to_string).collect();
+    let mut seen = HashSet::new();
+    reads.retain(|read| seen.insert(read.clone()));
     assert_eq!(reads, expected, "{text}");
 }
 
