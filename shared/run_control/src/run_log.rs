@@ -2,11 +2,12 @@
 //! `RunStates::with_rendering`, which removes references to logs that a provider may have forged.
 
 use crate::notify::annotations::{postscript, preface};
-use crate::run_output::{note_text, read_note, without_controls};
+use crate::run_output::{note_text, read_note};
 use backends::stores::Stores;
 use futures::future::join_all;
 use run_model::progress::{MAX_FAILURE_LENGTH, MAX_FAILURES, ProgressLog};
 use run_model::run::Run;
+use views::visible::named_output;
 
 /// The most stored chunks of one progress log that are read. A genuine log never has more, so this
 /// only limits the cost of a forged one.
@@ -15,7 +16,7 @@ const MAX_PARTS: usize = 16;
 /// The full log of a run as `plumb logs` prints it: the output of its steps, interleaved with their
 /// progress lines.
 pub async fn run_log(state: &Run, stores: &Stores, api: Option<&str>) -> String {
-    let mut text = without_controls(&preface(state));
+    let mut text = named_output(&preface(state));
     let mut logs: Vec<&ProgressLog> = state.progress.logs.iter().collect();
     logs.sort_by_key(|log| log.notes_before);
     let mut logs = logs.into_iter().peekable();
@@ -35,7 +36,7 @@ pub async fn run_log(state: &Run, stores: &Stores, api: Option<&str>) -> String 
             text.push_str(&note_text(note, stores).await);
         }
     }
-    text + &without_controls(&postscript(state, api))
+    text + &named_output(&postscript(state, api))
 }
 
 /// The last lines of a run's progress log, in at most `room` bytes, and whether earlier lines were
@@ -43,7 +44,7 @@ pub async fn run_log(state: &Run, stores: &Stores, api: Option<&str>) -> String 
 pub async fn last_progress(state: &Run, stores: &Stores, room: usize) -> (String, bool) {
     let mut text = String::new();
     for log in state.progress.logs.iter().rev() {
-        text.insert_str(0, &without_controls(&log.tail));
+        text.insert_str(0, &named_output(&log.tail));
         for part in log.parts.iter().rev().take(MAX_PARTS) {
             if text.len() <= room {
                 text.insert_str(0, &read_note(part, stores).await.unwrap_or_default());
@@ -62,14 +63,13 @@ pub async fn last_progress(state: &Run, stores: &Stores, room: usize) -> (String
 /// The failures that the run's current step has logged so far, limited in number and length.
 pub fn current_failures(state: &Run) -> Vec<String> {
     let failures = state.progress.logs.last().into_iter().flat_map(|log| &log.failures);
-    let shorten = |line: &String| {
-        without_controls(&line.chars().take(MAX_FAILURE_LENGTH).collect::<String>())
-    };
+    let shorten =
+        |line: &String| named_output(&line.chars().take(MAX_FAILURE_LENGTH).collect::<String>());
     failures.take(MAX_FAILURES).map(shorten).collect()
 }
 
 async fn log_text(log: &ProgressLog, stores: &Stores) -> String {
     let parts =
         join_all(log.parts.iter().take(MAX_PARTS).map(|part| read_note(part, stores))).await;
-    parts.into_iter().flatten().chain([without_controls(&log.tail)]).collect()
+    parts.into_iter().flatten().chain([named_output(&log.tail)]).collect()
 }

@@ -14,6 +14,7 @@ use run_store::early_plan::EarlyPlan;
 use run_store::rendering::is_rendered;
 use run_store::states::RunStates;
 use views::run_report::{Fingerprints, Message, RunReport, StepReport, Tone};
+use views::visible::named_output;
 
 /// The approval or rejection of a run's plan, if there is one. A record that cannot be read counts
 /// as none, so that the run can still be reported.
@@ -83,8 +84,7 @@ pub async fn fingerprints(
 /// before the plan, because the configuration can write them and could make them look like a plan.
 pub async fn early_text(plan: &EarlyPlan, stores: &Stores) -> Option<String> {
     let text = read_note(plan.rendering.as_ref()?.text.as_ref()?, stores).await?;
-    let messages =
-        plan.messages.iter().map(|message| without_controls(message.text.trim()) + "\n\n");
+    let messages = plan.messages.iter().map(|message| named_output(message.text.trim()) + "\n\n");
     Some(messages.chain([text]).collect())
 }
 
@@ -109,9 +109,9 @@ pub(crate) async fn parts(progress: &RunProgress, stores: &Stores) -> Vec<StepRe
 /// The text output of a run's steps, surrounded by notes such as its plan options, why it started
 /// and what it is waiting for.
 pub async fn run_text(state: &Run, stores: &Stores, api: Option<&str>) -> String {
-    without_controls(&preface(state))
+    named_output(&preface(state))
         + &notes(state, stores).await
-        + &without_controls(&postscript(state, api))
+        + &named_output(&postscript(state, api))
 }
 
 /// The text of the steps, and the last error of a step that is being retried. Output that cannot be
@@ -136,19 +136,5 @@ pub(crate) async fn read_note(note: &ArtifactReference, stores: &Stores) -> Opti
         .await
         .inspect_err(|error| tracing::warn!(%error, "cannot read the output of a step"))
         .ok()?;
-    Some(without_controls(&String::from_utf8_lossy(&note)))
-}
-
-/// Replaces control characters other than newline and tab with text such as `⟨U+001B⟩`. In a
-/// terminal, they could hide or overwrite the plan.
-pub(crate) fn without_controls(text: &str) -> String {
-    let mut plain = String::with_capacity(text.len());
-    for character in text.replace("\r\n", "\n").chars() {
-        if character.is_control() && !matches!(character, '\n' | '\t') {
-            plain.push_str(&format!("⟨U+{:04X}⟩", u32::from(character)));
-        } else {
-            plain.push(character);
-        }
-    }
-    plain
+    Some(named_output(&String::from_utf8_lossy(&note)))
 }

@@ -1,6 +1,6 @@
 //! `plumb inspect`: an estate's outputs, resources, dependencies or journal, from a deployment.
 
-use super::output::{escaped_line, show};
+use super::output::show;
 use super::{api, refused};
 use crate::environment::ProcessEnvironment;
 use crate::failure::Failure;
@@ -13,6 +13,7 @@ use serde::Deserialize;
 use values::quote::percent_encoded;
 use values::remedy::PLUMB;
 use views::page::estate_path;
+use views::visible::named_line;
 
 fn unpublished() -> String {
     format!(
@@ -68,7 +69,7 @@ fn outputs(response: &EstateOutputs) -> String {
             } else {
                 output.value.to_string()
             };
-            escaped_line(&format!("{} = {value}", output.name))
+            named_line(&format!("{} = {value}", output.name))
         })
         .collect()
 }
@@ -93,8 +94,8 @@ fn resources(response: &Resources) -> String {
         return unpublished();
     }
     let lines = response.resources.iter().map(|resource| match resource.status.as_str() {
-        "ok" => escaped_line(&resource.address),
-        status => escaped_line(&format!("{} ({})", resource.address, status.replace('_', " "))),
+        "ok" => named_line(&resource.address),
+        status => named_line(&format!("{} ({})", resource.address, status.replace('_', " "))),
     });
     let omitted = response.total.saturating_sub(response.resources.len());
     lines.chain((omitted > 0).then(|| format!("... and {omitted} more\n"))).collect()
@@ -111,7 +112,7 @@ fn dependencies(response: &EstateDependencies) -> String {
                 (true, false) => "depends_on",
                 (false, _) => "remote state",
             };
-            escaped_line(&format!("{direction:<10}  {}  ({source})", other.estate))
+            named_line(&format!("{direction:<10}  {}  ({source})", other.estate))
         })
         .collect()
 }
@@ -128,7 +129,7 @@ fn journal(response: &EstateJournal) -> String {
                 entry.run.as_ref().map(ToString::to_string).unwrap_or_default(),
                 entry.options.arguments().join(" "),
             ];
-            escaped_line(columns.join("  ").trim_end())
+            named_line(columns.join("  ").trim_end())
         })
         .collect()
 }

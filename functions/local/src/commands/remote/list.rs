@@ -1,6 +1,6 @@
 //! The runs of an estate on a deployment, for `plumb runs list`.
 
-use super::output::{escaped_line, headline, parse, show};
+use super::output::{headline, parse, show};
 use super::{api, estate, refused};
 use crate::failure::Failure;
 use crate::flags::Flags;
@@ -12,6 +12,7 @@ use serde_json::Value;
 use std::collections::BTreeSet;
 use std::io::{IsTerminal, stdout};
 use views::run_table::{ListedRun, write_table};
+use views::visible::named_line;
 
 /// An estate's newest runs, oldest first, and its applied commit.
 #[derive(Default)]
@@ -26,7 +27,7 @@ impl DeployedRuns {
         DeployedRuns {
             runs: list.runs.iter().rev().map(listed).collect(),
             applied: list.standing.line(),
-            hold: list.hold.as_ref().map(|hold| escaped_line(&hold.to_string())),
+            hold: list.hold.as_ref().map(|hold| named_line(&hold.to_string())),
         }
     }
 

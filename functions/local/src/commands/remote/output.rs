@@ -9,6 +9,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 use views::headline::Headline;
+use views::visible::named_line;
 
 pub(super) fn parse<T: DeserializeOwned>(response: &Value) -> Result<T, Failure> {
     T::deserialize(response).map_err(incompatible)
@@ -37,13 +38,6 @@ pub(super) fn show<T: DeserializeOwned>(
     Ok(())
 }
 
-/// A line without characters that a terminal would act on.
-pub(super) fn escaped_line(text: &str) -> String {
-    let visible =
-        |c: char| if c.is_control() { c.escape_default().collect() } else { c.to_string() };
-    text.chars().map(visible).collect::<String>() + "\n"
-}
-
 /// A table without the columns that are empty in every row.
 pub(super) fn columns<const N: usize>(header: [&str; N], rows: &[[String; N]]) -> String {
     let mut widths = [0; N];
@@ -56,7 +50,7 @@ pub(super) fn columns<const N: usize>(header: [&str; N], rows: &[[String; N]]) -
     for row in [header.map(str::to_owned)].iter().chain(rows) {
         let shown = row.iter().zip(widths).filter(|(_, width)| *width > 0);
         let cells: Vec<String> = shown.map(|(cell, width)| format!("{cell:<width$}")).collect();
-        text += &escaped_line(cells.join("  ").trim_end());
+        text += &named_line(cells.join("  ").trim_end());
     }
     text
 }

@@ -1,7 +1,7 @@
 //! `plumb rollback`: lists what a rollback to a commit would undo, asks, and submits it.
 
 use super::commit::{estate_query, known_commit};
-use super::output::{escaped_line, parse};
+use super::output::parse;
 use super::{api, post, refused};
 use crate::environment::ProcessEnvironment;
 use crate::failure::Failure;
@@ -15,6 +15,7 @@ use run_api::responses::{LeftOutEstate, RollbackEstate, RollbackView};
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
 use values::remedy::PLUMB;
+use views::visible::named_line;
 
 pub(in crate::commands) async fn rollback(
     invocation: &Invocation,
@@ -76,14 +77,14 @@ fn listing(rollback: &RollbackView) -> String {
         text += &format!("A rollback to {:.7} undoes these changes:\n\n", rollback.commit);
     }
     for part in &rollback.estates {
-        text += &escaped_line(&format!("  {}", part.estate));
-        text.extend(part.undoes.iter().map(|change| escaped_line(&format!("    {change}"))));
+        text += &named_line(&format!("  {}", part.estate));
+        text.extend(part.undoes.iter().map(|change| named_line(&format!("    {change}"))));
     }
     if !rollback.left_out.is_empty() {
         text.push('\n');
     }
     for LeftOutEstate { estate, reason } in &rollback.left_out {
-        text += &escaped_line(&format!("{estate} is left out: {reason}."));
+        text += &named_line(&format!("{estate} is left out: {reason}."));
     }
     text + "\n"
 }
@@ -136,10 +137,10 @@ fn begun_runs(listed: &[RollbackEstate], submitted: &[RollbackEstate]) -> String
     let mut text = String::new();
     for RollbackEstate { estate, undoes, run } in submitted {
         let run = run.as_deref().unwrap_or_default();
-        text += &escaped_line(&format!("Run {run} of {estate} has begun."));
+        text += &named_line(&format!("Run {run} of {estate} has begun."));
         if listed.get(estate) != Some(&undoes) {
             text += "  The estate has changed since it was listed. The run undoes:\n";
-            text.extend(undoes.iter().map(|change| escaped_line(&format!("    {change}"))));
+            text.extend(undoes.iter().map(|change| named_line(&format!("    {change}"))));
         }
     }
     text

@@ -3,7 +3,7 @@
 mod batches;
 
 use super::commit::{estate_query, known_commit};
-use super::output::{columns, escaped_line, headline, parse, show};
+use super::output::{columns, headline, parse, show};
 use super::planning::wait_for_plans;
 use super::{RemoteRun, api, post, refused};
 use crate::environment::ProcessEnvironment;
@@ -19,6 +19,7 @@ use run_api::responses::{Approvable, RolloutApproved, RolloutEstate, RolloutView
 use serde_json::{Value, json};
 use values::remedy::PLUMB;
 use views::short_hash;
+use views::visible::named_line;
 
 pub(in crate::commands) async fn rollout(
     invocation: &Invocation,
@@ -72,15 +73,15 @@ fn table(rollout: &RolloutView) -> String {
         rollout.headline.as_ref().map(ToString::to_string).or_else(|| rollout.title.clone());
     let title =
         title.map_or_else(|| format!("Commit {hash}"), |title| format!("{title} (commit {hash})"));
-    let mut text = escaped_line(&title);
-    text.extend(rollout.other_changes.iter().map(|other| escaped_line(other)));
+    let mut text = named_line(&title);
+    text.extend(rollout.other_changes.iter().map(|other| named_line(other)));
     text.push('\n');
     if !rollout.estates.is_empty() {
         let rows: Vec<_> = rollout.estates.iter().map(row).collect();
         text += &columns(["ESTATE", "STAGE", "STATUS", "CHANGES", "NOTE", "RUN"], &rows);
     }
     if !rollout.unaffected.is_empty() {
-        text.push_str(&escaped_line(&format!("Not affected: {}", rollout.unaffected.join(", "))));
+        text.push_str(&named_line(&format!("Not affected: {}", rollout.unaffected.join(", "))));
     }
     if rollout.hidden > 0 {
         text.push_str(&format!("Estates that you may not read: {}\n", rollout.hidden));
@@ -128,9 +129,8 @@ async fn approve(
     let mut skipped = String::new();
     for estate in &rollout.estates {
         let name = &estate.estate;
-        let mut skip = |reason: &str| {
-            skipped.push_str(&escaped_line(&format!("{name} is left out: {reason}.")))
-        };
+        let mut skip =
+            |reason: &str| skipped.push_str(&named_line(&format!("{name} is left out: {reason}.")));
         let (Some(run), Some(Approvable { digest, needs_override })) =
             (&estate.run, &estate.approvable)
         else {
@@ -154,7 +154,7 @@ async fn approve(
             skip("its plan has just changed or cannot be read; repeat the command");
             continue;
         };
-        session.reporter.print(&format!("{}\n{text}\n", escaped_line(&format!("Estate {name}:"))));
+        session.reporter.print(&format!("{}\n{text}\n", named_line(&format!("Estate {name}:"))));
         plans.push(ConfirmedPlan {
             body: json!({
                 "estate": name, "run": run.id, "digest": digest, "override": needs_override,
@@ -171,7 +171,7 @@ async fn approve(
     let title = "Do you want to approve these plans?".to_owned();
     let detail = format!(
         "They are for {}. An estate that was planned early asks again if its changes differ in its turn. Only 'yes' will be accepted.",
-        escaped_line(&names.join(", ")).trim_end()
+        named_line(&names.join(", ")).trim_end()
     );
     if !ask(&session.stop, session.reporter.messages, title, detail)
         .await
@@ -195,12 +195,12 @@ async fn send_approvals(
         let RolloutApproved { approved, refused } = parse(&post(api, &path, &body).await?)?;
         for plan in approved {
             let early = if plan.is_early { " early" } else { "" };
-            session.reporter.print(&escaped_line(&format!("{} is approved{early}.", plan.estate)));
+            session.reporter.print(&named_line(&format!("{} is approved{early}.", plan.estate)));
         }
         for plan in batches.settle(refused) {
             is_any_refused = true;
             let message = format!("{} is not approved: {}.", plan.estate, plan.error);
-            to_stderr(&message.lines().map(escaped_line).collect::<String>());
+            to_stderr(&message.lines().map(named_line).collect::<String>());
         }
     }
     Ok(u8::from(is_any_refused))

@@ -1,6 +1,6 @@
 //! `plumb search`: finds resources in all estates of a deployment.
 
-use super::output::{escaped_line, show};
+use super::output::show;
 use super::{api, refused};
 use crate::environment::ProcessEnvironment;
 use crate::failure::Failure;
@@ -10,6 +10,7 @@ use crate::session::Session;
 use run_api::responses::{ResourceNames, SearchResults};
 use values::quote::percent_encoded;
 use views::product::COMMAND;
+use views::visible::named_line;
 
 pub(in crate::commands) async fn search(
     invocation: &Invocation,
@@ -51,7 +52,7 @@ fn results(response: &SearchResults) -> String {
             format!("{}  {}  {name}{removed}", padded(estate, estates), padded(address, addresses))
         });
     let none = response.resources.is_empty().then(|| "No resource matches.".to_owned());
-    lines.chain(none).chain(response.caveats()).map(|text| escaped_line(text.trim_end())).collect()
+    lines.chain(none).chain(response.caveats()).map(|text| named_line(text.trim_end())).collect()
 }
 
 fn padded(text: &str, width: usize) -> String {

@@ -1,6 +1,6 @@
 //! `plumb status`: every estate with its state, what waits for a person, and the next command.
 
-use super::output::{columns, escaped_line, parse, show};
+use super::output::{columns, parse, show};
 use super::{api, refused};
 use crate::environment::ProcessEnvironment;
 use crate::failure::Failure;
@@ -9,6 +9,7 @@ use crate::invocation::Invocation;
 use crate::session::Session;
 use run_api::responses::{EstateList, EstateStatus, EstateView, WaitingRun};
 use values::remedy::PLUMB;
+use views::visible::named_line;
 
 pub(in crate::commands) async fn status(
     invocation: &Invocation,
@@ -66,10 +67,10 @@ fn text(estates: &[EstateView]) -> String {
 fn decisions(estate: &str, status: &EstateStatus) -> String {
     let mut text = String::new();
     for WaitingRun { run, headline } in &status.waiting {
-        text += &escaped_line(&format!("  {estate}: approve or reject run {run:.12}: {headline}"));
+        text += &named_line(&format!("  {estate}: approve or reject run {run:.12}: {headline}"));
     }
     if let Some(hold) = &status.hold {
-        text += &escaped_line(&format!("  {estate} is on hold. {}", hold.exit));
+        text += &named_line(&format!("  {estate} is on hold. {}", hold.exit));
     }
     text
 }
