@@ -20,6 +20,9 @@ use engine_model::state::existing_state::DEFAULT_WORKSPACE;
 use http::request::Builder;
 use http::{Method, Request, Response, StatusCode};
 use percent_encoding::percent_decode_str;
+use quick_xml::Reader;
+use quick_xml::escape::unescape;
+use quick_xml::events::Event;
 use std::collections::BTreeSet;
 use writing::AzureState;
 
@@ -235,9 +238,10 @@ impl Container {
                 .await
                 .and_then(rest::success)
                 .map_err(refused)?;
-            let listed = String::from_utf8_lossy(listed.body());
-            names.extend(elements(&listed, "Name"));
-            marker = elements(&listed, "NextMarker").pop().filter(|next| !next.is_empty());
+            let page = ListingPage::parse(&String::from_utf8_lossy(listed.body()))
+                .map_err(|error| refused(format!("the list of blobs is not valid XML: {error}")))?;
+            names.extend(page.names);
+            marker = page.next_marker;
             if marker.is_none() {
                 return Ok(names);
             }
@@ -292,15 +296,56 @@ impl Container {
     }
 }
 
-/// The texts of all elements with this name in a listing.
-fn elements(xml: &str, name: &str) -> Vec<String> {
-    const ENTITIES: [(&str, &str); 5] =
-        [("&lt;", "<"), ("&gt;", ">"), ("&quot;", "\""), ("&apos;", "'"), ("&amp;", "&")];
-    let unescape = |text: &str| {
-        ENTITIES
-            .into_iter()
-            .fold(text.to_owned(), |text, (entity, plain)| text.replace(entity, plain))
-    };
-    let start = format!("<{name}>");
-    xml.split(&start).skip(1).filter_map(|rest| rest.split('<').next()).map(unescape).collect()
+/// One response to a request for a list of blobs.
+#[derive(Debug, Default, PartialEq)]
+struct ListingPage {
+    names: Vec<String>,
+    next_marker: Option<String>,
+}
+
+impl ListingPage {
+    fn parse(xml: &str) -> quick_xml::Result<ListingPage> {
+        let mut page = ListingPage::default();
+        let mut reader = Reader::from_str(xml);
+        loop {
+            match reader.read_event()? {
+                Event::Start(tag) if &*tag == "Name" => {
+                    page.names.push(unescape(&reader.read_text(tag.name())?)?.into_owned());
+                }
+                Event::Start(tag) if &*tag == "NextMarker" => {
+                    let marker = unescape(&reader.read_text(tag.name())?)?.into_owned();
+                    page.next_marker = (!marker.is_empty()).then_some(marker);
+                }
+                Event::Eof => return Ok(page),
+                _ => {}
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::ListingPage;
+
+    #[test]
+    fn a_listing_has_names_and_a_marker() {
+        let xml = "\u{feff}<?xml version=\"1.0\" encoding=\"utf-8\"?><EnumerationResults><Blobs>\
+            <Blob><Name>a &amp;lt; é&#x21;</Name><Properties/></Blob><Blob><Name>b</Name></Blob>\
+            </Blobs><NextMarker>2!&gt;</NextMarker></EnumerationResults>";
+        let page = ListingPage::parse(xml).unwrap();
+        assert_eq!(page.names, ["a &lt; é!", "b"]);
+        assert_eq!(page.next_marker.as_deref(), Some("2!>"));
+    }
+
+    #[test]
+    fn the_last_page_has_an_empty_marker() {
+        for xml in ["<NextMarker/>", "<NextMarker></NextMarker>"] {
+            assert_eq!(ListingPage::parse(xml).unwrap(), ListingPage::default());
+        }
+    }
+
+    #[test]
+    fn an_incomplete_name_is_an_error() {
+        assert!(ListingPage::parse("<Blobs><Blob><Name>ne").is_err());
+    }
 }
