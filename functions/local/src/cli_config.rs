@@ -60,10 +60,8 @@ pub(crate) fn read_file(
     let variable = |name: &str| environment.get(name).map(str::to_owned);
     let context = CliConfigSurroundings { working_directory, variable: &variable };
     match std::fs::read(path) {
-        Ok(text) => {
-            CliConfig::parse_for(dialect.registry(), &path.to_string_lossy(), &text, context)
-                .map_err(|error| invalid(&error))
-        }
+        Ok(text) => CliConfig::parse(dialect.registry(), &path.to_string_lossy(), &text, context)
+            .map_err(|error| invalid(&error)),
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(CliConfig::default()),
         Err(error) => Err(unreadable(path, &error)),
     }

@@ -124,11 +124,12 @@ pub(crate) async fn install(
         let moved = || providers::install::ProviderLock { hashes: BTreeSet::new(), ..lock.clone() };
         selected.0.entry(configuration.current_provider(provider)).or_insert_with(moved);
     }
-    let request = InstallRequest { requirements: &requirements, locks: &selected, mode };
     let mut install_progress =
         InstallProgress { session, third_party: false, incomplete: BTreeSet::new() };
     let trusted = cli_config::trusted_hash_sources(&session.environment, configuration.dialect())?;
-    let new = installer.install_trusting(request, &trusted, &mut install_progress).await;
+    let request =
+        InstallRequest { requirements: &requirements, locks: &selected, mode, trusted: &trusted };
+    let new = installer.install(request, &mut install_progress).await;
     if install_progress.third_party {
         say(session, SIGNING);
     }

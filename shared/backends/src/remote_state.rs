@@ -14,7 +14,9 @@ use engine_model::planned_upstream::StateSelector;
 use engine_model::state::existing_state::DEFAULT_WORKSPACE;
 use engine_transaction::estate::Estate;
 use language::files::FileSystem;
-use providers::{ProviderDiagnostic, RemoteStateError, RemoteStateReader, RemoteStateRequest};
+use providers::{
+    ProviderDiagnostic, RemoteOutputs, RemoteStateError, RemoteStateReader, RemoteStateRequest,
+};
 use std::collections::BTreeMap;
 use std::fmt::Display;
 use std::io;
@@ -23,12 +25,10 @@ use std::sync::Arc;
 use values::{Marks, Value};
 
 type Outputs = BTreeMap<Arc<str>, Value>;
-/// Outputs, and a warning if they may be out of date.
-type CheckedOutputs = (Outputs, Option<ProviderDiagnostic>);
 
 /// The source of the current outputs of a state in a backend.
 enum OutputsSource {
-    Records(CheckedOutputs),
+    Records(RemoteOutputs),
     State(Result<BackendState, BackendError>),
 }
 
@@ -117,7 +117,7 @@ impl StateFiles {
         let outcome = self.find(settings, DEFAULT_WORKSPACE, &read).await;
         self.read.include(&read);
         Ok(match outcome.map_err(|error| self.explain(error))? {
-            OutputsSource::Records((mut outputs, warning)) => {
+            OutputsSource::Records(RemoteOutputs { values: mut outputs, warning }) => {
                 self.add_planned(&read, selector, &mut outputs);
                 Successor::Records(outputs, warning)
             }
@@ -182,7 +182,7 @@ impl StateFiles {
         &self,
         request: &RemoteStateRequest,
         read: &EstatesRead,
-    ) -> Result<CheckedOutputs, RemoteStateError> {
+    ) -> Result<RemoteOutputs, RemoteStateError> {
         let backend = request.backend.to_string();
         let failed = |error: &dyn Display| RemoteStateError::Read {
             backend: backend.clone(),
@@ -205,7 +205,7 @@ impl StateFiles {
             return Err(RemoteStateError::Absent { backend: backend.clone() });
         };
         let outputs = StateFile::parse(&state.place, &file)?.outputs(&state.place);
-        Ok((outputs.map_err(|detail| failed(&detail))?, None))
+        Ok(RemoteOutputs { values: outputs.map_err(|detail| failed(&detail))?, warning: None })
     }
 
     /// The outputs for the `local` backend.
@@ -213,7 +213,7 @@ impl StateFiles {
         &self,
         request: &RemoteStateRequest,
         read: &EstatesRead,
-    ) -> Result<CheckedOutputs, RemoteStateError> {
+    ) -> Result<RemoteOutputs, RemoteStateError> {
         let failed = |error: &dyn Display| read_failed(error.to_string());
         let (default, path) = paths(request)?;
         let text = match self.files.read(Path::new(&path)) {
@@ -238,7 +238,7 @@ impl StateFiles {
         }
         require_current(&path, text.as_deref().unwrap_or_default()).map_err(read_failed)?;
         let file = file.ok_or_else(|| RemoteStateError::Absent { backend: BACKEND.into() })?;
-        Ok((file.outputs(&path).map_err(read_failed)?, None))
+        Ok(RemoteOutputs { values: file.outputs(&path).map_err(read_failed)?, warning: None })
     }
 }
 
@@ -258,7 +258,7 @@ async fn current_outputs(
     estate: &Estate,
     state: Result<BackendState, BackendError>,
     read: &EstatesRead,
-) -> Result<CheckedOutputs, RunError> {
+) -> Result<RemoteOutputs, RunError> {
     // Read the header last, so that its serial counts every apply that has written these outputs.
     let outputs = estate.outputs().await;
     let caveat = match estate.read_header().await? {
@@ -272,7 +272,7 @@ async fn current_outputs(
         Some(ProviderDiagnostic::warning(caveat.summary(), caveat.for_reader(estate)?))
     });
     let outputs = outputs?.into_iter().map(|(name, output)| (name, output.value));
-    Ok((outputs.collect(), warning))
+    Ok(RemoteOutputs { values: outputs.collect(), warning })
 }
 
 const BACKEND: &str = "local";
@@ -298,14 +298,7 @@ impl RemoteStateReader for StateFiles {
     async fn outputs(
         &self,
         request: RemoteStateRequest,
-    ) -> Result<BTreeMap<Arc<str>, Value>, RemoteStateError> {
-        Ok(self.checked_outputs(request).await?.0)
-    }
-
-    async fn checked_outputs(
-        &self,
-        request: RemoteStateRequest,
-    ) -> Result<CheckedOutputs, RemoteStateError> {
+    ) -> Result<RemoteOutputs, RemoteStateError> {
         let read = EstatesRead::default();
         let outputs = match &*request.backend {
             BACKEND => self.on_disk(&request, &read).await,

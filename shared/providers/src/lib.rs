@@ -29,7 +29,7 @@ pub use diagnostic::{ProviderDiagnostic, Response, Severity};
 pub use error::{ProviderError, StartFailure};
 pub use installed::InstalledProviders;
 pub use provider::Provider;
-pub use remote_state::{RemoteStateError, RemoteStateReader, RemoteStateRequest};
+pub use remote_state::{RemoteOutputs, RemoteStateError, RemoteStateReader, RemoteStateRequest};
 pub use requests::{
     ApplyResourceRequest, ApplyResourceResponse, CallFunctionRequest, ConfigureRequest, Deferred,
     EphemeralHandle, FunctionError, ImportResourceRequest, ImportResourceResponse,

@@ -14,6 +14,15 @@ pub struct RemoteStateRequest {
     pub config: Value,
 }
 
+/// The outputs of another state.
+#[derive(Clone, Debug)]
+pub struct RemoteOutputs {
+    /// The root outputs, sensitive ones marked.
+    pub values: BTreeMap<Arc<str>, Value>,
+    /// Says why they may be out of date.
+    pub warning: Option<ProviderDiagnostic>,
+}
+
 /// Another state's outputs could not be read.
 #[derive(Debug, Clone, thiserror::Error)]
 pub enum RemoteStateError {
@@ -49,20 +58,10 @@ pub enum RemoteStateError {
 /// committed values.
 #[async_trait]
 pub trait RemoteStateReader: Send + Sync {
-    /// The root outputs, sensitive ones marked.
+    /// Reads the state's root outputs.
     ///
     /// # Errors
     /// If the state does not exist or cannot be read.
-    async fn outputs(
-        &self,
-        request: RemoteStateRequest,
-    ) -> Result<BTreeMap<Arc<str>, Value>, RemoteStateError>;
-
-    /// Like [`RemoteStateReader::outputs`], with a warning if they may be out of date.
-    async fn checked_outputs(
-        &self,
-        request: RemoteStateRequest,
-    ) -> Result<(BTreeMap<Arc<str>, Value>, Option<ProviderDiagnostic>), RemoteStateError> {
-        Ok((self.outputs(request).await?, None))
-    }
+    async fn outputs(&self, request: RemoteStateRequest)
+    -> Result<RemoteOutputs, RemoteStateError>;
 }

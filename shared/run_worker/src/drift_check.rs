@@ -61,8 +61,7 @@ pub(crate) async fn conclude(
         let mut text = b"\nFindings:\n".to_vec();
         let revert = format!("{} {REVERT_FLAGS}", Remedy::Submit);
         #[expect(clippy::let_underscore_must_use, reason = "writing to memory does not fail")]
-        let _ =
-            findings::write_text_with(&drift_findings, &revert, QuietFindings::Counted, &mut text);
+        let _ = findings::write_text(&drift_findings, &revert, QuietFindings::Counted, &mut text);
         output = output.line(String::from_utf8_lossy(&text).trim_end());
     }
     let began = Some(masked.plan.timestamp);

@@ -83,8 +83,8 @@ impl Task {
 
     /// The timeout in seconds, for this input of the state.
     ///
-    /// Unlike on AWS, a stored execution continues with the newest definition. One that an earlier
-    /// release left waiting has no timeout in its input, and keeps that release's day.
+    /// Unlike on AWS, a stored execution continues with the newest definition. If its input lacks
+    /// the timeout that this definition reads, it waits for a day.
     pub(super) fn timeout(&self, input: &Value) -> u32 {
         let from_input = || {
             let seconds =

@@ -12,7 +12,6 @@ impl JsonSchema for ActionSchema {
     }
 
     fn json_schema(_generator: &mut SchemaGenerator) -> Schema {
-        // `Action` is released and exhaustive, so it gains no variant.
         use Action::{
             Create, CreateThenDelete, Delete, DeleteThenCreate, Forget, NoOp, Read, Update,
         };

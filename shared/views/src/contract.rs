@@ -1,10 +1,7 @@
-//! Renders the checks of a store's settings: the full report, the error for a refused store, and
-//! the notes of a run that continues.
+//! Renders the report of the checks of a store's settings.
 
 use crate::colour::Colour;
-use records::contract::{
-    Finding, Note, NoteKind, Outcome, Refusal, Remedy, Report, ReportedFinding,
-};
+use records::contract::{Outcome, Remedy, Report, ReportedFinding};
 use serde::Serialize;
 use std::io::{self, Write};
 
@@ -88,69 +85,15 @@ fn write_reported(
     if finding.outcome != Outcome::Passed {
         writeln!(out, "      {}", finding.protects)?;
     }
-    write_remedy(finding.remedy.as_ref(), "      ", out)
+    write_remedy(finding.remedy.as_ref(), out)
 }
 
-/// Writes why a store is refused: a headline, each failed finding with its purpose and fix, and a
-/// closing line if there are several.
-///
-/// # Errors
-/// If the writer fails.
-pub fn write_refusal(refusal: &Refusal, colour: Colour, out: &mut dyn Write) -> io::Result<()> {
-    writeln!(
-        out,
-        "{}",
-        colour.paint("[bold][red]Error: [reset][bold]{}[reset]", &[&refusal.headline()])
-    )?;
-    for finding in &refusal.findings {
-        writeln!(out)?;
-        write_failed_finding(refusal, finding, colour, out)?;
-    }
-    match refusal.closing() {
-        Some(closing) => writeln!(out, "\n{closing}"),
-        None => Ok(()),
-    }
-}
-
-fn write_failed_finding(
-    refusal: &Refusal,
-    finding: &Finding,
-    colour: Colour,
-    out: &mut dyn Write,
-) -> io::Result<()> {
-    let name = finding.setting.name();
-    writeln!(out, "{}", colour.paint("[bold]{}[reset]: {}", &[name, &finding.found]))?;
-    writeln!(out, "{}", finding.protects)?;
-    write_remedy(finding.remedy.as_ref(), "", out)?;
-    match refusal.about_waiver(finding) {
-        Some(waiver) => writeln!(out, "{waiver}"),
-        None => Ok(()),
-    }
-}
-
-fn write_remedy(remedy: Option<&Remedy>, indent: &str, out: &mut dyn Write) -> io::Result<()> {
+fn write_remedy(remedy: Option<&Remedy>, out: &mut dyn Write) -> io::Result<()> {
     let Some(remedy) = remedy else { return Ok(()) };
-    writeln!(out, "{indent}{}", remedy.advice)?;
+    writeln!(out, "      {}", remedy.advice)?;
     for command in &remedy.commands {
         // Never wrapped, so that it can be copied.
-        writeln!(out, "{indent}  {command}")?;
-    }
-    Ok(())
-}
-
-/// Writes the notes about a store that a run uses anyway.
-///
-/// # Errors
-/// If the writer fails.
-pub fn write_notes(notes: &[Note], colour: Colour, out: &mut dyn Write) -> io::Result<()> {
-    for note in notes {
-        let word = match note.kind {
-            NoteKind::NotChecked => "Not checked",
-            _ => "Warning",
-        };
-        let name = note.setting.name();
-        let line = colour.paint("[bold][yellow]{}: [reset]{}: {}", &[word, name, &note.text]);
-        writeln!(out, "{line}")?;
+        writeln!(out, "        {command}")?;
     }
     Ok(())
 }

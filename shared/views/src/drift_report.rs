@@ -2,8 +2,7 @@
 //! which checks failed.
 
 use crate::colour::Colour;
-use crate::findings::{self, Finding, QuietFindings, REVERT_FLAGS};
-use crate::product::{COMMAND, shell_word};
+use crate::findings::{self, Finding, QuietFindings};
 use crate::run_report::ChangeReport;
 use crate::visible::named;
 use engine_model::environment::clock::moment;
@@ -123,22 +122,11 @@ impl DriftReport {
         writeln!(out)
     }
 
-    /// Writes the report as text.
+    /// Writes the report as text. `revert` returns the command that reverts an estate's targets.
     ///
     /// # Errors
     /// If the writer fails.
-    pub fn write_text(&self, colour: Colour, out: &mut dyn Write) -> io::Result<()> {
-        let revert = |estate: &str| {
-            format!("{COMMAND} -estate={} submit {REVERT_FLAGS}", shell_word(estate))
-        };
-        self.write_text_with(colour, &revert, QuietFindings::Counted, out)
-    }
-
-    /// Like [`Self::write_text`]. `revert` returns the command that reverts an estate's targets.
-    ///
-    /// # Errors
-    /// If the writer fails.
-    pub fn write_text_with(
+    pub fn write_text(
         &self,
         colour: Colour,
         revert: &dyn Fn(&str) -> String,
@@ -176,12 +164,7 @@ impl DriftReport {
             }
             if !estate.findings.is_empty() {
                 if estate.has_drifted() || lists_quiet {
-                    findings::write_text_with(
-                        &estate.findings,
-                        &revert(&estate.estate),
-                        quiet,
-                        out,
-                    )?;
+                    findings::write_text(&estate.findings, &revert(&estate.estate), quiet, out)?;
                 }
                 continue;
             }

@@ -11,7 +11,6 @@
 //! - [`verdicts`]: the results of a saved plan's stages.
 //! - [`declared_modules`] and [`provider_tree`]: the modules and providers of a configuration.
 //! - [`contract`]: the checks of a store's settings.
-//! - [`advice`]: the commands that messages recommend.
 //! - [`diagnostics`]: errors and warnings.
 //! - [`run_report`] and [`drift_report`]: the models of a run and of drift, which [`page`] and
 //!   [`comment`] render.
@@ -23,7 +22,6 @@
 mod action_schema;
 mod actions;
 mod activity;
-pub mod advice;
 mod checks;
 mod colour;
 pub mod commands;
@@ -80,7 +78,7 @@ mod tree_branch;
 pub mod unified_diff;
 mod value_json;
 pub mod verdicts;
-mod visible;
+pub mod visible;
 mod waits;
 pub mod workspaces;
 

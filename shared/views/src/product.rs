@@ -6,7 +6,7 @@ use crate::short_hash;
 pub const NAME: &str = "Plumbline";
 /// The name of the CLI's executable.
 pub const COMMAND: &str = "plumb";
-/// The release of Terraform whose formats are written, for programs that check it.
+/// The version of Terraform whose formats are written, for programs that check it.
 pub const TERRAFORM_VERSION: &str = language::version::COMPATIBLE_TERRAFORM_VERSION;
 
 /// Quotes a word for a shell, if necessary.

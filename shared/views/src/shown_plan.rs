@@ -1,6 +1,6 @@
 //! A saved plan as it is shown to people, and as `plumb show -json` writes it.
 
-use crate::plan_json::{PlanDocument, write_plan_in_dialect};
+use crate::plan_json::{PlanDocument, write_plan};
 use crate::{PlanView, checks_json, configuration_json, relevant_attributes, sets};
 use engine_model::plan::Plan;
 use engine_model::saved_plan::{Bundle, SavedPlan};
@@ -42,5 +42,5 @@ pub fn write_json(saved: &SavedPlan, reads: bool, out: &mut dyn Write) -> io::Re
         checks: checks_json(&saved.plan.checks),
         sets: reads.then(|| sets::sets_json(saved)),
     };
-    write_plan_in_dialect(&view, &document, Some(&source.configuration), out)
+    write_plan(&view, &document, Some(&source.configuration), out)
 }

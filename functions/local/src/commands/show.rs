@@ -10,8 +10,9 @@ use backends::RunError;
 use engine_model::saved_plan::{SavedPlanError, UnverifiedPlan};
 use language::diagnostics::{Diagnostic, Diagnostics};
 use language::source::Sources;
+use std::io::Write;
 use values::remedy::PLUMB;
-use views::page::{PageOptions, write_run_page};
+use views::page::{PageOptions, run_file_page};
 use views::product::shell_word;
 use views::run_report::{Fact, NextStep, PlanReport, RunReport, write_summary};
 use views::{ShownState, plan_text, sets, shown_plan, state_json, state_text};
@@ -146,7 +147,7 @@ fn report(session: &Session, flags: &Flags, path: &str) -> Result<u8, Failure> {
             plan: Some(plan_report),
             ..RunReport::default()
         };
-        write_run_page(&report, PageOptions::default(), &mut out)
+        out.write_all(run_file_page(&report, None, PageOptions::default()).as_bytes())
     } else {
         write_summary(&plan_report, session.reporter.text.colour, &mut out)
     };

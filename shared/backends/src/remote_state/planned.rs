@@ -1,7 +1,7 @@
 //! Lays a preview's [`Overlay`] over the results of reads. A read that has failed or was denied
 //! stays so, unless the reader may get the outputs without the backend.
 
-use super::{CheckedOutputs, Outputs, StateFiles};
+use super::{Outputs, StateFiles};
 use crate::planned_outputs::{Overlay, StateName};
 use crate::resolver::EstatesRead;
 use crate::resolver::readers::Wanted;
@@ -9,7 +9,7 @@ use crate::terraform::BackendSettings;
 use engine_model::planned_upstream::{StateSelector, UpstreamChange};
 use engine_model::record_format::key::EstateName;
 use project_settings::workspace::WorkspaceName;
-use providers::{RemoteStateError, RemoteStateRequest};
+use providers::{RemoteOutputs, RemoteStateError, RemoteStateRequest};
 use std::sync::Arc;
 
 impl StateFiles {
@@ -41,15 +41,15 @@ impl StateFiles {
         &self,
         request: &RemoteStateRequest,
         read: &EstatesRead,
-        mut recorded: Result<CheckedOutputs, RemoteStateError>,
-    ) -> Result<CheckedOutputs, RemoteStateError> {
+        mut recorded: Result<RemoteOutputs, RemoteStateError>,
+    ) -> Result<RemoteOutputs, RemoteStateError> {
         match &mut recorded {
-            Ok((outputs, _)) => {
+            Ok(RemoteOutputs { values: outputs, .. }) => {
                 self.add_planned(read, StateSelector::from_request(request), outputs);
             }
             Err(RemoteStateError::Absent { .. }) => {
                 if let Some(outputs) = self.new_estate_outputs(request, read) {
-                    return Ok((outputs, None));
+                    return Ok(RemoteOutputs { values: outputs, warning: None });
                 }
             }
             Err(_) => {}

@@ -63,7 +63,7 @@ impl Fixture {
     ) -> Fixture {
         let https = https();
         let offered = [("modules.v1".to_owned(), url)].into_iter().collect();
-        let services = Services::new(https.clone(), credentials).with_pause(Duration::ZERO);
+        let services = Services::new(https.clone(), credentials);
         let services = Arc::new(services.with_host(host.parse().unwrap(), offered).unwrap());
         let clients = Box::new(ReadyClients { services, https });
         Fixture { packages: PackageSources { clients, ..self.packages }, ..self }

@@ -134,7 +134,7 @@ pub(super) async fn read(
         config: settings.clone(),
     };
     let answer = match reader {
-        Some(reader) => reader.checked_outputs(request).await,
+        Some(reader) => reader.outputs(request).await,
         None => Err(RemoteStateError::UnknownBackend { backend: kind.to_string() }),
     };
     let mut outputs: BTreeMap<Arc<str>, Value> = match defaults.as_map() {
@@ -144,9 +144,9 @@ pub(super) async fn read(
     let warning = match answer {
         // The marks tell the engine which outputs to hide. It removes them before the configuration
         // sees the values.
-        Ok((state_outputs, warning)) => {
-            outputs.extend(state_outputs);
-            warning
+        Ok(read) => {
+            outputs.extend(read.values);
+            read.warning
         }
         Err(error) => {
             let mut response = Response::failed(refusal(&error));

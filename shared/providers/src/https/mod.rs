@@ -6,8 +6,7 @@ mod netrc;
 mod proxies;
 pub mod retrying;
 
-pub use client::ConnectionSettings;
-pub use client::HttpsClient;
+pub use client::{ConnectionSettings, HttpsClient};
 pub use error::HttpsError;
 pub use netrc::Netrc;
 pub use proxies::Proxies;

@@ -119,23 +119,11 @@ impl InstallationMethod {
 
 impl CliConfig {
     /// Reads a CLI configuration, in HCL or in JSON. Settings that concern neither providers nor
-    /// hosts are skipped.
+    /// hosts are skipped. `registry` is the host of provider addresses that name none.
     ///
     /// # Errors
     /// If the configuration is invalid. The error has the line number.
     pub fn parse(
-        name: &str,
-        text: &[u8],
-        context: CliConfigSurroundings<'_>,
-    ) -> Result<CliConfig, InvalidSettings> {
-        CliConfig::parse_for(ProviderAddress::DEFAULT_HOST, name, text, context)
-    }
-
-    /// Like [`CliConfig::parse`], with `registry` as the host of provider addresses that name none.
-    ///
-    /// # Errors
-    /// As [`CliConfig::parse`].
-    pub fn parse_for(
         registry: &str,
         name: &str,
         text: &[u8],

@@ -93,10 +93,6 @@ impl PackageHash {
         valid.then(|| PackageHash(format!("zh:{}", hex.to_ascii_lowercase())))
     }
 
-    /// Whether this is an `h1:` checksum, which can be compared with an unpacked package.
-    pub fn is_of_files(&self) -> bool {
-        self.0.starts_with("h1:")
-    }
     /// The checksum as written in lock files.
     pub fn as_str(&self) -> &str {
         &self.0

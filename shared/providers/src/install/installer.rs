@@ -40,6 +40,8 @@ pub struct InstallRequest<'a> {
     pub locks: &'a Locks,
     /// How strictly the lock file applies.
     pub mode: InstallMode,
+    /// The sources whose reported checksums for other platforms are locked too.
+    pub trusted: &'a TrustedHashSources,
 }
 
 /// How strictly the lock file applies to an installation.
@@ -76,20 +78,6 @@ impl Installer {
         request: InstallRequest<'_>,
         observer: &mut dyn InstallObserver,
     ) -> Result<Locks, Vec<InstallError>> {
-        self.install_trusting(request, &TrustedHashSources::default(), observer).await
-    }
-
-    /// Like [`Installer::install`], and also locks the checksums that `trusted` sources report for
-    /// other platforms.
-    ///
-    /// # Errors
-    /// As [`Installer::install`].
-    pub async fn install_trusting(
-        &self,
-        request: InstallRequest<'_>,
-        trusted: &TrustedHashSources,
-        observer: &mut dyn InstallObserver,
-    ) -> Result<Locks, Vec<InstallError>> {
         let mut locks = Locks::default();
         let mut errors = Vec::new();
         let mut chosen = Vec::new();
@@ -108,7 +96,7 @@ impl Installer {
             }
         }
         for choice in chosen {
-            match self.ensure_installed(&choice, request, trusted, observer).await {
+            match self.ensure_installed(&choice, request, observer).await {
                 Ok(lock) => {
                     locks.0.insert(choice.provider.clone(), lock);
                 }
@@ -252,7 +240,6 @@ impl Installer {
         &self,
         choice: &Chosen<'_>,
         request: InstallRequest<'_>,
-        trusted: &TrustedHashSources,
         observer: &mut dyn InstallObserver,
     ) -> Result<ProviderLock, InstallError> {
         let Chosen { provider, constraints, version, lock } = choice;
@@ -321,7 +308,7 @@ impl Installer {
         }
         let Placed { hash, signed: mut published, authentication } = placed?;
         if let PackageLocation::Remote { reported, .. } = &location
-            && trusted.trusts(reported)
+            && request.trusted.trusts(reported)
         {
             published.extend(reported.hashes.iter().cloned());
         }

@@ -23,6 +23,7 @@ mod source;
 mod staging;
 mod streaming;
 mod unpack;
+mod upgrade;
 mod verified;
 mod version;
 mod write_behind;

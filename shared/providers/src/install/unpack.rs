@@ -3,6 +3,7 @@
 use super::archive::{ArchiveReader, Entry, PackageArchive, UnpackError};
 use super::entry_path::enclosed_path;
 use super::hash::{PackageHash, Sha256Writer};
+use super::upgrade;
 use super::write_behind::write_behind;
 use std::fs::{self, File, OpenOptions, Permissions};
 use std::io;
@@ -25,8 +26,8 @@ pub(super) struct Checksums {
     /// The `zh:` checksum of the archive.
     pub(super) archive: PackageHash,
     /// Other `h1:` checksums: that of the archive's entries, which counts directories as Terraform
-    /// does, and those that earlier versions of Plumbline computed from the declared names.
-    others: [PackageHash; 3],
+    /// does, and those from [`upgrade`].
+    others: Vec<PackageHash>,
 }
 
 impl Checksums {
@@ -35,22 +36,24 @@ impl Checksums {
         entries: &[(Destination, Vec<u8>)],
         archive: PackageHash,
     ) -> Checksums {
-        let hash = |name: fn(&Destination) -> Option<String>| {
-            let named_digests =
-                entries.iter().filter_map(|(to, digest)| Some((name(to)?, digest.clone())));
-            PackageHash::from_digests(named_digests.collect())
-        };
-        let others = [
-            hash(|to| Some(to.name.clone())),
-            hash(|to| Some(to.declared_name.clone())),
-            hash(|to| to.file_mode.and_then(|_| enclosed_path(&to.declared_name))),
-        ];
-        Checksums { files: hash(|to| to.file_mode.map(|_| to.relative.clone())), archive, others }
+        let mut others = vec![hash_entries(entries, |to| Some(to.name.clone()))];
+        others.extend(upgrade::declared_name_hashes(entries));
+        let files = hash_entries(entries, |to| to.file_mode.map(|_| to.relative.clone()));
+        Checksums { files, archive, others }
     }
 
     pub(super) fn all(&self) -> Vec<PackageHash> {
         [&self.files, &self.archive].into_iter().chain(&self.others).cloned().collect()
     }
+}
+
+/// The `h1:` checksum of the entries that `name` returns a name for.
+pub(super) fn hash_entries(
+    entries: &[(Destination, Vec<u8>)],
+    name: fn(&Destination) -> Option<String>,
+) -> PackageHash {
+    let named_digests = entries.iter().filter_map(|(to, digest)| Some((name(to)?, digest.clone())));
+    PackageHash::from_digests(named_digests.collect())
 }
 
 /// The files of a package, which are not verified yet and therefore not executable.
@@ -142,7 +145,7 @@ pub(super) fn extract(
 /// Where an entry is written.
 pub(super) struct Destination {
     name: String,
-    declared_name: String,
+    pub(super) declared_name: String,
     /// The path below the package's directory, without `.` and `..`.
     pub(super) relative: String,
     /// `None` for a directory.

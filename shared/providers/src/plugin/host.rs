@@ -16,7 +16,7 @@ use crate::{ProviderError, StartFailure};
 use async_trait::async_trait;
 use std::ffi::OsString;
 use std::path::PathBuf;
-use std::sync::{Arc, Mutex, PoisonError, Weak};
+use std::sync::Arc;
 use std::time::Duration;
 use values::address::ProviderAddress;
 
@@ -40,7 +40,7 @@ impl Default for PluginTimeouts {
     }
 }
 
-/// Starts and tracks plugins and provisioners' commands, so that none is orphaned if this process
+/// Starts plugins and provisioners' commands, so that none is orphaned if this process
 /// dies.
 pub struct PluginHost {
     watchdog: Arc<Watchdog>,
@@ -48,7 +48,6 @@ pub struct PluginHost {
     directory: Option<PathBuf>,
     parent: Parent,
     timeouts: PluginTimeouts,
-    processes: Mutex<Vec<Weak<Process>>>,
 }
 
 impl PluginHost {
@@ -65,7 +64,6 @@ impl PluginHost {
             directory: None,
             parent: Parent::Service,
             timeouts,
-            processes: Mutex::default(),
         }
     }
 
@@ -135,7 +133,6 @@ impl PluginHost {
         .await
         .map_err(failed)?;
         let process = Arc::new(process);
-        self.remember(&process);
         let limit = self.timeouts.start;
         let connected = tokio::time::timeout(limit, async {
             let line = output::next_line(&mut stdout).await.ok().flatten();
@@ -216,30 +213,6 @@ impl PluginHost {
                 stderr: String::new(),
             },
         })
-    }
-
-    /// Kills and reaps every running plugin. Calls in progress fail.
-    pub async fn kill_all(&self) {
-        let processes = std::mem::take(&mut *self.lock());
-        let processes: Vec<Arc<Process>> = processes.iter().filter_map(Weak::upgrade).collect();
-        for process in &processes {
-            process.kill();
-        }
-        for process in processes {
-            process.exited().await;
-        }
-    }
-
-    fn remember(&self, process: &Arc<Process>) {
-        let mut processes = self.lock();
-        processes.retain(|process| {
-            process.upgrade().is_some_and(|process| process.exit_status().is_none())
-        });
-        processes.push(Arc::downgrade(process));
-    }
-
-    fn lock(&self) -> std::sync::MutexGuard<'_, Vec<Weak<Process>>> {
-        self.processes.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

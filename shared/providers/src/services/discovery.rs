@@ -8,7 +8,6 @@ use serde_json::Value;
 use std::collections::{BTreeMap, HashMap};
 use std::fmt;
 use std::sync::Arc;
-use std::time::Duration;
 use tokio::sync::Mutex;
 use url::Url;
 
@@ -27,7 +26,6 @@ pub struct Services {
     helper_tokens: Mutex<HashMap<HostName, Option<Token>>>,
     fixed: BTreeMap<HostName, Arc<HostServices>>,
     discovered: Mutex<HashMap<HostName, Arc<HostServices>>>,
-    pause: Duration,
 }
 
 /// A host's services: the URL of each service and version.
@@ -48,7 +46,6 @@ impl Services {
     /// Creates a client that sends requests through `https` with these credentials.
     pub fn new(https: Arc<dyn Https>, credentials: Credentials) -> Services {
         Services {
-            pause: https.first_pause(),
             https,
             credentials,
             netrc: Netrc::default(),
@@ -85,12 +82,6 @@ impl Services {
     #[must_use]
     pub fn with_helper(self, helper: CredentialsHelper) -> Services {
         Services { helper: Some(helper), ..self }
-    }
-
-    /// Sets the pause before the first retry of a request.
-    #[must_use]
-    pub fn with_pause(self, pause: Duration) -> Services {
-        Services { pause, ..self }
     }
 
     /// The underlying HTTPS client.
@@ -133,7 +124,7 @@ impl Services {
     }
     /// The retries of a GET request.
     pub(crate) fn retries(&self) -> Retries {
-        Retries::for_idempotent_request().with_first_pause(self.pause)
+        Retries::for_idempotent_request().with_first_pause(self.https.first_pause())
     }
 
     /// The URL of a host's service, such as `providers.v1`. It ends with a slash, so that relative

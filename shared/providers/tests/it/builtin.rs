@@ -3,10 +3,9 @@ use language::functions::Random;
 use providers::builtin::BuiltinProvider;
 use providers::{
     ApplyResourceRequest, ImportResourceRequest, PlanResourceRequest, Provider, ProviderError,
-    ReadDataSourceRequest, RemoteStateError, RemoteStateReader, RemoteStateRequest,
+    ReadDataSourceRequest, RemoteOutputs, RemoteStateError, RemoteStateReader, RemoteStateRequest,
     UpgradeResourceStateRequest,
 };
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use values::{Path, Type, Value};
 
@@ -207,9 +206,12 @@ impl RemoteStateReader for Upstream {
     async fn outputs(
         &self,
         request: RemoteStateRequest,
-    ) -> Result<BTreeMap<Arc<str>, Value>, RemoteStateError> {
+    ) -> Result<RemoteOutputs, RemoteStateError> {
         match &*request.workspace {
-            "default" => Ok([("a".into(), Value::string("real"))].into()),
+            "default" => Ok(RemoteOutputs {
+                values: [("a".into(), Value::string("real"))].into(),
+                warning: None,
+            }),
             _ => Err(RemoteStateError::Absent { backend: request.backend.to_string() }),
         }
     }

@@ -13,7 +13,8 @@ fn parse_as(name: &str, text: &str) -> Result<CliConfig, String> {
     let variable = |name: &str| (name == "HOME").then(|| "/home/me".to_owned());
     let context =
         CliConfigSurroundings { working_directory: Path::new("/work"), variable: &variable };
-    CliConfig::parse(name, text.as_bytes(), context).map_err(|e| e.to_string())
+    CliConfig::parse(ProviderAddress::DEFAULT_HOST, name, text.as_bytes(), context)
+        .map_err(|e| e.to_string())
 }
 
 fn token(config: &CliConfig, host: &str) -> Option<String> {

@@ -1,15 +1,14 @@
 //! Credentials helpers.
 
-use crate::network::{client, release};
+use crate::network::release;
 use providers::install::{Installer, Locks, Network};
 use providers::services::{
-    Credentials, CredentialsHelper, HelperError, HelperSettings, HostName, Services, Token,
+    Credentials, CredentialsHelper, HelperError, HelperSettings, HostName, Token,
 };
 use std::io::Write;
 use std::path::Path;
 use std::process::{Command, Stdio};
 use std::sync::Arc;
-use std::time::Duration;
 use tempfile::TempDir;
 use test_servers::Page;
 
@@ -145,8 +144,8 @@ fn installer(
     helper: CredentialsHelper,
     credentials: Credentials,
 ) -> Installer {
-    let services = Services::new(Arc::new(client(&fixture.registry.site)), credentials);
-    let services = services.with_pause(Duration::ZERO).with_helper(helper);
+    let services =
+        crate::network::services(&fixture.registry.site, credentials).with_helper(helper);
     let network = Some(Network { services: Arc::new(services), now: crate::network::NOW });
     Installer { network, ..fixture.installer.clone() }
 }

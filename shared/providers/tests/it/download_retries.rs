@@ -33,6 +33,10 @@ impl Https for Flaky {
         }
         self.client.send(request, limit).await
     }
+
+    fn first_pause(&self) -> Duration {
+        Duration::ZERO
+    }
 }
 
 #[tokio::test]
@@ -49,8 +53,7 @@ async fn a_download_is_retried_after_throttling_and_server_errors() {
         fixture.registry.publish(&release("x", "1.0.0"));
         let client = client(&fixture.registry.site);
         let flaky = Arc::new(Flaky { client, statuses, downloads: AtomicUsize::new(0) });
-        let services = Services::new(flaky.clone(), Credentials::default());
-        let services = Arc::new(services.with_pause(Duration::ZERO));
+        let services = Arc::new(Services::new(flaky.clone(), Credentials::default()));
         fixture.installer.network = Some(Network { services, now: NOW });
         let installed = fixture.install(&[("x", "")], &Locks::default()).await;
         assert_eq!(installed.is_ok(), installs, "{statuses:?}");

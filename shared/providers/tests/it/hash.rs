@@ -25,7 +25,7 @@ fn of_files_is_the_same_packed_and_unpacked() {
     std::os::unix::fs::symlink(&package, &link).unwrap();
     assert_eq!(PackageHash::of_directory(&link).unwrap(), hash);
     let bytes = PackageHash::of_archive_bytes(&archive).unwrap();
-    assert!(bytes.as_str().starts_with("zh:") && !bytes.is_of_files());
+    assert!(bytes.as_str().starts_with("zh:"));
     std::fs::write(package.join("LICENSE"), "m").unwrap();
     assert_ne!(PackageHash::of_directory(&package).unwrap(), hash);
     std::os::unix::fs::symlink(root.path(), package.join("lib")).unwrap();

@@ -1,3 +1,4 @@
+use providers::install::TrustedHashSources;
 use providers::install::{
     CliConfig, InstallError, InstallEvent, InstallMode, InstallRequest, InstallationKind,
     InstallationMethod, Installer, Locks, PackageError, PackageHash, PackageLimits, Platform,
@@ -63,7 +64,8 @@ impl Fixture {
             .map(|(ty, constraint)| (ProviderAddress::implied(ty), constraint.parse().unwrap()))
             .collect();
         let mode = if upgrade { InstallMode::Upgrade } else { InstallMode::Locked };
-        let request = InstallRequest { requirements: &requirements, locks, mode };
+        let trusted = &TrustedHashSources::default();
+        let request = InstallRequest { requirements: &requirements, locks, mode, trusted };
         self.installer.install(request, &mut |_: InstallEvent<'_>| {}).await
     }
     fn packages(&self, locks: Locks) -> ProviderPackages {

@@ -73,7 +73,7 @@ async fn a_mirrored_directory_serves_as_mirror_on_the_network_and_on_disk() {
     assert_eq!(entry["url"], "terraform-provider-x_2.0.0_linux_amd64.zip");
     let provider = fixture.provider("x");
     let h1: PackageHash = entry["hashes"][0].as_str().unwrap().parse().unwrap();
-    assert!(h1.is_of_files() && from_registry.0[&provider].hashes.contains(&h1));
+    assert!(h1.as_str().starts_with("h1:") && from_registry.0[&provider].hashes.contains(&h1));
 
     for (kind, expected_event) in [
         (network_mirror(&fixture), "verified checksum"),

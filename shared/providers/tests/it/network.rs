@@ -1,6 +1,7 @@
 //! Shared helpers for the tests of registries and mirrors.
 
 use providers::https::HttpsClient;
+use providers::install::TrustedHashSources;
 use providers::install::{
     CliConfig, InstallError, InstallEvent, InstallMode, InstallRequest, InstallationKind,
     InstallationMethod, Installer, Locks, Network, PackageLimits, Platform, ProviderPackages,
@@ -31,7 +32,7 @@ pub(crate) fn client(site: &Site) -> HttpsClient {
 }
 
 pub(crate) fn services(site: &Site, credentials: Credentials) -> Services {
-    Services::new(Arc::new(client(site)), credentials).with_pause(Duration::ZERO)
+    Services::new(Arc::new(client(site).with_first_pause(Duration::ZERO)), credentials)
 }
 
 pub(crate) fn release<'a>(ty: &'a str, version: &'a str) -> Release<'a> {
@@ -95,7 +96,8 @@ impl Fixture {
             .iter()
             .map(|(ty, constraint)| (self.provider(ty), constraint.parse().unwrap()))
             .collect();
-        let request = InstallRequest { requirements: &requirements, locks, mode };
+        let trusted = &TrustedHashSources::default();
+        let request = InstallRequest { requirements: &requirements, locks, mode, trusted };
         let mut events = Vec::new();
         let mut observer = |event: InstallEvent<'_>| {
             events.push(match event {

@@ -1,6 +1,7 @@
 //! The cache that working directories share.
 
 use crate::network::{Fixture, LINUX, release};
+use providers::install::TrustedHashSources;
 use providers::install::{InstallError, Locks};
 use std::path::PathBuf;
 use test_servers::package;
@@ -108,7 +109,9 @@ async fn many_at_once_share_one_cache() {
         installer.directory = fixture.root.path().join(format!("directory{number}"));
         async move {
             let mode = providers::install::InstallMode::Locked;
-            let request = providers::install::InstallRequest { requirements, locks: nothing, mode };
+            let trusted = &TrustedHashSources::default();
+            let request =
+                providers::install::InstallRequest { requirements, locks: nothing, mode, trusted };
             let observer = &mut |_: providers::install::InstallEvent<'_>| {};
             installer.install(request, observer).await.unwrap();
             installer.directory

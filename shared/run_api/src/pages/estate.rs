@@ -75,6 +75,7 @@ impl Api<'_> {
             links,
             last_check,
             has_drifted,
+            hold,
             waiting: waiting.map(row).collect(),
             runs: runs.map(|run| row(&run)).collect(),
             upstream: names(dependencies.upstream),
@@ -85,7 +86,7 @@ impl Api<'_> {
                 .map(|forms| forms.all(earlier, inventory.as_ref()))
                 .unwrap_or_default(),
         };
-        Ok(ApiResponse::served(site.estate_page_with(&page, hold.as_ref())))
+        Ok(ApiResponse::served(site.estate_page(&page)))
     }
 }
 

@@ -69,13 +69,14 @@ impl Api<'_> {
         }
         shorten_messages(&mut report);
         if !request.is_from_browser() {
-            let page = |options| run_file_page(&report, headline(&state.request), options);
+            let page = |options| run_file_page(&report, Some(headline(&state.request)), options);
             return Ok(render_within_limit(|options| {
                 ApiResponse::page(200, page(options).into_bytes(), Sends::Nothing)
             }));
         }
         let may_decide = self.permitted(request, Action::Approve, &state.estate).is_ok();
-        let decision = if may_decide { decision(state, approval.as_ref(), &report) } else { None };
+        let decision =
+            if may_decide { decision(state, approval.as_ref(), &report, choices) } else { None };
         let is_planning =
             matches!(state.status(), Status::Requested | Status::Fetched | Status::Planned);
         let may_get_form = decision.is_some() || (may_decide && is_planning);
@@ -93,9 +94,7 @@ impl Api<'_> {
         Ok(render_within_limit(|options| {
             site.options = options;
             let decision = decision.as_ref();
-            ApiResponse::served(
-                site.run_page_with(&report, decision, choices, &activity, &links, sends),
-            )
+            ApiResponse::served(site.run_page(&report, decision, &activity, &links, sends))
         }))
     }
 
@@ -166,12 +165,13 @@ fn decision<'r>(
     state: &'r Run,
     approval: Option<&Approval>,
     report: &'r RunReport,
+    choices: Choices,
 ) -> Option<Decision<'r>> {
     let plan = state.progress.plan.as_ref()?;
     let shown = report.plan.as_ref()?;
     let waits = state.status() == Status::WaitingForApproval && approval.is_none();
     let shows_it = shown.id.as_deref() == Some(plan.id.as_str());
     let page = RunPage { estate: state.estate.0.as_str(), run: state.id.as_str() };
-    let decision = Decision { page, plan: shown, plan_digest: &plan.plan_digest };
+    let decision = Decision { page, plan: shown, plan_digest: &plan.plan_digest, choices };
     (waits && shows_it).then_some(decision)
 }

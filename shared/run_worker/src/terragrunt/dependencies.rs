@@ -70,7 +70,7 @@ impl Dependency {
             match states.outputs(request.clone()).await {
                 Err(RemoteStateError::Absent { .. }) => {}
                 result => {
-                    outputs = result.map_err(|error| failed(error.to_string()))?;
+                    outputs = result.map_err(|error| failed(error.to_string()))?.values;
                     planned = states.planned_change(&request);
                     // A deferred estate is only a guess for a state that does not exist.
                     if !outputs.is_empty()

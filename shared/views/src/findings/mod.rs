@@ -15,8 +15,7 @@ pub use configuration_edit::ConfigurationEdit;
 pub use difference::{changed_paths, overlaps};
 pub(crate) use repair::Repair;
 pub(crate) use text::quiet_counts;
-pub use text::write_text;
-pub use text::{QuietFindings, REVERT_FLAGS, write_text_with};
+pub use text::{QuietFindings, REVERT_FLAGS, write_text};
 pub(crate) use unconfigured::LABEL as UNCONFIGURED_LABEL;
 pub use unconfigured::{UnconfiguredChange, add_unconfigured, unconfigured};
 
@@ -203,5 +202,5 @@ fn short_digest(parts: &[&[u8]]) -> String {
         hash.update((part.len() as u64).to_be_bytes());
         hash.update(part);
     }
-    hash.finalize().iter().take(8).map(|byte| format!("{byte:02x}")).collect()
+    hex::encode(&hash.finalize()[..8])
 }

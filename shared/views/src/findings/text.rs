@@ -22,18 +22,11 @@ pub enum QuietFindings {
 }
 
 /// Writes each finding that needs attention, indented, and one line that counts the others.
+/// `revert` is the command that reverts a change if it is given a `-target`.
 ///
 /// # Errors
 /// If the writer fails.
-pub fn write_text(findings: &[Finding], out: &mut dyn Write) -> io::Result<()> {
-    write_text_with(findings, &format!("{PLUMB} apply"), QuietFindings::Counted, out)
-}
-
-/// Like [`write_text`]. `revert` is the command that reverts a change if it is given a `-target`.
-///
-/// # Errors
-/// If the writer fails.
-pub fn write_text_with(
+pub fn write_text(
     findings: &[Finding],
     revert: &str,
     quiet: QuietFindings,

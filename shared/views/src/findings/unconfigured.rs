@@ -1,9 +1,8 @@
 //! Findings about attributes that the configuration does not set. They need attention, although no
 //! apply would revert them.
 //!
-//! [`FindingKind`] and [`Finding`] are released types that cannot be extended, and earlier versions
-//! must still read stored findings and count these as drift. Such a finding therefore has the kind
-//! `changed` and the action `no-op`, a combination that no other finding of a check has.
+//! In stored and public JSON, such a finding has the kind `changed`, so that readers count it as
+//! drift, and the action `no-op`. No other finding of a check has that combination.
 
 use super::classify::{Classifier, sort};
 use super::{ConfigurationEdit, Finding, FindingKind, short_digest};

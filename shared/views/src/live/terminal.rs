@@ -116,12 +116,6 @@ impl LiveTerminal {
             let _ = inner.clear();
         }
     }
-
-    /// Forgets the frame on the screen, which can no longer be erased because something else has
-    /// written to the terminal.
-    pub fn forget_frame(&self) {
-        self.lock().frame.clear();
-    }
 }
 
 impl Write for LiveTerminal {

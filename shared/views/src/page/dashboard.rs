@@ -12,17 +12,6 @@ use crate::run_report::Tone;
 use maud::{Markup, html};
 use std::collections::BTreeMap;
 
-/// The content of the dashboard.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Dashboard {
-    /// Runs that the user may approve, oldest first.
-    pub waiting_for_user: Vec<RunRow>,
-    /// Runs that only others may approve, oldest first.
-    pub waiting_for_others: Vec<RunRow>,
-    /// The estates that the user may read, by name.
-    pub estates: Vec<EstateRow>,
-}
-
 /// The content of the home page.
 #[derive(Clone, Debug, Default)]
 pub struct HomePage {
@@ -63,18 +52,7 @@ impl EstateRow {
 }
 
 impl Site {
-    /// The dashboard. Estates with a hold, a failed run or drift come first.
-    pub fn dashboard(&self, dashboard: &Dashboard) -> ServedPage {
-        let own_rollouts =
-            dashboard.waiting_for_user.iter().map(|run| RolloutRow::for_run(run, Turn::User));
-        let others =
-            dashboard.waiting_for_others.iter().map(|run| RolloutRow::for_run(run, Turn::Others));
-        let rollouts = own_rollouts.chain(others).collect();
-        let estates = dashboard.estates.clone();
-        self.home_page(&HomePage { rollouts, estates, ..HomePage::default() })
-    }
-
-    /// Like [`Site::dashboard`], with the runs of each commit together.
+    /// The home page. Estates with a hold, a failed run or drift come first.
     pub fn home_page(&self, page: &HomePage) -> ServedPage {
         let HomePage { rollouts, estates, holds, .. } = page;
         let [waiting_for_user, waiting_for_others, recent] =

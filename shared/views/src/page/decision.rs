@@ -20,6 +20,7 @@ pub struct Decision<'a> {
     pub plan: &'a PlanReport,
     /// The plan's digest. The form submits it, so that the decision applies only to the plan shown.
     pub plan_digest: &'a str,
+    pub choices: Choices,
 }
 
 /// The buttons that a user gets for a decision.
@@ -34,8 +35,8 @@ pub enum Choices {
 }
 
 /// The approval form. Its URLs are relative to the page, so that it works behind any proxy prefix.
-pub(super) fn form(decision: &Decision<'_>, choices: Choices, caution: Option<&str>) -> Markup {
-    let Decision { page, plan, plan_digest } = decision;
+pub(super) fn form(decision: &Decision<'_>, caution: Option<&str>) -> Markup {
+    let Decision { page, plan, plan_digest, choices } = *decision;
     let run = percent_encoded(page.run);
     let dangerous =
         caution.is_some() || plan.changes.iter().any(|change| change.danger > Danger::None);
@@ -58,7 +59,7 @@ pub(super) fn form(decision: &Decision<'_>, choices: Choices, caution: Option<&s
             @if choices != Choices::RejectOnly {
                 button type="submit" class={ "approve" @if dangerous { " bad" } } {
                     "Approve" @if let Some(caution) = caution { " " (caution) } ": " (summary_line(plan))
-                    (data_loss([*plan]))
+                    (data_loss([plan]))
                 }
             }
             button type="submit" formaction={ (run) "/reject" } formnovalidate[choices == Choices::OverrideOrReject] {

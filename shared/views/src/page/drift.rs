@@ -157,7 +157,7 @@ fn estate_section(estate: &EstateDrift, served: Served<'_>, budget: &mut Budget)
     }
 }
 
-/// The results of a check by an earlier version, which has no findings.
+/// The results of a check that has stored only its drifted objects, and no findings.
 fn drifted_objects(estate: &EstateDrift, budget: &mut Budget) -> Markup {
     html! {
         @for object in &estate.drifted {

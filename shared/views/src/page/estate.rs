@@ -21,6 +21,7 @@ pub struct EstatePage {
     pub last_check: Option<DriftLook>,
     /// Whether it has drifted, as far as its last successful check shows.
     pub has_drifted: bool,
+    pub hold: Option<ShownHold>,
     /// Runs that wait for approval.
     pub waiting: Vec<RunRow>,
     /// The latest runs, newest first.
@@ -73,11 +74,6 @@ pub struct ResourceRow {
 impl Site {
     /// The page of an estate.
     pub fn estate_page(&self, estate: &EstatePage) -> ServedPage {
-        self.estate_page_with(estate, None)
-    }
-
-    /// Like [`Site::estate_page`], for an estate that may be on hold.
-    pub fn estate_page_with(&self, estate: &EstatePage, hold: Option<&ShownHold>) -> ServedPage {
         let mut budget = Budget(self.options.room);
         let waiting: Vec<_> =
             estate.waiting.iter().map(|run| RolloutRow::for_run(run, Turn::User)).collect();
@@ -85,7 +81,7 @@ impl Site {
             header {
                 div class="title" {
                     h1 { (estate.name) }
-                    @if hold.is_some() { (ShownHold::badge()) }
+                    @if estate.hold.is_some() { (ShownHold::badge()) }
                     @if estate.has_drifted || estate.last_check.is_some() {
                         (self.drift_status(&estate.name, estate.has_drifted, estate.last_check.as_ref()))
                     }
@@ -93,7 +89,7 @@ impl Site {
                 (self.links(&estate.links))
             }
             main id="main" {
-                @if let Some(hold) = hold { (hold.section()) }
+                @if let Some(hold) = &estate.hold { (hold.section()) }
                 @if !estate.waiting.is_empty() {
                     section class="next" aria-labelledby="h-waiting" {
                         h2 id="h-waiting" { "Waiting for approval" }

@@ -5,7 +5,7 @@ use crate::run_report::Tone;
 use maud::{Markup, html};
 
 /// The text of a hold.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ShownHold {
     /// Why the estate is on hold, in a few words.
     pub cause: String,

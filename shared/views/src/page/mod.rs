@@ -1,7 +1,7 @@
 //! HTML pages. Each is one self-contained file that is readable without scripts.
 //!
-//! The `write_*` functions write pages that work from a disk. The methods of [`Site`] make the
-//! pages that a deployment serves, which link to each other and can update themselves.
+//! The functions make pages that work from a disk. The methods of [`Site`] make the pages that a
+//! deployment serves, which link to each other and can update themselves.
 
 mod activity;
 mod changes;
@@ -31,8 +31,7 @@ mod shared_changes;
 mod site;
 
 pub use activity::{RunActivity, RunPhase};
-pub use dashboard::HomePage;
-pub use dashboard::{Dashboard, EstateRow};
+pub use dashboard::{EstateRow, HomePage};
 pub use decision::{Choices, Decision, RunPage};
 pub use document::Sends;
 pub use drift::write_drift_page;
@@ -48,15 +47,13 @@ pub use rollout_list::{RolloutRow, Turn};
 pub use rollout_plans::{RolloutEstate, RolloutOffer};
 pub use run_list::RunRow;
 pub use search::{SearchPage, SearchRow};
-pub use site::{ESTATE_IN_QUERY, estate_path};
-pub use site::{Link, ServedPage, Site};
+pub use site::{ESTATE_IN_QUERY, Link, ServedPage, Site, estate_path};
 
 use crate::headline::Headline;
 use crate::run_report::{PlanReport, RunReport, Tone};
 use document::Updates;
 use html::{Budget, section};
 use maud::{Markup, html};
-use std::io::{self, Write};
 
 /// The minimum size budget for the list of changes without their attributes, in bytes. That is
 /// about 10 000 changes.
@@ -80,52 +77,15 @@ impl Default for PageOptions {
     }
 }
 
-/// Writes the page of a run, without forms. The output is deterministic.
-///
-/// # Errors
-/// If the writer fails.
-pub fn write_run_page(
-    report: &RunReport,
-    options: PageOptions,
-    out: &mut dyn Write,
-) -> io::Result<()> {
-    out.write_all(file_page(report, None, None, options).as_bytes())
-}
-
-/// Writes the page of a run that is waiting for approval, with the form to approve or reject it.
-/// The deployment itself must serve the page, because the form posts to the same origin
-/// ([`Sends::Form`]).
-///
-/// # Errors
-/// If the writer fails.
-pub fn write_decision_page(
-    report: &RunReport,
-    decision: &Decision<'_>,
-    options: PageOptions,
-    out: &mut dyn Write,
-) -> io::Result<()> {
-    out.write_all(file_page(report, None, Some(decision), options).as_bytes())
-}
-
-/// Like [`write_run_page`], under the run's headline.
-pub fn run_file_page(report: &RunReport, headline: Headline, options: PageOptions) -> String {
-    file_page(report, Some(headline), None, options)
-}
-
-fn file_page(
+/// The page of a run as a file, without forms. The output is deterministic.
+pub fn run_file_page(
     report: &RunReport,
     headline: Option<Headline>,
-    decision: Option<&Decision<'_>>,
     options: PageOptions,
 ) -> String {
-    let sends = match decision {
-        Some(_) => Sends::Form,
-        None => Sends::Nothing,
-    };
-    let form = decision.map(|decision| decision::form(decision, Choices::ApproveOrReject, None));
     let activity = RunActivity { headline, ..RunActivity::default() };
-    let content = run_content(report, form.as_ref(), &Markup::default(), &activity, options);
-    document::document(&run_title(report, &activity), sends, Updates::Never, &content)
+    let content = run_content(report, None, &Markup::default(), &activity, options);
+    document::document(&run_title(report, &activity), Sends::Nothing, Updates::Never, &content)
 }
 
 impl Site {
@@ -136,26 +96,6 @@ impl Site {
         &self,
         report: &RunReport,
         decision: Option<&Decision<'_>>,
-        links: &[Link],
-        sends: Sends,
-    ) -> ServedPage {
-        self.run_page_with(
-            report,
-            decision,
-            Choices::ApproveOrReject,
-            &RunActivity::default(),
-            links,
-            sends,
-        )
-    }
-
-    /// Like [`Site::run_page`], with the run's progress and controls, and only some of the
-    /// decision's buttons.
-    pub fn run_page_with(
-        &self,
-        report: &RunReport,
-        decision: Option<&Decision<'_>>,
-        choices: Choices,
         activity: &RunActivity,
         links: &[Link],
         sends: Sends,
@@ -164,7 +104,7 @@ impl Site {
         let mut control = activity.control.is_some().then(|| self.run_control(activity));
         // The button that retries a failed run follows its error.
         let retry = if report.tone == Tone::Bad { control.take() } else { None };
-        let form = decision.map(|decision| decision::form(decision, choices, caution)).or(retry);
+        let form = decision.map(|decision| decision::form(decision, caution)).or(retry);
         let links = html! { (self.links(links)) (control.unwrap_or_default()) };
         let content = run_content(report, form.as_ref(), &links, activity, self.options);
         self.page(&run_title(report, activity), sends, &content)

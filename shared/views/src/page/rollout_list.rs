@@ -31,7 +31,8 @@ pub struct RolloutRow {
 }
 
 impl RolloutRow {
-    pub(super) fn for_run(run: &RunRow, turn: Turn) -> RolloutRow {
+    /// The row of a run that stands alone.
+    pub fn for_run(run: &RunRow, turn: Turn) -> RolloutRow {
         let headline = Headline { what: run.kind.clone(), who: run.author.clone(), caution: None };
         let runs = vec![run.clone()];
         RolloutRow { headline, other_changes: Vec::new(), commit: None, turn, runs }

@@ -35,21 +35,11 @@ pub struct PlanDocument {
     pub sets: Option<Json>,
 }
 
-/// Writes a plan and a newline.
+/// Writes a plan and a newline, in the dialect of its configuration, or else in Terraform's.
 ///
 /// # Errors
 /// If the writer fails.
 pub fn write_plan(
-    view: &PlanView<'_>,
-    document: &PlanDocument,
-    out: &mut dyn Write,
-) -> io::Result<()> {
-    write_plan_in_dialect(view, document, None, out)
-}
-
-/// Like [`write_plan`], but in the dialect of the plan's configuration. Without one, the dialect is
-/// Terraform's.
-pub fn write_plan_in_dialect(
     view: &PlanView<'_>,
     document: &PlanDocument,
     configuration: Option<&Configuration>,

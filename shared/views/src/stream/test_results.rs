@@ -16,7 +16,8 @@ use values::address::ResourceMode;
 /// The value of `test_plan`.
 pub(super) fn planned(plan: &Plan) -> io::Result<Value> {
     let view = PlanView::new(plan);
-    let mut document = read(|out| plan_json::write_plan(&view, &PlanDocument::default(), out))?;
+    let mut document =
+        read(|out| plan_json::write_plan(&view, &PlanDocument::default(), None, out))?;
     for name in ["resource_changes", "resource_drift"] {
         for resource in members(&mut document[name]) {
             hide_change(&mut resource["change"]);

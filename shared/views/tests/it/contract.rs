@@ -1,8 +1,6 @@
 //! The text and JSON for a store's contract.
 
-use records::contract::{
-    Decision, Finding, Note, NoteKind, Refusal, Remedy, Report, Setting, StoreKind, Waivers,
-};
+use records::contract::{Finding, Remedy, Report, Setting, StoreKind, Waivers};
 use views::{Colour, contract};
 
 fn report(waived: &[&str]) -> Report {
@@ -62,48 +60,4 @@ fn programs_get_every_finding_in_order() {
     assert_eq!((&findings[1]["waived"], &findings[1]["waivable"]), (&false.into(), &false.into()));
     assert_eq!(findings[0]["remedy"]["commands"][0], "aws s3api mend --bucket records");
     assert_eq!(findings[3]["outcome"], "not_checked");
-}
-
-fn refusal(waived: &[&str]) -> Refusal {
-    match report(waived).decide() {
-        Decision::Refuse(refusal) => *refusal,
-        Decision::Proceed(notes) => panic!("it proceeds with {notes:?}"),
-    }
-}
-
-#[test]
-fn a_refusal_has_a_headline_remedies_and_one_closing_line() {
-    let two = written(|out| contract::write_refusal(&refusal(&[]), Colour::Plain, out));
-    assert!(
-        two.starts_with("Error: The store s3://records/team-a failed 2 checks\n\nversioning: "),
-        "{two}"
-    );
-    assert!(two.contains("\nMend it.\n  aws s3api mend --bucket records\n"), "{two}");
-    assert!(two.ends_with("waived instead: allow_insecure = [\"versioning\"].\n"), "{two}");
-    let refused = refusal(&["versioning", "lifecycle"]);
-    let refusal_text = written(|out| contract::write_refusal(&refused, Colour::Plain, out));
-    assert!(
-        refusal_text
-            .starts_with("Error: The store s3://records/team-a failed the lifecycle check\n"),
-        "{refusal_text}"
-    );
-    assert!(
-        refusal_text
-            .ends_with("It is listed in allow_insecure, but this check cannot be waived.\n"),
-        "{refusal_text}"
-    );
-}
-
-#[test]
-fn a_run_that_proceeds_says_what_it_has_to() {
-    let note = |kind, setting: Setting, text: &str| Note { kind, setting, text: text.to_owned() };
-    let notes = [
-        note(NoteKind::Warned, Setting::TlsOnly, "Plain HTTP is let in."),
-        note(NoteKind::NotChecked, Setting::EncryptionKey, "There is no telling."),
-    ];
-    let text = written(|out| contract::write_notes(&notes, Colour::Plain, out));
-    assert_eq!(
-        text,
-        "Warning: tls_only: Plain HTTP is let in.\nNot checked: encryption_key: There is no telling.\n"
-    );
 }

@@ -6,7 +6,7 @@ use proptest::prelude::*;
 use serde_json::{Value as Json, json};
 use views::PlanView;
 use views::comment::{CommentOptions, comment};
-use views::page::{PageOptions, write_run_page};
+use views::page::{PageOptions, run_file_page};
 use views::plan_text::{TextOptions, write_plan};
 use views::run_report::{PlanReport, RunReport};
 
@@ -131,11 +131,10 @@ fn comments_and_pages_show_the_changes_within_a_long_line() {
 fn assert_edits_shown(plan: &Plan, count: usize) {
     let plan = Some(PlanReport::new(&PlanView::new(plan)));
     let report = RunReport { plan, ..RunReport::default() };
-    let mut page = Vec::new();
-    write_run_page(&report, PageOptions::default(), &mut page).expect("a page");
+    let page = run_file_page(&report, None, PageOptions::default());
     let options =
         CommentOptions { marker: "", mode: "plan", commit: None, link: None, room: 65_000 };
-    for shown in [String::from_utf8(page).expect("UTF-8"), comment(&report, options)] {
+    for shown in [page, comment(&report, options)] {
         assert_eq!(shown.matches("-edited").count(), count, "{shown}");
     }
 }

@@ -114,8 +114,13 @@ fn json_of_changes_is_that_of_terraform() {
         let recorded = json(&case, "plan.json");
         let plan = read_plan(&recorded, &json(&case, "schema.json"));
         let mut out = Vec::new();
-        views::plan_json::write_plan(&view(&plan, &recorded), &PlanDocument::default(), &mut out)
-            .unwrap();
+        views::plan_json::write_plan(
+            &view(&plan, &recorded),
+            &PlanDocument::default(),
+            None,
+            &mut out,
+        )
+        .unwrap();
         let got = String::from_utf8(out).unwrap();
         // The recordings are from before Terraform 1.15.6, which leaves out forgotten objects.
         let expected = read(&case, "plan.json").replace(FORGOTTEN_IN_PLANNED_VALUES, "");

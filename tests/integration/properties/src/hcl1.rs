@@ -34,5 +34,5 @@ fn parse(text: &[u8]) -> Result<CliConfig, InvalidSettings> {
     let variable = |name: &str| (name == "HOME").then(|| "/home/ada".to_owned());
     let context =
         CliConfigSurroundings { working_directory: Path::new("/estate"), variable: &variable };
-    CliConfig::parse(".terraformrc", text, context)
+    CliConfig::parse("registry.terraform.io", ".terraformrc", text, context)
 }

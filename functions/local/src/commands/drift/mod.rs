@@ -112,7 +112,7 @@ fn write(
     } else if flags.switch("json", false) {
         report.write_json(&mut content)
     } else {
-        report.write_text_with(session.reporter.text.colour, revert, quiet, &mut content)
+        report.write_text(session.reporter.text.colour, revert, quiet, &mut content)
     };
     remote::write_out(session, flags, &content)
 }

@@ -8,6 +8,7 @@ use crate::invocation::Invocation;
 use crate::provider_installation::{self, Requirements};
 use crate::session::Session;
 use language::diagnostics::{Diagnostic, Diagnostics};
+use providers::install::TrustedHashSources;
 use providers::install::{
     InstallError, InstallEvent, InstallMode, InstallRequest, InstallationKind, Locks, Platform,
     ProviderLock,
@@ -128,7 +129,9 @@ async fn locked_for(
         platform.clone(),
         Some(session.network()?),
     );
-    let request = InstallRequest { requirements, locks, mode: InstallMode::RecordChecksums };
+    let trusted = &TrustedHashSources::default();
+    let request =
+        InstallRequest { requirements, locks, mode: InstallMode::RecordChecksums, trusted };
     let mut on_event = |event: InstallEvent<'_>| match event {
         InstallEvent::Installing { provider, version } => session
             .reporter

@@ -11,8 +11,7 @@ const CP437: &str = "\
     ÇüéâäàåçêëèïîìÄÅÉæÆôöòûùÿÖÜ¢£¥₧ƒáíóúñÑªº¿⌐¬½¼¡«»░▒▓│┤╡╢╖╕╣║╗╝╜╛┐\
     └┴┬├─┼╞╟╚╔╩╦╠═╬╧╨╤╥╙╘╒╓╫╪┘┌█▄▌▐▀αßΓπΣσµτΦΘΩδ∞φε∩≡±≥≤⌠⌡÷≈°∙·√ⁿ²■\u{a0}";
 
-/// The name that the zip format specifies. Earlier versions of Plumbline computed `h1:` checksums
-/// with it.
+/// The name that the zip format specifies.
 pub(super) fn declared(name: &[u8], flags: u16, extra: &[u8]) -> String {
     if let Some(name) = extra_field(extra, UNICODE_PATH).and_then(|field| field.get(5..)) {
         return String::from_utf8_lossy(name).into_owned();

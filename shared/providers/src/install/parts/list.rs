@@ -40,7 +40,7 @@ pub(super) struct Part {
     pub(super) frame_size: u64,
     /// Covers the compressed bytes, which are fewer, and are checked before the decoder sees them.
     frame_sha256: String,
-    /// Covers the same bytes. Earlier releases neither write nor read it.
+    /// Covers the same bytes. A stored list may lack it.
     frame_blake3: Option<String>,
 }
 

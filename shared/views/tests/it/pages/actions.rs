@@ -82,7 +82,7 @@ fn every_view_shows_arguments_and_hides_secrets() {
 fn the_json_of_a_plan_flags_every_secret_argument() {
     let plan = invoking(triggered());
     let mut out = Vec::new();
-    views::plan_json::write_plan(&PlanView::new(&plan), &PlanDocument::default(), &mut out)
+    views::plan_json::write_plan(&PlanView::new(&plan), &PlanDocument::default(), None, &mut out)
         .unwrap();
     let document: serde_json::Value = serde_json::from_slice(&out).unwrap();
     assert_eq!(

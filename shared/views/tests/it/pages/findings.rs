@@ -1,5 +1,6 @@
 //! Findings on the drift page.
 
+use super::drift_text;
 use super::{drift_page, hostile, markup};
 use engine_model::plan::changes::Action;
 use views::Colour;
@@ -181,7 +182,7 @@ fn a_finding_says_who_made_the_change_and_how_to_keep_it() {
     let mut port = opened_port();
     port.attribution.as_mut().unwrap().principal = "eve\n\u{1b}[2J".to_owned();
     let mut text = Vec::new();
-    write_text(&[port], &mut text).unwrap();
+    write_text(&[port], "plumb apply", QuietFindings::Counted, &mut text).unwrap();
     let text = String::from_utf8(text).unwrap();
     assert!(text.contains("\n    by eve ⟨U+001B⟩[2J with ec2:AuthorizeSecurity"), "{text}");
     assert!(text.contains("block with:\n      ingress {\n        cidr_blocks"), "{text}");
@@ -215,12 +216,11 @@ fn a_revert_comes_first_unless_it_replaces_the_object() {
     for (action, revert_leads) in [(Action::Update, true), (Action::DeleteThenCreate, false)] {
         let port = Finding { action, address: "a.b[\"c\"]".into(), ..opened_port() };
         let report = DriftReport::new(vec![estate("network", vec![port])]);
-        let mut text = Vec::new();
-        report.write_text(Colour::Plain, &mut text).unwrap();
+        let text = drift_text(&report);
         let command = "plumb -estate=network submit -apply -at-applied-commit -target='a.b[\"c\"]'";
         let page = served(&report).html;
         assert_eq!(page.contains("Revert it, unless it was intended."), revert_leads);
-        for (shown, revert) in [(String::from_utf8(text).unwrap(), command), (page, ">Revert<")] {
+        for (shown, revert) in [(text, command), (page, ">Revert<")] {
             let keep = shown.find("To keep this change").unwrap();
             assert_eq!(shown.find(revert).unwrap() < keep, revert_leads, "{shown}");
         }
@@ -232,7 +232,7 @@ fn text_names_the_findings_that_need_no_attention_on_request() {
     let text = |quiet| {
         let report = forty_estates("Load test");
         let mut text = Vec::new();
-        report.write_text_with(Colour::Plain, &str::to_owned, quiet, &mut text).unwrap();
+        report.write_text(Colour::Plain, &str::to_owned, quiet, &mut text).unwrap();
         String::from_utf8(text).unwrap()
     };
     let counted = text(QuietFindings::Counted);

@@ -13,9 +13,10 @@ use proptest::prelude::*;
 use std::path::PathBuf;
 use views::comment::{CommentOptions, comment};
 use views::drift_report::{DriftReport, EstateDrift};
+use views::findings::{QuietFindings, REVERT_FLAGS};
 use views::page::{
-    Decision, PageOptions, RunPage, Sends, write_decision_page, write_drift_page,
-    write_refusal_page, write_run_page,
+    Choices, Decision, PageOptions, RunActivity, RunPage, Sends, Site, run_file_page,
+    write_drift_page, write_refusal_page,
 };
 use views::run_report::{
     ChangeStanding, Danger, DiffRow, RowValue, RunReport, StepReport, summary_line, write_summary,
@@ -23,18 +24,23 @@ use views::run_report::{
 use views::{Colour, PlanView};
 
 fn page(run: &RunReport) -> String {
-    let mut out = Vec::new();
-    write_run_page(run, PageOptions::default(), &mut out).unwrap();
-    String::from_utf8(out).unwrap()
+    run_file_page(run, None, PageOptions::default())
 }
 
 /// The page that the API serves while the run waits for approval.
 fn decision_page(run: &RunReport) -> String {
     let page = RunPage { estate: &run.estate, run: run.run.as_deref().unwrap() };
     let plan = run.plan.as_ref().unwrap();
-    let decision = Decision { page, plan, plan_digest: scenes::DIGEST };
+    let decision =
+        Decision { page, plan, plan_digest: scenes::DIGEST, choices: Choices::ApproveOrReject };
+    let activity = RunActivity::default();
+    Site::default().run_page(run, Some(&decision), &activity, &[], Sends::Form).html
+}
+
+fn drift_text(report: &DriftReport) -> String {
+    let revert = |estate: &str| format!("plumb -estate={estate} submit {REVERT_FLAGS}");
     let mut out = Vec::new();
-    write_decision_page(run, &decision, PageOptions::default(), &mut out).unwrap();
+    report.write_text(Colour::Plain, &revert, QuietFindings::Counted, &mut out).unwrap();
     String::from_utf8(out).unwrap()
 }
 
@@ -178,9 +184,8 @@ fn a_page_shows_drift_since_when_and_how_often() {
     let mut json = Vec::new();
     report.write_json(&mut json).unwrap();
     assert_eq!(serde_json::from_slice::<DriftReport>(&json).unwrap(), report);
-    let mut text = Vec::new();
-    report.write_text(Colour::Plain, &mut text).unwrap();
-    insta::assert_snapshot!(String::from_utf8(text).unwrap());
+    let text = drift_text(&report);
+    insta::assert_snapshot!(text);
 }
 
 #[test]
@@ -190,11 +195,10 @@ fn drift_is_reported_after_its_details_have_expired() {
     let looks = shop.looks.iter().map(|look| (look.clone(), Vec::new())).collect();
     let report = DriftReport::new(vec![EstateDrift::new("shop-production", looks)]);
     assert_eq!(report.counts(), (1, 0));
-    let mut text = Vec::new();
-    report.write_text(Colour::Plain, &mut text).unwrap();
+    let text = drift_text(&report);
     let page = drift_page(&report);
     assert!(!page.contains("h-clean"), "it is not as recorded");
-    for rendered in [page, String::from_utf8(text).unwrap()] {
+    for rendered in [page, text] {
         assert!(rendered.contains("No drifted objects are listed"), "{rendered}");
     }
 }
@@ -203,9 +207,8 @@ fn drift_is_reported_after_its_details_have_expired() {
 fn an_estate_without_a_drift_check_is_not_reported_as_a_failure() {
     let report = DriftReport::new(vec![EstateDrift::new("new", Vec::new())]);
     assert_eq!(report.counts(), (0, 0));
-    let mut text = Vec::new();
-    report.write_text(Colour::Plain, &mut text).unwrap();
-    for shown in [drift_page(&report), String::from_utf8(text).unwrap()] {
+    let text = drift_text(&report);
+    for shown in [drift_page(&report), text] {
         assert!(shown.contains("0 could not be checked, 1 not checked yet"), "{shown}");
         assert!(!shown.contains("some checks failed"), "{shown}");
     }
@@ -550,9 +553,7 @@ fn where_there_is_no_room_the_gravest_changes_keep_their_attributes() {
     }
     assert!(plan.changes.iter().any(|change| change.rows.len() == 1));
     let small = PageOptions { room: 1 };
-    let mut page = Vec::new();
-    write_run_page(&scenes::waiting(), small, &mut page).unwrap();
-    assert!(String::from_utf8(page).unwrap().contains("Attributes are omitted"));
+    assert!(run_file_page(&scenes::waiting(), None, small).contains("Attributes are omitted"));
 }
 
 #[test]
@@ -564,9 +565,7 @@ fn a_page_of_many_changes_stays_small_and_lists_the_dangerous_ones() {
         change.address = format!("{}.a.b", change.module);
         change.danger = if index < 19_900 { Danger::None } else { Danger::LosesData };
     }
-    let mut page = Vec::new();
-    write_run_page(&run, PageOptions { room: 0 }, &mut page).unwrap();
-    let page = String::from_utf8(page).unwrap();
+    let page = run_file_page(&run, None, PageOptions { room: 0 });
     assert!(page.len() < 4 << 20, "{}", page.len());
     assert!(page.contains("of 20000 changes fit on this page") && page.contains("id=\"c19999\""));
 }

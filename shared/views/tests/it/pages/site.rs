@@ -3,8 +3,8 @@
 use super::{hostile, markup};
 use views::drift_report::{DriftLook, DriftOutcome};
 use views::page::{
-    Dashboard, EstatePage, EstateRow, FieldKind, FormField, Inventory, Link, Listing,
-    OperationForm, PageOptions, ResourceRow, RunRow, Site,
+    EstatePage, EstateRow, FieldKind, FormField, HomePage, Inventory, Link, Listing, OperationForm,
+    PageOptions, ResourceRow, RolloutRow, RunRow, Site, Turn,
 };
 use views::run_report::Tone;
 
@@ -55,8 +55,8 @@ fn dashboard(name: &str) -> String {
         row(&run("service", "queued", Tone::Neutral, 1), DriftOutcome::Clean),
         row(&run("storage", "applied", Tone::Good, 27), DriftOutcome::Drifted),
     ];
-    let dashboard = Dashboard { waiting_for_user: vec![waiting], estates, ..Dashboard::default() };
-    site("grace").dashboard(&dashboard).html
+    let rollouts = vec![RolloutRow::for_run(&waiting, Turn::User)];
+    site("grace").home_page(&HomePage { rollouts, estates, ..HomePage::default() }).html
 }
 
 /// An estate's page, with `text` in the fields that a user controls.

@@ -62,14 +62,15 @@ async fn one_that_runs_already_is_used_and_left_running() {
     }
     let provider = host.attach(&address(), &running).await.unwrap();
     configure(&provider, &world).await;
-    host.kill_all().await;
+    drop(host);
     assert!(child.try_wait().unwrap().is_none(), "it is its starter's to end");
 
     child.kill().unwrap();
     child.wait().unwrap();
     let error = provider.stop().await.unwrap_err();
     assert!(matches!(error, ProviderError::Transport { .. }), "{error}");
-    let Err(ProviderError::Start { reason, .. }) = host.attach(&address(), &running).await else {
+    let Err(ProviderError::Start { reason, .. }) = self::host().attach(&address(), &running).await
+    else {
         panic!("nothing listens there")
     };
     assert!(matches!(*reason, StartFailure::Connect { .. }), "{reason}");

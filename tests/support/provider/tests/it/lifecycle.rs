@@ -5,6 +5,7 @@ use providers::{
     OpenEphemeralRequest, PlanActionRequest, PlanResourceRequest, Provider, ProviderError,
     ReadDataSourceRequest, Response, UpgradeResourceStateRequest,
 };
+use rustix::process::{Pid, Signal, kill_process};
 use std::sync::Arc;
 use values::{Path, Type, Value};
 
@@ -134,7 +135,8 @@ async fn a_killed_plugin_fails_the_call_under_way() {
     let kill = async {
         let begun = move || world.ids(THING).unwrap().len() == 1;
         tokio::task::spawn_blocking(|| eventually("the create begins", begun)).await.unwrap();
-        scene.host.kill_all().await;
+        let pid = Pid::from_raw(scene.provider.process_id().unwrap()).unwrap();
+        kill_process(pid, Signal::KILL).unwrap();
     };
     let (applied, ()) = tokio::join!(scene.provider.apply_resource(request), kill);
     let error = applied.unwrap_err();

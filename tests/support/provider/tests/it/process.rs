@@ -131,14 +131,6 @@ async fn one_that_dies_is_reported_by_the_call_without_its_debug_log() {
 }
 
 #[tokio::test]
-async fn all_end_at_once() {
-    let host = host();
-    let providers = [start(&host, &[]).await.unwrap(), start(&host, &[]).await.unwrap()];
-    host.kill_all().await;
-    assert!(providers.iter().all(|provider| !runs(provider.process_id().unwrap())));
-}
-
-#[tokio::test]
 async fn a_dropped_plugin_ends() {
     let host = host();
     let provider = start(&host, &[]).await.unwrap();

@@ -66,7 +66,7 @@ pub(crate) struct Scene {
     pub(crate) world: World,
     pub(crate) provider: PluginProvider,
     // Dropping the host ends its plugins, so it must outlive them.
-    pub(crate) host: PluginHost,
+    _host: PluginHost,
     _folder: TempDir,
 }
 
@@ -82,7 +82,7 @@ impl Scene {
         let host = host();
         let provider = start(&host, arguments).await.unwrap();
         configure(&provider, &world).await;
-        Scene { world, provider, host, _folder: folder }
+        Scene { world, provider, _host: host, _folder: folder }
     }
 
     pub(crate) async fn null(&self) -> Value {
